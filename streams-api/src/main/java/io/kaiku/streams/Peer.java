@@ -36,10 +36,6 @@ import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Topics;
 import io.kaiku.swarm.peers.Provenance;
-import io.kaiku.traversal.autonat.DialBackModule;
-import io.kaiku.traversal.autonat.ReachabilityModule;
-import io.kaiku.traversal.relay.RelayModule;
-import io.kaiku.traversal.relay.ReservationsModule;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -119,19 +115,13 @@ public final class Peer implements AutoCloseable {
       SortedMap<String, KademliaModule> dhts,
       Optional<MdnsModule> lan,
       Optional<RendezvousModule> rendezvous,
-      ReservationsModule reservations,
-      Optional<RelayModule> relay,
-      Optional<ReachabilityModule> reachability,
-      Optional<DialBackModule> autonat) {
+      Reach.Modules reach) {
     List<ProtocolModule<?>> all() {
       List<ProtocolModule<?>> all = new ArrayList<>(List.of(identify, ping, peers, gossipsub));
       all.addAll(dhts.values());
       lan.ifPresent(all::add);
       rendezvous.ifPresent(all::add);
-      all.add(reservations);
-      relay.ifPresent(all::add);
-      reachability.ifPresent(all::add);
-      autonat.ifPresent(all::add);
+      all.addAll(reach.all());
       return all;
     }
   }
@@ -197,13 +187,9 @@ public final class Peer implements AutoCloseable {
         .toList();
   }
 
-  /**
-   * For each address of this peer that others have dialed for it, as they agree: whether they reach
-   * it there. Only public addresses are looked at, unless {@code kaiku.autonat.private-addresses}
-   * is on.
-   */
-  public Map<Multiaddr, Boolean> reachability() {
-    return protocols.reachability().map(ReachabilityModule::reached).orElse(Map.of());
+  /** Where others reach this peer, and how: its NAT, its relays, the holes that it has punched. */
+  public Reach reach() {
+    return new Reach(protocols.reach());
   }
 
   /**

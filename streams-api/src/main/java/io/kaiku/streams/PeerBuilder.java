@@ -32,12 +32,6 @@ import io.kaiku.peers.rendezvous.actor.RendezvousSettings;
 import io.kaiku.streams.flow.Blocking;
 import io.kaiku.streams.flow.Failures;
 import io.kaiku.swarm.peers.PeerLabels;
-import io.kaiku.traversal.autonat.AutonatSettings;
-import io.kaiku.traversal.autonat.DialBackModule;
-import io.kaiku.traversal.autonat.ReachabilityModule;
-import io.kaiku.traversal.relay.RelayModule;
-import io.kaiku.traversal.relay.RelaySettings;
-import io.kaiku.traversal.relay.ReservationsModule;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -304,8 +298,6 @@ public final class PeerBuilder {
                         name, dht, new Validators(namespaces, dht.openNamespaces()))));
     MdnsSettings lan = MdnsSettings.parse(kaiku.getConfig("mdns"));
     RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
-    RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
-    AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     Peer.Protocols protocols =
         new Peer.Protocols(
             new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify"))),
@@ -315,10 +307,7 @@ public final class PeerBuilder {
             dhts,
             lan.on() ? Optional.of(new MdnsModule(lan)) : Optional.empty(),
             rendezvous.isUsed() ? Optional.of(new RendezvousModule(rendezvous)) : Optional.empty(),
-            new ReservationsModule(relay),
-            relay.serves() ? Optional.of(new RelayModule(relay)) : Optional.empty(),
-            autonat.asks() ? Optional.of(new ReachabilityModule(autonat)) : Optional.empty(),
-            autonat.serves() ? Optional.of(new DialBackModule(autonat)) : Optional.empty());
+            new Reach.Modules(kaiku));
     PeerLabels labels = PeerLabels.NONE.withName(kaiku.getString("node.name"));
     Identity who = identity == null ? ownIdentity(node.dataFolder()) : identity.get();
     List<List<Multiaddr>> known = List.copyOf(seeds);
