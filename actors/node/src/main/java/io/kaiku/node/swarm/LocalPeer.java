@@ -12,6 +12,7 @@ import io.kaiku.node.protocol.Tools;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -33,7 +34,8 @@ public final class LocalPeer {
   private final List<Runnable> wakes = new CopyOnWriteArrayList<>();
   private List<Multiaddr> confirmed = List.of();
   private List<Multiaddr> relayed = List.of();
-  private Set<Multiaddr> unreached = Set.of();
+  private List<Multiaddr> guessed = List.of();
+  private Map<Multiaddr, Boolean> verdicts = Map.of();
   private List<Multiaddr> recorded = List.of();
   private Bytes record = Bytes.EMPTY;
   private long seq;
@@ -80,13 +82,13 @@ public final class LocalPeer {
   }
 
   /**
-   * What others should dial: {@link #candidates} without those at which others do not reach us, and
-   * the addresses by way of relays.
+   * What others should dial: {@link #candidates} without those at which others do not reach us, or
+   * that are guessed and not reached yet, and the addresses by way of relays.
    */
   public List<Multiaddr> advertisedAddresses() {
     List<Multiaddr> addresses = new ArrayList<>(candidates());
     synchronized (this) {
-      addresses.removeAll(unreached);
+      addresses.removeIf(address -> !verdicts.getOrDefault(address, !guessed.contains(address)));
       addresses.addAll(relayed);
     }
     return addresses.stream().distinct().toList();
@@ -94,7 +96,7 @@ public final class LocalPeer {
 
   /**
    * Where others may reach us directly: the configured announcement, else {@link #listenAddresses},
-   * plus confirmed ones.
+   * plus those at which others see us.
    */
   public List<Multiaddr> candidates() {
     Set<Multiaddr> addresses =
@@ -102,6 +104,7 @@ public final class LocalPeer {
     addresses.removeIf(address -> address.scope() == AddressScope.UNSPECIFIED);
     synchronized (this) {
       addresses.addAll(confirmed);
+      addresses.addAll(guessed);
     }
     return List.copyOf(addresses);
   }
@@ -167,13 +170,19 @@ public final class LocalPeer {
     listeners.forEach(Listener::close);
   }
 
-  /** Replaces the addresses that enough remote peers have seen us at. */
-  void confirmed(List<Multiaddr> addresses) {
+  /**
+   * Replaces the addresses at which others see us, and which are not those of our interfaces.
+   *
+   * @param byMany enough observers agree on them
+   * @param byFew too few do, so they are advertised only when somebody has reached us there
+   */
+  public void observed(List<Multiaddr> byMany, List<Multiaddr> byFew) {
     synchronized (this) {
-      if (addresses.equals(confirmed)) {
+      if (byMany.equals(confirmed) && byFew.equals(guessed)) {
         return;
       }
-      confirmed = addresses;
+      confirmed = byMany;
+      guessed = byFew;
     }
     changed();
   }
@@ -186,10 +195,10 @@ public final class LocalPeer {
     changed();
   }
 
-  /** Replaces the addresses at which others have tried to reach us, and could not. */
-  public void unreached(Set<Multiaddr> addresses) {
+  /** Replaces the addresses at which others have tried to reach us, and whether they could. */
+  public void verdicts(Map<Multiaddr, Boolean> reached) {
     synchronized (this) {
-      unreached = Set.copyOf(addresses);
+      verdicts = Map.copyOf(reached);
     }
     changed();
   }

@@ -198,7 +198,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   }
 
   private void announce() {
-    hub.self().confirmed(observed.advertised(nowMs()));
+    hub.self().observed(observed.advertised(nowMs()), List.of());
   }
 
   // Remote peers.

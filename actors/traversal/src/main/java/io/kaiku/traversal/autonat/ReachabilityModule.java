@@ -91,7 +91,7 @@ public final class ReachabilityModule
     if (!unreached.isEmpty()) {
       LOG.info("others do not reach peer {} at {}", life.context().localPeer(), unreached);
     }
-    life.context().self().unreached(unreached);
+    life.context().self().verdicts(reached);
   }
 
   /** Asks, pays with data where that is wanted, and knows by its nonce who dials back. */
