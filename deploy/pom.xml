@@ -25,6 +25,7 @@
     <module>dist</module>
     <module>examples</module>
     <module>interop</module>
+    <module>natlab</module>
     <module>architecture</module>
   </modules>
 

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * A peer as a process that prints one JSON object a line; its events are kept in order and can be
  * awaited.
  */
-final class PeerProcess implements AutoCloseable {
+public final class PeerProcess implements AutoCloseable {
   /** How long something awaited may take before it counts as failed. */
   static final Duration PATIENCE = Duration.ofMinutes(1);
 
@@ -103,7 +103,8 @@ final class PeerProcess implements AutoCloseable {
     return Stream.concat(first.stream(), Stream.of(rest)).toArray(String[]::new);
   }
 
-  private static PeerProcess start(String program, List<String> command, String... arguments) {
+  /** Any command; {@code program} and the arguments name it in failures. */
+  public static PeerProcess start(String program, List<String> command, String... arguments) {
     var name = program + " " + String.join(" ", arguments);
     try {
       var peer = new PeerProcess(name, new ProcessBuilder(join(command, arguments)).start());
@@ -115,16 +116,16 @@ final class PeerProcess implements AutoCloseable {
     }
   }
 
-  static Predicate<JsonNode> is(String kind) {
+  public static Predicate<JsonNode> is(String kind) {
     return event -> event.path("event").asText().equals(kind);
   }
 
-  String peerId() {
+  public String peerId() {
     return await("ready", is("ready")).path("peerId").asText();
   }
 
   /** The first address of the event {@code ready}. */
-  String address() {
+  public String address() {
     var addresses = await("ready", is("ready")).path("addresses");
     if (addresses.isEmpty()) {
       throw new InteropException(name + " is ready without an address");
@@ -133,12 +134,12 @@ final class PeerProcess implements AutoCloseable {
   }
 
   /** The first event that fits, now or as soon as it comes. */
-  JsonNode await(String what, Predicate<JsonNode> fits) {
+  public JsonNode await(String what, Predicate<JsonNode> fits) {
     return awaitCount(what, 1, fits).getFirst();
   }
 
   /** The first so many events that fit. */
-  List<JsonNode> awaitCount(String what, int count, Predicate<JsonNode> fits) {
+  public List<JsonNode> awaitCount(String what, int count, Predicate<JsonNode> fits) {
     List<JsonNode> found = new ArrayList<>();
     int seen = 0;
     while (found.size() < count) {
@@ -153,7 +154,7 @@ final class PeerProcess implements AutoCloseable {
   }
 
   /** All events so far that fit. */
-  synchronized List<JsonNode> events(Predicate<JsonNode> fits) {
+  public synchronized List<JsonNode> events(Predicate<JsonNode> fits) {
     return events.stream().filter(fits).toList();
   }
 
@@ -161,7 +162,7 @@ final class PeerProcess implements AutoCloseable {
    * The events after the first {@code seen}, as soon as there are any; none if none comes within
    * the time given, or ever.
    */
-  synchronized List<JsonNode> eventsFrom(int seen, Duration patience) {
+  public synchronized List<JsonNode> eventsFrom(int seen, Duration patience) {
     long deadlineNanos = System.nanoTime() + patience.toNanos();
     long leftMs = patience.toMillis();
     try {
@@ -177,7 +178,7 @@ final class PeerProcess implements AutoCloseable {
   }
 
   /** What to throw when this peer does not do what it should. */
-  synchronized InteropException failed(String what) {
+  public synchronized InteropException failed(String what) {
     return new InteropException(
         name
             + (ended ? ", which has ended, " : " ")
@@ -186,7 +187,7 @@ final class PeerProcess implements AutoCloseable {
   }
 
   /** Writes a line to the process. */
-  void command(String line) {
+  public void command(String line) {
     write((line + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
@@ -209,7 +210,7 @@ final class PeerProcess implements AutoCloseable {
   }
 
   /** Waits for the end and fails unless the exit code is 0. */
-  void awaitSuccess() {
+  public void awaitSuccess() {
     awaitEnd();
     if (process.exitValue() != 0) {
       throw failed("exits with " + process.exitValue());
@@ -217,7 +218,7 @@ final class PeerProcess implements AutoCloseable {
   }
 
   /** Ends it without a goodbye (SIGKILL), and waits until its address is free again. */
-  void kill() {
+  public void kill() {
     process.destroyForcibly();
     awaitEnd();
   }
