@@ -1,6 +1,7 @@
 package io.kaiku.kernel.net;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -37,6 +38,16 @@ public interface Transport {
 
   /** Begins to dial. */
   PendingDial dial(Dial dial);
+
+  /** Whether it can send packets with a short time to live on this machine. */
+  default boolean limitsHops() {
+    return false;
+  }
+
+  /** Its UDP ports, as far as they carry STUN beside connections. */
+  default Optional<StunPorts> stunPorts() {
+    return Optional.empty();
+  }
 
   /**
    * Closes all listeners, cancels all dials and closes all connections with {@code SHUTDOWN}; later

@@ -47,6 +47,12 @@ public enum Engine {
   private static final ChannelOption<Integer> LONGEST_RETRY =
       new IntegerUnixChannelOption("TCP_RTO_MAX_MS", /* IPPROTO_TCP */ 6, /* TCP_RTO_MAX_MS */ 44);
 
+  private static final ChannelOption<Integer> TTL =
+      new IntegerUnixChannelOption("IP_TTL", /* IPPROTO_IP */ 0, /* IP_TTL */ 2);
+  private static final ChannelOption<Integer> LEAST_TTL =
+      new IntegerUnixChannelOption("IP_MINTTL", /* IPPROTO_IP */ 0, /* IP_MINTTL */ 21);
+  private static final int USUAL_TTL = -1;
+
   private static final int IPPROTO_IPV6 = 41;
   private static final int IPV6_V6ONLY = 26;
 
@@ -155,6 +161,29 @@ public enum Engine {
         connected.config().setOption(LONGEST_RETRY, 1_000);
       } catch (ChannelException olderKernel) {
         return;
+      }
+    }
+  }
+
+  /** Whether {@link #withHops} works: NIO has no such option, and io_uring sends too late. */
+  public boolean limitsHops() {
+    return this == EPOLL;
+  }
+
+  /**
+   * Has the IPv4 packets that {@code send} causes die after so many hops.
+   *
+   * <p>The router at which one dies says so by ICMP, which would end a TCP connect. Linux ignores
+   * that if the packet that it quotes has less time to live than the socket's minimum.
+   */
+  public void withHops(Channel socket, int hops, Runnable send) {
+    socket.config().setOption(LEAST_TTL, 2);
+    socket.config().setOption(TTL, hops);
+    try {
+      send.run();
+    } finally {
+      if (socket.isOpen()) {
+        socket.config().setOption(TTL, USUAL_TTL);
       }
     }
   }

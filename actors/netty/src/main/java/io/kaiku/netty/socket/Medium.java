@@ -42,6 +42,16 @@ public interface Medium {
   /** Sets the classes and the options of channels that listen there and of those they accept. */
   void configure(ServerBootstrap bootstrap, SocketAddress where);
 
+  /** Whether {@link #connect} heeds {@link Dial#hops}. */
+  default boolean limitsHops() {
+    return false;
+  }
+
+  /** Runs {@code connect}, which sends the first packet of a dial. */
+  default void connect(Channel channel, Dial dial, Runnable connect) {
+    connect.run();
+  }
+
   /** A channel was connected, by us or to us. */
   default void connected(Channel channel) {}
 

@@ -21,9 +21,10 @@ import io.kaiku.wire.upgrade.Upgrade;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
 import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
@@ -74,6 +75,11 @@ public final class NettyTransport extends SocketTransport {
   @Override
   public boolean listens(Multiaddr address) {
     return medium.listens(Wrapping.socketOf(address));
+  }
+
+  @Override
+  public boolean limitsHops() {
+    return medium.limitsHops();
   }
 
   @Override
@@ -267,7 +273,14 @@ public final class NettyTransport extends SocketTransport {
     }
 
     /** The first handler: begins the upgrade when the channel is connected. */
-    private final class Connected extends ChannelInboundHandlerAdapter {
+    private final class Connected extends ChannelDuplexHandler {
+      @Override
+      public void connect(
+          ChannelHandlerContext ctx, SocketAddress to, SocketAddress from, ChannelPromise promise) {
+        medium.connect(
+            ctx.channel(), dial, () -> Sockets.unwatched(ctx.connect(to, from, promise)));
+      }
+
       @Override
       public void channelActive(ChannelHandlerContext ctx) {
         if (result.isDone()) {

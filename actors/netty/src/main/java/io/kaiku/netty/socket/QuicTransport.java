@@ -7,6 +7,7 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.NameResolver;
+import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.DeadlineConfig;
@@ -78,6 +79,7 @@ public final class QuicTransport extends SocketTransport {
   private final NameResolver names;
   private final Supplier<QuicTls> newTls;
   private final List<Bound> listening = new CopyOnWriteArrayList<>();
+  private final StunSockets stun;
   private @Nullable QuicTls tls;
 
   private record Bound(QuicSocket socket, Channel channel, InetSocketAddress address) {}
@@ -101,6 +103,7 @@ public final class QuicTransport extends SocketTransport {
     this.config = config;
     this.names = names;
     this.newTls = newTls;
+    this.stun = new StunSockets(engine);
   }
 
   @Override
@@ -111,6 +114,16 @@ public final class QuicTransport extends SocketTransport {
   @Override
   public boolean listens(Multiaddr address) {
     return TcpMedium.isSocket(withoutQuic(address), Protocol.UDP);
+  }
+
+  @Override
+  public boolean limitsHops() {
+    return engine.limitsHops();
+  }
+
+  @Override
+  public Optional<StunPorts> stunPorts() {
+    return Optional.of(stun);
   }
 
   @Override
@@ -161,6 +174,14 @@ public final class QuicTransport extends SocketTransport {
 
   static Multiaddr addressOf(InetSocketAddress socket) {
     return Multiaddr.of(socket.getAddress(), Protocol.UDP, socket.getPort()).encapsulate(QUIC);
+  }
+
+  /** Whether a socket that is bound here can send there. */
+  static boolean reaches(InetSocketAddress bound, InetSocketAddress to) {
+    InetAddress from = bound.getAddress();
+    return (from instanceof Inet6Address) == (to.getAddress() instanceof Inet6Address)
+        && (from.isAnyLocalAddress()
+            || from.isLoopbackAddress() == to.getAddress().isLoopbackAddress());
   }
 
   /** The address that packets to a peer come from, when the socket is bound to all of them. */
@@ -230,6 +251,7 @@ public final class QuicTransport extends SocketTransport {
             return;
           }
           Channel channel = bound.channel();
+          channel.pipeline().addFirst(stun);
           lookAtBuffers(channel);
           Bound one = new Bound(socket, channel, (InetSocketAddress) channel.localAddress());
           Listener listener = socket.listen(inbound);
@@ -304,7 +326,9 @@ public final class QuicTransport extends SocketTransport {
         return;
       }
       for (Bound one : listening) {
-        if (dial.fromPort() == 0 ? reaches(one, to) : dial.fromPort() == one.address.getPort()) {
+        boolean wanted =
+            dial.fromPort() == Dial.ANY_PORT || dial.fromPort() == one.address.getPort();
+        if (wanted && reaches(one.address, to)) {
           loop = one.channel.eventLoop();
           onLoop(() -> shakeHands(one.socket, to));
           return;
@@ -315,13 +339,6 @@ public final class QuicTransport extends SocketTransport {
       onLoop(() -> connect(chosen, to));
     }
 
-    private boolean reaches(Bound one, InetSocketAddress to) {
-      InetAddress from = one.address.getAddress();
-      return (from instanceof Inet6Address) == (to.getAddress() instanceof Inet6Address)
-          && (from.isAnyLocalAddress()
-              || from.isLoopbackAddress() == to.getAddress().isLoopbackAddress());
-    }
-
     /** A socket that is connected hears at once when nobody listens at the other end. */
     private void connect(EventLoop on, InetSocketAddress to) {
       if (result.isDone()) {
@@ -330,7 +347,7 @@ public final class QuicTransport extends SocketTransport {
       QuicSocket socket = new QuicSocket(QuicTransport.this, tls(), false);
       Bootstrap bootstrap = bootstrap(to, on).handler(socket);
       ChannelFuture connected =
-          dial.fromPort() == 0
+          dial.fromPort() <= 0
               ? bootstrap.connect(to)
               : bootstrap.connect(to, new InetSocketAddress(dial.fromPort()));
       sockets().add(connected.channel(), () -> end(new TransportException.TransportClosed(name())));

@@ -133,7 +133,7 @@ public final class TcpMedium implements Medium {
 
   @Override
   public void configure(Bootstrap bootstrap, Dial dial) {
-    if (dial.fromPort() != 0) {
+    if (dial.fromPort() > 0) {
       bootstrap.localAddress(dial.fromPort());
       engine.sharePort(bootstrap);
     }
@@ -161,6 +161,20 @@ public final class TcpMedium implements Medium {
         .childOption(ChannelOption.SO_KEEPALIVE, true)
         .childOption(ChannelOption.RECVBUF_ALLOCATOR, reads())
         .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, config.sockets().waterMark());
+  }
+
+  @Override
+  public boolean limitsHops() {
+    return engine.limitsHops();
+  }
+
+  @Override
+  public void connect(Channel channel, Dial dial, Runnable connect) {
+    if (dial.hops() > 0 && limitsHops()) {
+      engine.withHops(channel, dial.hops(), connect);
+    } else {
+      connect.run();
+    }
   }
 
   @Override
