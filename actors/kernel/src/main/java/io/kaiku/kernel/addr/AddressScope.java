@@ -23,5 +23,10 @@ public enum AddressScope {
   /** In an overlay with addresses of its own: onion, garlic. */
   OVERLAY,
   /** It names no place, for example {@code /p2p/…} alone. */
-  NONE
+  NONE;
+
+  /** Whether NATs or relays may be on the way, which drop connections without a word. */
+  public boolean isFar() {
+    return this == PUBLIC || this == RELAYED;
+  }
 }

@@ -2,6 +2,7 @@ package io.kaiku.kernel.addr;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import java.net.Inet4Address;
 import java.net.InetAddress;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +46,11 @@ public final class IpPrefix implements Comparable<IpPrefix> {
     } catch (MalformedException e) {
       throw new IllegalArgumentException(e.getMessage(), e);
     }
+  }
+
+  /** The /24 or /48 around an address, which usually has one owner and one way to it. */
+  public static IpPrefix siteOf(InetAddress ip) {
+    return of(ip, ip instanceof Inet4Address ? 24 : 48);
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.kaiku.kernel.net;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.id.PublicKey;
@@ -78,6 +79,11 @@ public interface Connection {
   /** Who dialed. */
   default Direction direction() {
     return facts().direction();
+  }
+
+  /** Whether it leads through a relay, limited or not. */
+  default boolean relayed() {
+    return remoteAddress().has(Protocol.P2P_CIRCUIT);
   }
 
   /** Whether a relay bounds it. */

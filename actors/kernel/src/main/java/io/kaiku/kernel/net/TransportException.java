@@ -87,6 +87,12 @@ public abstract sealed class TransportException extends Exception {
     public Refused(Multiaddr address, Throwable cause) {
       super(ErrorCode.NO_ERROR, "cannot connect to " + address + ": " + said(cause), cause);
     }
+
+    /** Whether no packet got there, which may be the fault of our own network. */
+    public boolean hasNoRoute() {
+      String said = String.valueOf(getMessage());
+      return said.contains("Network is unreachable") || said.contains("No route to host");
+    }
   }
 
   /** The connection was not established and upgraded in time. */
