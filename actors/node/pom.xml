@@ -27,10 +27,6 @@
       <artifactId>kaiku-swarm</artifactId>
     </dependency>
     <dependency>
-      <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-reach</artifactId>
-    </dependency>
-    <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-actor-typed_2.13</artifactId>
     </dependency>

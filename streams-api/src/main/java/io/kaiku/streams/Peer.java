@@ -101,7 +101,7 @@ public final class Peer implements AutoCloseable {
   private final OverlayMonitor overlay;
   private final long closeMs;
   private final DataCentres dataCentres;
-  private final Runnable dhtServers;
+  private final List<Runnable> gauges = new ArrayList<>();
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
   private final AtomicBoolean stopping = new AtomicBoolean();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
@@ -162,11 +162,12 @@ public final class Peer implements AutoCloseable {
             config.overlay());
     this.closeMs = config.closeMs();
     this.dataCentres = new DataCentres(handle, labels);
-    this.dhtServers =
+    gauges.addAll(reach().gauges());
+    gauges.add(
         Metrics.gauge(
             MetricNames.DHT_SERVERS,
             Map.of("peer", Metrics.nameOf(id())),
-            () -> protocols.dhts().values().stream().mapToInt(KademliaModule::servers).sum());
+            () -> protocols.dhts().values().stream().mapToInt(KademliaModule::servers).sum()));
     expectPeers();
   }
 
@@ -189,7 +190,7 @@ public final class Peer implements AutoCloseable {
 
   /** Where others reach this peer, and how: its NAT, its relays, the holes that it has punched. */
   public Reach reach() {
-    return new Reach(protocols.reach());
+    return new Reach(protocols.reach(), handle);
   }
 
   /**
@@ -649,7 +650,7 @@ public final class Peer implements AutoCloseable {
                     counters.values().forEach(Counters::remove);
                     topics.hide();
                     dataCentres.close();
-                    dhtServers.run();
+                    gauges.forEach(Runnable::run);
                     Failures.aside(() -> ended.complete(Done.getInstance()));
                   });
     }

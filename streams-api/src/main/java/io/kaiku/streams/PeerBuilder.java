@@ -23,6 +23,7 @@ import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
+import io.kaiku.node.metrics.Rarely;
 import io.kaiku.peers.actor.PeersModule;
 import io.kaiku.peers.actor.PeersSettings;
 import io.kaiku.peers.mdns.actor.MdnsModule;
@@ -31,6 +32,7 @@ import io.kaiku.peers.rendezvous.actor.RendezvousModule;
 import io.kaiku.peers.rendezvous.actor.RendezvousSettings;
 import io.kaiku.streams.flow.Blocking;
 import io.kaiku.streams.flow.Failures;
+import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.PeerLabels;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -39,6 +41,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -62,6 +65,7 @@ public final class PeerBuilder {
   private final List<List<Multiaddr>> seeds = new ArrayList<>();
   private final Map<String, Validator> namespaces = new LinkedHashMap<>();
   private UnaryOperator<Routing<PeerId>> routing = UnaryOperator.identity();
+  private DialPolicy dialing = DialPolicy.DEFAULT;
   private @Nullable String dataCentre;
   private Optional<ActorSystem<?>> system = Optional.empty();
 
@@ -200,6 +204,27 @@ public final class PeerBuilder {
   }
 
   /**
+   * Whether the router is asked to forward the ports at which it listens, by PCP, NAT-PMP or UPnP.
+   * That opens them to the internet.
+   */
+  public PeerBuilder portMapping(boolean asks) {
+    return say("kaiku.reach.port-mapping", asks);
+  }
+
+  /**
+   * STUN servers that tell it its public address, beside peers: {@code host} or {@code host:port}.
+   */
+  public PeerBuilder stun(String... servers) {
+    return say("kaiku.reach.stun-servers", Arrays.asList(servers));
+  }
+
+  /** Which addresses of a peer are dialed, in which order, and which connection is used. */
+  public PeerBuilder dialPolicy(DialPolicy policy) {
+    dialing = new GuardedPolicy(Objects.requireNonNull(policy, "policy"), new Rarely());
+    return this;
+  }
+
+  /**
    * Takes part in the DHT.
    *
    * @param serves whether it also answers, which others must be able to dial it for
@@ -298,21 +323,24 @@ public final class PeerBuilder {
                         name, dht, new Validators(namespaces, dht.openNamespaces()))));
     MdnsSettings lan = MdnsSettings.parse(kaiku.getConfig("mdns"));
     RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
+    IdentifyModule identify =
+        new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
     Peer.Protocols protocols =
         new Peer.Protocols(
-            new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify"))),
+            identify,
             new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
             new PeersModule(dataCentre == null ? peers : peers.in(dataCentre)),
             new GossipsubModule(GossipsubSettings.parse(kaiku.getConfig("gossipsub"))),
             dhts,
             lan.on() ? Optional.of(new MdnsModule(lan)) : Optional.empty(),
             rendezvous.isUsed() ? Optional.of(new RendezvousModule(rendezvous)) : Optional.empty(),
-            new Reach.Modules(kaiku));
+            new Reach.Modules(kaiku, identify));
     PeerLabels labels = PeerLabels.NONE.withName(kaiku.getString("node.name"));
     Identity who = identity == null ? ownIdentity(node.dataFolder()) : identity.get();
     List<List<Multiaddr>> known = List.copyOf(seeds);
     Ground ground = Ground.acquire(system, all);
-    PeerSettings parts = new PeerSettings(who, listening, ground.transports(), protocols.all());
+    PeerSettings parts =
+        new PeerSettings(who, listening, ground.transports(), protocols.all(), dialing);
     return Failures.translated(
         PeerSupervisor.start(ground.system(), parts)
             .thenApply(

@@ -4,7 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Await;
+import io.kaiku.swarm.dial.DialPolicy;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -14,10 +25,13 @@ import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Peers that do not listen anywhere are reached through one that does. */
 class RelayedPeersTest {
   private static final String UNLIMITED = "kaiku.relay.serve { max-duration = 0s, max-bytes = 0 }";
+
+  private static final String ALONE = "kaiku.peers.target-degree = 1";
 
   private static ActorSystem<Void> system;
 
@@ -62,6 +76,137 @@ class RelayedPeersTest {
 
       assertThat(hello(Await.done(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
     }
+  }
+
+  /** Case RE3: twenty times what a circuit carries. */
+  @Test
+  void eventsOutlastTheLimitOfCircuits() {
+    try (Peer relay = peer("127.0.0.1:0").relay(true).startBlocking();
+        Peer bob = behind(relay).startBlocking();
+        Peer alice = peer().startBlocking()) {
+      connect(alice, bob);
+      allEventsArrive(alice, bob, () -> {});
+    }
+  }
+
+  @Test
+  void eventsOutlastTheirRelay() {
+    try (Peer one = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
+        Peer other = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
+        Peer bob =
+            peer()
+                .relays(
+                    one.addresses().getFirst().toString(), other.addresses().getFirst().toString())
+                .startBlocking();
+        Peer alice = peer().startBlocking()) {
+      Await.until("both are held", () -> bob.reach().relays().size() == 2);
+      connect(alice, bob);
+      allEventsArrive(alice, bob, () -> (one.reach().load().circuits() > 0 ? one : other).stop());
+    }
+  }
+
+  /** Case DC4. */
+  @Test
+  void eventsMoveToADirectConnectionAndSubstreamsFinishOnTheRelay() {
+    try (Peer relay = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
+        Peer bob = behind(relay).listen("127.0.0.1:0").config(ALONE).startBlocking();
+        Peer alice = peer().config(ALONE).startBlocking()) {
+      bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
+      connect(alice, bob);
+      PeerSubstream early = Await.done(alice.open(bob.id(), "/test/echo"));
+      assertThat(alice.reach().relayed()).containsExactly(bob.id());
+
+      allEventsArrive(alice, bob, () -> alice.connect(bob.addresses().getFirst()));
+
+      assertThat(hello(early)).isEqualTo("hello");
+      Await.until("the circuit is closed", () -> relay.reach().load().circuits() == 0);
+    }
+  }
+
+  /** Without a NAT between them, so that only the conversation and the wait are tried. */
+  @Test
+  void openWaitsForThePunch() {
+    String quic = "/ip4/127.0.0.1/udp/0/quic-v1";
+    String local = ALONE + ", kaiku.autonat.private-addresses = on";
+    try (Peer relay = peer(quic).relay(true).startBlocking();
+        Peer bob = behind(relay).listen(quic).config(local).startBlocking();
+        Peer alice = peer(quic).config(local).startBlocking()) {
+      bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
+      connect(alice, bob);
+      assertThat(Await.done(alice.open(bob.id(), "/test/echo")).limited()).isFalse();
+      Await.until("it is told", () -> !alice.reach().punches().isEmpty());
+      assertThat(alice.reach().why(bob.id()).toString()).contains("punch over QUIC4", "(direct)");
+    }
+  }
+
+  @Test
+  void aPolicyResolvesAndMayThrowAndWhatWasLearntOutlivesThePeer(@TempDir Path folder) {
+    try (Peer bob = peer("127.0.0.1:0").startBlocking()) {
+      DialPolicy registry =
+          new DialPolicy() {
+            @Override
+            public List<Multiaddr> resolve(PeerId peer, List<Multiaddr> known) {
+              return bob.addresses();
+            }
+
+            @Override
+            public int merit(Multiaddr address) {
+              throw new IllegalStateException("a bug of the application");
+            }
+          };
+      for (int life = 0; life < 2; life++) {
+        try (Peer alice = peer().dialPolicy(registry).dataFolder(folder).startBlocking()) {
+          Await.done(alice.connect(bob.id()));
+          assertThat(Math.round(alice.reach().why(bob.id()).getFirst().odds().successes()))
+              .isEqualTo(life);
+        }
+      }
+    }
+  }
+
+  @Test
+  void theDhtIsServedOnceOthersReachUs() {
+    String local = "kaiku.autonat.private-addresses = on";
+    try (Peer bob = peer("127.0.0.1:0").config(local + ", kaiku.dht.mode = auto").startBlocking();
+        Peer alice = peer().config("kaiku.autonat.serve.mode = off").startBlocking();
+        Peer tester = peer().config(local).startBlocking()) {
+      Await.done(alice.connect(bob.addresses().getFirst()));
+      BooleanSupplier serves =
+          () -> Await.done(alice.identify(bob.id())).protocols().contains("/kaiku/kad/1.0.0");
+      assertThat(serves.getAsBoolean()).isFalse();
+      Await.done(tester.connect(bob.addresses().getFirst()));
+      Await.until("it serves", serves);
+    }
+  }
+
+  /** Each once and in order, whatever happens when a tenth is there. */
+  private static void allEventsArrive(Peer from, Peer to, Runnable meanwhile) {
+    int count = 2_000;
+    Queue<Integer> handled = new ConcurrentLinkedQueue<>();
+    var unused =
+        EventBus.of(to)
+            .topic("news", Codec.json(String.class))
+            .subscribe(
+                event -> {
+                  handled.add(Integer.valueOf(event.value().strip()));
+                  if (handled.size() == count / 10) {
+                    meanwhile.run();
+                  }
+                });
+    EventTopic<String> news = EventBus.of(from).topic("news", Codec.json(String.class));
+    Await.done(news.ready());
+    Await.done(
+        Source.range(1, count)
+            .throttle(1_000, Duration.ofSeconds(1))
+            .map(number -> number + " ".repeat(1_200))
+            .runWith(news.sink(), system));
+    Await.until("the last is handled", () -> handled.contains(count));
+    assertThat(List.copyOf(handled)).hasSize(count).isSorted().doesNotHaveDuplicates();
+  }
+
+  private static void connect(Peer from, Peer relayed) {
+    Await.until("it is reached through a relay", () -> !relayed.reach().relays().isEmpty());
+    Await.done(from.connect(relayed.addresses().getLast()));
   }
 
   private static String hello(PeerSubstream echo) {

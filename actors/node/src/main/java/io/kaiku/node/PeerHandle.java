@@ -71,7 +71,7 @@ public final class PeerHandle {
             countersOf("swarm"),
             (delayMs, task) -> alarm(system, delayMs, task),
             log,
-            Notes.NONE);
+            notesOf("swarm"));
     this.swarmActor = new Slot<>(system.deadLetters());
     this.peerstoreActor = new Slot<>(system.deadLetters());
     Peerbook peerbook = new Peerbook(peerstoreActor::tell, tools.alarms());

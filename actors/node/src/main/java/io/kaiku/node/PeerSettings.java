@@ -2,6 +2,7 @@ package io.kaiku.node;
 
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.swarm.dial.DialPolicy;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -13,12 +14,23 @@ import java.util.Set;
  * @param config how it behaves
  * @param transports how it reaches others
  * @param modules what it speaks; their names differ
+ * @param dialing how it dials
  */
 public record PeerSettings(
     Identity identity,
     PeerConfig config,
     TransportFactory transports,
-    List<ProtocolModule<?>> modules) {
+    List<ProtocolModule<?>> modules,
+    DialPolicy dialing) {
+
+  /** With the default policy. */
+  public PeerSettings(
+      Identity identity,
+      PeerConfig config,
+      TransportFactory transports,
+      List<ProtocolModule<?>> modules) {
+    this(identity, config, transports, modules, DialPolicy.DEFAULT);
+  }
 
   /** Checks the names of modules. */
   public PeerSettings {

@@ -23,14 +23,9 @@ import java.util.List;
  * @param connections how many connections are kept
  * @param access who may connect, and how many
  * @param peerstore how much is remembered of other peers
- * @param minObservers how many must see us at an address before we advertise it
  */
 public record SwarmConfig(
-    DialConfig dial,
-    PrunerConfig connections,
-    Access access,
-    PeerstoreConfig peerstore,
-    int minObservers) {
+    DialConfig dial, PrunerConfig connections, Access access, PeerstoreConfig peerstore) {
 
   private static final String KEY = "kaiku.swarm.";
   private static final long FILES_WHERE_UNKNOWN = 8_192;
@@ -74,7 +69,7 @@ public record SwarmConfig(
     }
   }
 
-  /** Reads {@code kaiku.swarm} and {@code kaiku.reach}. */
+  /** Reads {@code kaiku.swarm} . */
   static SwarmConfig parse(Config all) {
     Config swarm = all.getConfig("kaiku.swarm");
     LimitsConfig limits = limits(swarm.getConfig("limits"));
@@ -88,8 +83,7 @@ public record SwarmConfig(
             PeerConfig.list(swarm, KEY, "gater.allow-peers", PeerId::parse),
             PeerConfig.list(swarm, KEY, "gater.deny-networks", IpPrefix::parse),
             PeerConfig.list(swarm, KEY, "gater.allow-networks", IpPrefix::parse)),
-        peerstore(swarm),
-        minObservers(all));
+        peerstore(swarm));
   }
 
   private static DialConfig dial(Config dial) {
@@ -174,14 +168,5 @@ public record SwarmConfig(
             peerstore.getDuration("ttl.unsigned"),
             peerstore.getDuration("ttl.claimed"),
             peerstore.getDuration("ttl.met")));
-  }
-
-  private static int minObservers(Config all) {
-    String key = "kaiku.reach.observed.min-observers";
-    int number = all.getInt(key);
-    if (number < 1) {
-      throw new IllegalArgumentException(key + " must be positive, not " + number);
-    }
-    return number;
   }
 }

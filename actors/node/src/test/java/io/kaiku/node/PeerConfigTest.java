@@ -22,7 +22,6 @@ class PeerConfigTest {
 
     assertThat(swarm.dial()).isEqualTo(DialConfig.defaults());
     assertThat(swarm.peerstore()).isEqualTo(PeerstoreConfig.defaults());
-    assertThat(swarm.minObservers()).isEqualTo(4);
   }
 
   @Test
@@ -85,7 +84,6 @@ class PeerConfigTest {
           kaiku.node.shutdown.flush = 1h                  | kaiku.node.shutdown.deadline
           kaiku.swarm.connections.low = 100000            | kaiku.swarm.connections.low
           kaiku.swarm.dial.attempt-timeout = 1h           | kaiku.swarm.dial.attempt-timeout
-          kaiku.reach.observed.min-observers = 0          | kaiku.reach.observed.min-observers
           kaiku.swarm.gater.deny-peers = ["bob"]          | kaiku.swarm.gater.deny-peers
           kaiku.swarm.gater.allow-networks = ["10/8"]     | kaiku.swarm.gater.allow-networks
           kaiku.swarm.limits.prefix.free = ["10/8"]       | kaiku.swarm.limits.prefix.free
@@ -108,7 +106,7 @@ class PeerConfigTest {
           kaiku.swarm.limits.peer.connections.tota = 4    | kaiku.swarm.limits.peer.connections.tota
           kaiku.swarm.limits.peer.memory = 1MiB           | kaiku.swarm.limits.peer.memory
           kaiku.netty.threads = 4                         | kaiku.netty.threads is not a setting
-          kaiku.reach.unheard-of = 4                      | kaiku.reach.unheard-of is not a setting
+          kaiku.swarm.unheard-of = 4                      | kaiku.swarm.unheard-of is not a setting
           """)
   void whatNobodyReadsIsRefusedByName(String setting, String said) {
     assertThatThrownBy(() -> parse(setting))

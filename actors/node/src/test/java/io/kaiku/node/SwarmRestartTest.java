@@ -9,7 +9,6 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.Peers;
-import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
@@ -40,7 +39,7 @@ class SwarmRestartTest {
     CompletableFuture<Connection> first = dial(alice, "bob.test");
     CompletableFuture<List<Multiaddr>> whereBobIs = names.asked();
 
-    alice.swarm().observed(broken(), Multiaddr.of("/ip4/192.0.2.1/tcp/1"));
+    var unused = dial(alice, "broken.test");
     assertThatThrownBy(() -> Peers.await(first)).hasMessageContaining("interrupted");
     CompletableFuture<Connection> second = dial(alice, "carol.test");
     CompletableFuture<List<Multiaddr>> whereCarolIs = names.asked();
@@ -63,17 +62,6 @@ class SwarmRestartTest {
     return from.swarm().dial(Multiaddr.of("/dns4/" + name + "/tcp/1")).toCompletableFuture();
   }
 
-  /** A connection that makes whoever looks at it throw. */
-  private static Connection broken() {
-    return (Connection)
-        Proxy.newProxyInstance(
-            Connection.class.getClassLoader(),
-            new Class<?>[] {Connection.class},
-            (proxy, method, arguments) -> {
-              throw new IllegalStateException("a broken connection");
-            });
-  }
-
   /** Names that stand for what the test says, when it says it. */
   private static final class SlowNames implements NameResolver {
     private final BlockingQueue<CompletableFuture<List<Multiaddr>>> lookups =
@@ -85,6 +73,9 @@ class SwarmRestartTest {
 
     @Override
     public CompletionStage<List<Multiaddr>> resolve(Multiaddr name, int maxAddresses) {
+      if (name.toString().contains("broken")) {
+        throw new IllegalStateException("a broken resolver, which restarts the swarm");
+      }
       CompletableFuture<List<Multiaddr>> answer = new CompletableFuture<>();
       lookups.add(answer);
       return answer;

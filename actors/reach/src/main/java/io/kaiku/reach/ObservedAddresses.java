@@ -1,6 +1,5 @@
 package io.kaiku.reach;
 
-import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.IpPrefix;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -33,11 +32,14 @@ public final class ObservedAddresses {
 
   private static final int MAX_OBSERVATIONS = 1_024;
 
+  /** Groups that a diagnosis is made of. */
+  private static final int MAX_SIGHTINGS = 16;
+
   /**
    * How long a vote outlives its connection: a short cut does not change our addresses, and a new
    * address of ours takes the place of the old one within that time.
    */
-  private static final long RETENTION_MS = 60_000;
+  private static final long RETENTION_MS = 35_000;
 
   private static final int IP4_GROUP = 32;
   private static final int IP6_GROUP = 56;
@@ -63,6 +65,7 @@ public final class ObservedAddresses {
   }
 
   private final int minObservers;
+  private final boolean withPrivate;
   private final Map<Long, Vote> votes = new LinkedHashMap<>();
   private final Map<IpPrefix, Integer> votesByGroup = new LinkedHashMap<>();
   private final Map<Multiaddr, Endpoint> listeners = new LinkedHashMap<>();
@@ -71,8 +74,10 @@ public final class ObservedAddresses {
    * Nobody has seen us yet.
    *
    * @param minObservers groups of observers that must agree before an address counts
+   * @param withPrivate whether private addresses count, too
    */
-  public ObservedAddresses(int minObservers) {
+  public ObservedAddresses(int minObservers, boolean withPrivate) {
+    this.withPrivate = withPrivate;
     this.minObservers = minObservers;
   }
 
@@ -100,7 +105,7 @@ public final class ObservedAddresses {
       return Verdict.NOT_A_LISTENER;
     }
     Optional<Endpoint> seen = Endpoint.of(claimed);
-    if (seen.isPresent() && !seen.get().isPublic()) {
+    if (seen.isPresent() && !seen.get().isOutside(withPrivate)) {
       return Verdict.NOT_PUBLIC;
     }
     Optional<InetAddress> ip = observer.ip();
@@ -127,6 +132,29 @@ public final class ObservedAddresses {
     return List.copyOf(advertised);
   }
 
+  /** What each group of observers has said last of a listener, the newest last. */
+  Map<IpPrefix, Multiaddr> sightings(Multiaddr listener) {
+    Endpoint bound = listeners.get(listener);
+    Map<IpPrefix, Multiaddr> seen = new LinkedHashMap<>();
+    for (Vote vote : votes.values()) {
+      boolean room = seen.size() < MAX_SIGHTINGS || seen.containsKey(vote.group);
+      if (room && bound != null && vote.local.isAt(bound)) {
+        seen.remove(vote.group);
+        seen.put(vote.group, vote.claimed.with(listener));
+      }
+    }
+    return seen;
+  }
+
+  /** The open connections that see us elsewhere than where we are, the oldest vote first. */
+  List<Long> behindNat() {
+    return votes.entrySet().stream()
+        .filter(
+            each -> each.getValue().open && !each.getValue().claimed.equals(each.getValue().local))
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
   /** How many connections have a vote. */
   public int size() {
     return votes.size();
@@ -135,6 +163,8 @@ public final class ObservedAddresses {
   private Verdict count(long connection, Vote vote, long nowMs) {
     Vote before = votes.get(connection);
     if (before != null && before.claimed.equals(vote.claimed)) {
+      votes.remove(connection); // so that it is the newest
+      votes.put(connection, vote);
       return Verdict.REPEATED;
     }
     if (before != null) {
@@ -191,7 +221,7 @@ public final class ObservedAddresses {
     return listeners.values().stream().anyMatch(local::isAt);
   }
 
-  private static IpPrefix groupOf(InetAddress ip) {
+  static IpPrefix groupOf(InetAddress ip) {
     return IpPrefix.of(ip, ip instanceof Inet4Address ? IP4_GROUP : IP6_GROUP);
   }
 
@@ -225,8 +255,8 @@ public final class ObservedAddresses {
           && transport.protocol() == other.transport.protocol();
     }
 
-    boolean isPublic() {
-      return address().scope() == AddressScope.PUBLIC
+    boolean isOutside(boolean withPrivate) {
+      return Port.isOutside(address(), withPrivate)
           && transport.port() != 0
           && !NAT64.contains(ip.ip());
     }

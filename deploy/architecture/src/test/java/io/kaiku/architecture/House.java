@@ -52,7 +52,7 @@ final class House {
     arrows.put("swarm", List.of("kernel"));
     arrows.put("reach", List.of("kernel"));
     arrows.put("netty", List.of("wire", "kernel"));
-    arrows.put("node", List.of("netty", "wire", "swarm", "reach", "kernel"));
+    arrows.put("node", List.of("netty", "wire", "swarm", "kernel"));
     for (String protocol : PROTOCOLS) {
       arrows.put(protocol + ".proto", List.of());
       arrows.put(protocol + ".core", List.of(protocol + ".proto", "kernel"));
@@ -69,7 +69,7 @@ final class House {
     List<String> belowStreams = List.of("node", "swarm", "reach", "kernel");
     arrows.put("traversal", belowStreams);
     arrows.put("streams", concat(PROTOCOLS, concat(List.of("traversal"), belowStreams)));
-    arrows.put("app", List.of("streams", "kernel"));
+    arrows.put("app", List.of("streams", "reach", "kernel"));
     arrows.put("app.bench.crowd", List.of("app", "node", "identify.actor", "kernel"));
     arrows.put("app.bench.floor", List.of("app", "wire", "kernel"));
     arrows.put("app.sim", List.of("app", "kademlia.core", "simkit", "kernel"));

@@ -91,7 +91,7 @@ public final class KademliaModule
 
   @Override
   protected boolean isServed() {
-    return settings.mode() == Mode.SERVER;
+    return settings.mode() != Mode.CLIENT;
   }
 
   @Override
@@ -138,6 +138,10 @@ public final class KademliaModule
 
   @Override
   protected Kademlia.Command whenSelfChanges(ProtocolContext context) {
+    if (settings.mode() == Mode.AUTO) {
+      boolean reached = context.self().isPublic() && context.self().verdicts().containsValue(true);
+      context.self().withhold(settings.protocol(), !reached);
+    }
     Contact own = contact(context.localPeer(), context.self().advertisedAddresses());
     boolean isStored = !own.addresses().isEmpty() && storesPeerRecords();
     return new Kademlia.Command.Own(own, isStored ? record(own, context) : Bytes.EMPTY);

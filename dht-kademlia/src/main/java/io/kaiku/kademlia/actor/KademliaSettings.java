@@ -38,6 +38,8 @@ public record KademliaSettings(
     OFF,
     /** It asks. */
     CLIENT,
+    /** It asks, and answers while others have shown that they can dial it. */
+    AUTO,
     /** It asks and answers. */
     SERVER
   }
@@ -87,10 +89,11 @@ public record KademliaSettings(
     return switch (name.toLowerCase(Locale.ROOT)) {
       case "off", "false" -> Mode.OFF; // HOCON may take it for a boolean
       case "client" -> Mode.CLIENT;
+      case "auto" -> Mode.AUTO;
       case "server" -> Mode.SERVER;
       default ->
           throw new IllegalArgumentException(
-              "kaiku.dht.mode is off, client or server, not " + name);
+              "kaiku.dht.mode is off, client, auto or server, not " + name);
     };
   }
 

@@ -272,6 +272,11 @@ final class GossipsubShell
   }
 
   @Override
+  public void rerouted(PeerId peer) {
+    driver.command(new GossipsubCommand.Greet(peer));
+  }
+
+  @Override
   public void violated(PeerId peer, MalformedException what) {
     tools.counters().count("malformed");
   }

@@ -117,6 +117,7 @@ public final class Gossipsub
       case GossipsubCommand.Configure(var topic, var config) -> configure(topic, config, nowMs);
       case GossipsubCommand.Subscribe(var topics) -> subscribe(topics, nowMs);
       case GossipsubCommand.Unsubscribe(var topics) -> unsubscribe(topics, nowMs);
+      case GossipsubCommand.Greet(var peer) -> greetAgain(peer);
       case GossipsubCommand.Retire() -> retire(nowMs);
       case GossipsubCommand.Publish publish -> publisher.publish(publish, nowMs);
       case GossipsubCommand.Resend resend -> publisher.resend(resend, nowMs);
@@ -322,6 +323,14 @@ public final class Gossipsub
         .announcement(
             subscriptions(joined(topic -> !isOpen(topic) && topic.config.access().mayKnow(peer))))
         .forEach(rpc -> context.outflow.send(peer, rpc));
+  }
+
+  private void greetAgain(PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    if (neighbour != null) {
+      neighbour.greeted = false;
+      greet(neighbour);
+    }
   }
 
   private List<Rpc> greeting() {

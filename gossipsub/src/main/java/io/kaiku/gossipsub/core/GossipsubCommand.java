@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.core;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /** What the local user asks of the router. */
@@ -60,6 +61,9 @@ public sealed interface GossipsubCommand {
    * @param ticket that of the event; one that is not waiting any more is ignored
    */
   record Judge(long ticket, Verdict verdict) implements GossipsubCommand {}
+
+  /** Tell a peer once more which topics we have joined. */
+  record Greet(PeerId peer) implements GossipsubCommand {}
 
   /** What becomes of a message (gossipsub v1.1, "Extended Validators"). */
   enum Verdict {

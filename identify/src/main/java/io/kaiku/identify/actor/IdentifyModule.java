@@ -5,11 +5,18 @@ import io.kaiku.identify.core.IdentifyEvent;
 import io.kaiku.identify.core.IdentifyEvent.Identified;
 import io.kaiku.identify.core.IdentifyExchange;
 import io.kaiku.identify.core.IdentifyMessage;
+import io.kaiku.identify.core.IdentifyReader;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.PeerHandle;
+import io.kaiku.node.carrier.Opening;
 import io.kaiku.node.carrier.Requests;
+import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -24,6 +31,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
@@ -43,6 +51,8 @@ public final class IdentifyModule
 
   /** Those who wait for what one of our peers hears of another. */
   private final Set<Waiter> waiting = ConcurrentHashMap.newKeySet();
+
+  private volatile BiConsumer<Connection, Multiaddr> observations = (way, address) -> {};
 
   private record Waiter(PeerId self, PeerId remote, CompletableFuture<Identified> answer) {}
 
@@ -83,6 +93,32 @@ public final class IdentifyModule
           waiting.remove(waiter);
           alarm.close();
         });
+  }
+
+  /** Says who hears as which address a remote peer sees us over a connection: a claim, no more. */
+  public void onObserved(BiConsumer<Connection, Multiaddr> listener) {
+    observations = listener;
+  }
+
+  /** Asks over one connection as which address the other side sees us there, and nothing else. */
+  public CompletionStage<Multiaddr> observedOver(Connection way, Alarms alarms) {
+    return way.openKnown(Identify.ID)
+        .thenCompose(
+            substream -> {
+              Opening opening = new Opening(substream, IdentifyReader.MAX_MESSAGE_BYTES);
+              var unused = opening.deadline(alarms, settings.requests().deadlineMs());
+              opening.outbound().onComplete();
+              return opening
+                  .hear(IdentifyModule::observedIn)
+                  .whenComplete((observed, cause) -> opening.reset(ErrorCode.NO_ERROR));
+            });
+  }
+
+  private static Multiaddr observedIn(Bytes message) throws MalformedException {
+    IdentifyReader reader = new IdentifyReader();
+    reader.add(message);
+    return Objects.requireNonNullElse(reader.result().observedAddress(), Multiaddr.EMPTY)
+        .withoutPeerId();
   }
 
   @Override
@@ -140,8 +176,8 @@ public final class IdentifyModule
       case IdentifyEvent.ObservedAs(var observer, long connection, Multiaddr address) ->
           context.swarm().peer(peer).stream()
               .flatMap(state -> state.connections().stream())
-              .filter(way -> way.id() == connection && !way.limited()) // a relay's says nothing
-              .forEach(way -> context.swarm().observed(way, address));
+              .filter(way -> way.id() == connection && !way.relayed()) // a relay's says nothing
+              .forEach(way -> observations.accept(way, address));
       case IdentifyEvent.Ignored(var liar, var cause) -> {
         String name = "identify.ignored." + cause.name().toLowerCase(Locale.ROOT);
         context.tools().counters().count(name);

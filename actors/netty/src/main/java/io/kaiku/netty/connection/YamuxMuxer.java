@@ -51,6 +51,10 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private final Traffic traffic;
   private final MuxedConnection owner;
   private final long keepAliveMs;
+
+  /** Of looks at it; who has vanished is noticed within three. */
+  private final long intervalMs;
+
   private final List<Bytes> parts = new ArrayList<>(0);
   private boolean reading;
   private boolean pumping;
@@ -67,6 +71,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private long receivedBefore = -1;
   private long sentBefore = -1;
   private long stuckBefore = -1;
+  private long stuckMs;
 
   YamuxMuxer(Pipe pipe, SecureChannel secure, Traffic traffic, MuxedConnection owner) {
     this.pipe = pipe;
@@ -77,11 +82,12 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     this.traffic = traffic;
     this.owner = owner;
     this.keepAliveMs = pipe.context().config().deadlines().keepAliveMs();
+    this.intervalMs = pipe.remote().scope().isFar() ? 1 + keepAliveMs * 22 / 100 : keepAliveMs;
   }
 
   /** Takes what came together with the end of the upgrade. */
   void begin(Bytes plaintext, ByteBuf ciphertext) {
-    check = pipe.after(keepAliveMs, this::checkLife);
+    check = pipe.after(intervalMs, this::checkLife);
     reading = true;
     session.receive(plaintext, System.nanoTime());
     drain();
@@ -393,9 +399,10 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     long sent = traffic.bytesOut.sum();
     long stuck = channel.bytesBeforeWritable();
     long waitingMs = TimeUnit.NANOSECONDS.toMillis(session.pingWaitingNanos(System.nanoTime()));
-    if (received == receivedBefore && waitingMs >= keepAliveMs / 2) {
+    stuckMs = stuck > 0 && stuck == stuckBefore && sent == sentBefore ? stuckMs + intervalMs : 0;
+    if (received == receivedBefore && waitingMs >= intervalMs / 2) {
       dead("no answer to a ping for " + waitingMs + " ms");
-    } else if (stuck > 0 && stuck == stuckBefore && sent == sentBefore) {
+    } else if (stuckMs >= keepAliveMs) {
       dead("it has taken no byte for " + keepAliveMs + " ms");
     } else {
       if (received == receivedBefore) {
@@ -405,7 +412,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       receivedBefore = received;
       sentBefore = sent;
       stuckBefore = stuck;
-      check = pipe.after(keepAliveMs, this::checkLife);
+      check = pipe.after(intervalMs, this::checkLife);
     }
   }
 

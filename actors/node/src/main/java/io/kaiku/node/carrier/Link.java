@@ -3,6 +3,7 @@ package io.kaiku.node.carrier;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.carrier.LinkCodec.LinkOp;
 import io.kaiku.node.carrier.LinkQueue.Pace;
 import org.jspecify.annotations.Nullable;
 
@@ -28,12 +29,27 @@ final class Link {
   /** What the peer has to confirm; null where it cannot, or nothing is open. */
   volatile @Nullable Receipts receipts;
 
+  /**
+   * How many bytes may be written and not confirmed, which are kept to be written again on another
+   * connection; 0 where nothing is kept.
+   */
+  volatile int window;
+
+  /** Whether its substream is being ended, for there is a better connection. */
+  volatile boolean moving;
+
+  /** Whether the next substream goes on where the last has stopped. */
+  boolean resuming;
+
+  /** What is larger than the window, and was not confirmed before the last substream ended. */
+  LinkOp.@Nullable Queue suspect;
+
   private int attempt;
   private int failures;
   private long openedAtMs;
   private boolean idle = true;
   private @Nullable Substream substream;
-  private @Nullable FrameWriter writer;
+  private volatile @Nullable FrameWriter writer;
 
   Link(PeerId peer, String protocol, LinkQueue queue) {
     this.peer = peer;
@@ -58,9 +74,21 @@ final class Link {
     writer.start();
   }
 
+  /** Whether it writes through a relay now. */
+  boolean isRelayed() {
+    return writer != null && substream != null && substream.connection().relayed();
+  }
+
+  /** Waits for a connection, as for a sign of life. */
+  void park() {
+    idle = true;
+  }
+
+  /** From any thread. */
   void wake() {
-    if (writer != null) {
-      writer.wake();
+    FrameWriter open = writer;
+    if (open != null) {
+      open.wake();
     }
   }
 
@@ -103,6 +131,10 @@ final class Link {
   /** Nothing is to be written any more, though the connection may live on. */
   void close() {
     begin();
+    reset();
+  }
+
+  void reset() {
     if (substream != null) {
       substream.reset(ErrorCode.NO_ERROR);
     }

@@ -5,6 +5,8 @@ import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.LinkCodec.LinkOp;
 import io.kaiku.node.carrier.LinkQueue.Pace;
@@ -16,9 +18,11 @@ import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,6 +36,11 @@ import org.jspecify.annotations.Nullable;
  * loses its least important and oldest messages, and slows nobody else. In: messages are handed to
  * the machine under credit. A substream that breaks is opened again, with back-off and at most a
  * few times, after which a sign of life from the peer is awaited.
+ *
+ * <p>A link moves from a relayed connection to a direct one: the old substream is ended and read
+ * before the new one begins, so order is kept. Across NATs and relays, where connections break as a
+ * matter of course, what a Kaiku peer has not confirmed is written again on the next one
+ * (docs/receipts.md).
  *
  * @param <M> the machine's messages
  */
@@ -47,6 +56,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   /** How long peers may take to read the last of what was written, in milliseconds. */
   private static final long READ_MS = 2_000;
+
+  /** A quarter of what relays let through a circuit, so that most of it is confirmed in time. */
+  private static final int LIMITED_WINDOW = 32 << 10;
 
   private final LinkConfig config;
   private final LinkCodec<M> codec;
@@ -112,6 +124,22 @@ public final class LinkCarrier<M> implements Carrier<M> {
       abandon(link);
     }
     inbound.forget(peer);
+  }
+
+  @Override
+  public boolean resumes(PeerId peer) {
+    Link link = links.get(peer);
+    return !stopped && link != null && link.window > 0;
+  }
+
+  @Override
+  public void connectedAgain(PeerId peer) {
+    Link link = links.get(peer);
+    if (link != null && link.resuming) {
+      signOfLife(peer);
+    } else if (link != null) {
+      moveIfDirect(link);
+    }
   }
 
   @Override
@@ -256,7 +284,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
             end -> {
               opened.remove(substream);
               Runnable dismissal = inbound.dismissal(link.peer);
-              host.step(() -> ended(link, attempt, dismissal));
+              host.step(() -> ended(link, attempt, end, dismissal));
             });
     host.step(() -> use(link, attempt, substream));
   }
@@ -267,19 +295,74 @@ public final class LinkCarrier<M> implements Carrier<M> {
       return;
     }
     counters().count("link.opened");
+    Connection way = substream.connection();
+    boolean keeps = confirms(substream.protocol()) && way.remoteAddress().scope().isFar();
+    link.window = !keeps ? 0 : way.limited() ? LIMITED_WINDOW : config.maxQueueBytes() / 2;
     if (confirms(substream.protocol())) {
       Receipts receipts = new Receipts();
       link.receipts = receipts;
-      substream.inbound().subscribe(new Chunks(bytes -> answered(link.peer, receipts, bytes)));
+      substream.inbound().subscribe(new Chunks(bytes -> answered(link, receipts, bytes)));
     } else {
       substream.inbound().subscribe(Chunks.none(substream));
     }
     host.mended(link.peer);
+    if (link.resuming) {
+      link.resuming = false;
+      link.queue.again(List.of(), nowMs());
+      host.rerouted(link.peer);
+    }
     link.opened(substream, () -> next(link), nowMs());
+    moveIfDirect(link);
+  }
+
+  /** js-libp2p does not end a substream that it has read. */
+  private void moveIfDirect(Link link) {
+    if (link.isRelayed()
+        && !link.moving
+        && preferred(link).filter(way -> !way.relayed()).isPresent()) {
+      link.moving = true;
+      link.finish();
+      host.stepLater(
+          READ_MS,
+          () -> {
+            if (link.moving) {
+              link.reset();
+            }
+          });
+    }
+  }
+
+  /** The machine hears nothing of it. What is too large for two circuits in a row is given up. */
+  private void resume(Link link) {
+    counters().count(link.moving ? "link.moved" : "link.resumed");
+    Receipts receipts = link.receipts;
+    List<LinkOp.Queue> unconfirmed =
+        new ArrayList<>(receipts == null ? List.of() : receipts.kept());
+    if (link.suspect != null && unconfirmed.remove(link.suspect)) {
+      lost(link.peer, link.suspect, Cause.OVERFLOW);
+    }
+    link.suspect =
+        unconfirmed.stream()
+            .filter(what -> what.framed().size() > link.window)
+            .findFirst()
+            .orElse(null);
+    link.receipts = null;
+    link.moving = false;
+    link.resuming = true;
+    link.queue.again(unconfirmed, nowMs());
+    open(link);
+  }
+
+  private Optional<Connection> preferred(Link link) {
+    return host.context().swarm().peer(link.peer).map(state -> state.connections().getFirst());
   }
 
   private void failed(Link link, int attempt, @Nullable Throwable cause) {
     if (stopped || !isCurrent(link, attempt)) {
+      return;
+    }
+    if (link.resuming && preferred(link).isEmpty()) {
+      link.park();
       return;
     }
     counters().count("link.open_failed");
@@ -292,12 +375,16 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * forgets what the peer has said when the next attempt begins, so the peer has to say it again:
    * it does when the substream on which it said it ends.
    */
-  private void ended(Link link, int attempt, Runnable dismissal) {
+  private void ended(Link link, int attempt, End end, Runnable dismissal) {
     if (stopped || !isCurrent(link, attempt)) {
       return;
     }
-    counters().count("link.broken");
     link.ended(nowMs());
+    if (link.moving || (link.window > 0 && end.by() == End.By.NETWORK)) {
+      resume(link);
+      return;
+    }
+    counters().count("link.broken");
     abandon(link);
     retry(
         link,
@@ -349,7 +436,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
       if (receipts != null && receipts.asks(false, nowMs)) {
         return QUESTION;
       }
-      LinkOp.Queue what = link.queue.poll(nowMs);
+      int window = link.window;
+      boolean full = window > 0 && receipts != null && receipts.keptBytes() >= window;
+      LinkOp.Queue what = full || link.moving ? null : link.queue.poll(nowMs);
       if (what == null) {
         return receipts != null && receipts.asks(true, nowMs) ? QUESTION : null;
       }
@@ -359,6 +448,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
         } else {
           receipts.wrote(what.key());
         }
+      }
+      if (window > 0 && receipts != null) {
+        receipts.keep(what);
       }
       return what.framed();
     } finally {
@@ -382,9 +474,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /** The peer answers each of our questions with a byte. */
-  private void answered(PeerId peer, Receipts receipts, Bytes bytes) {
+  private void answered(Link link, Receipts receipts, Bytes bytes) {
     List<Object> taken = receipts.answered(bytes.size(), nowMs());
-    tell(peer, taken.stream().map(CarrierEvent.Received::new).toList());
+    tell(link.peer, taken.stream().map(CarrierEvent.Received::new).toList());
+    if (link.window > 0) {
+      link.wake();
+    }
   }
 
   private void lost(PeerId peer, LinkOp.Queue what, Cause why) {

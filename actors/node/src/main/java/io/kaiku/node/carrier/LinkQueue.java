@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -103,6 +104,13 @@ final class LinkQueue {
     return null;
   }
 
+  /** Puts messages back before those that wait, and lets the time of all begin anew. */
+  synchronized void again(List<Queue> unconfirmed, long nowMs) {
+    List<Queue> all = new ArrayList<>(unconfirmed);
+    takeAll(all::add);
+    all.forEach(what -> offer(what, nowMs));
+  }
+
   /** Drops what waits under a key. */
   synchronized void cancel(Object key) {
     List<Entry> entries = byKey.get(key);
@@ -115,10 +123,14 @@ final class LinkQueue {
 
   /** Drops everything. */
   synchronized void clear(Cause cause) {
+    takeAll(what -> lost.accept(what, cause));
+  }
+
+  private void takeAll(Consumer<Queue> taker) {
     for (Deque<Entry> waiting : classes) {
       for (Entry entry : waiting) {
         if (entry.what != null) {
-          lost.accept(entry.what, cause);
+          taker.accept(entry.what);
         }
       }
       waiting.clear();

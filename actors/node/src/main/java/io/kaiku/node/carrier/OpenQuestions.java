@@ -4,7 +4,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.protocol.Carrier.Host;
 import io.kaiku.node.protocol.Registration;
@@ -22,11 +21,11 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class OpenQuestions<M> {
 
-  /** Reads a question that came over a connection; called on its thread. */
+  /** Reads a question that came on a substream; called on the thread of its connection. */
   @FunctionalInterface
   public interface Reader<M> {
     /** The question; what is malformed resets the substream. */
-    M read(Connection way, Bytes message) throws MalformedException;
+    M read(Substream substream, Bytes message) throws MalformedException;
   }
 
   private record Asking(Opening opening, CompletableFuture<Void> answered) {}
@@ -86,7 +85,7 @@ public final class OpenQuestions<M> {
       CompletableFuture<Void> answered,
       CompletableFuture<Void> heard) {
     try {
-      M question = reader.read(opening.connection(), bytes);
+      M question = reader.read(opening, bytes);
       ask(opening, question, answered, () -> heard.complete(null));
     } catch (MalformedException malformed) {
       opening.reset(ErrorCode.PROTOCOL_VIOLATION);
@@ -125,14 +124,8 @@ public final class OpenQuestions<M> {
   }
 
   /** Resets the substream when the deadline has passed, unless that is called off. */
-  public Registration endLater(Substream substream) {
-    Registration alarm =
-        host.context()
-            .tools()
-            .alarms()
-            .in(bounds.deadlineMs(), () -> substream.reset(ErrorCode.NO_ERROR));
-    substream.closed().thenAccept(end -> alarm.close());
-    return alarm;
+  public Registration endLater(Opening opening) {
+    return opening.deadline(host.context().tools().alarms(), bounds.deadlineMs());
   }
 
   /** Nobody is answered any more. */

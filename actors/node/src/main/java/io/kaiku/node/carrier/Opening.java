@@ -10,6 +10,8 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
+import io.kaiku.node.protocol.Alarms;
+import io.kaiku.node.protocol.Registration;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -38,6 +40,13 @@ public final class Opening implements Substream {
     substream.inbound().subscribe(reading);
   }
 
+  /** Resets it after so long, unless that is called off or it has ended. */
+  public Registration deadline(Alarms alarms, long inMs) {
+    Registration alarm = alarms.in(inMs, () -> reset(ErrorCode.NO_ERROR));
+    var unused = closed().thenRun(alarm::close);
+    return alarm;
+  }
+
   /** Sends a message. */
   public void say(Bytes message) {
     writing.say(Varint.delimited(message));
@@ -49,6 +58,27 @@ public final class Opening implements Substream {
    */
   public CompletionStage<Bytes> hear() {
     return reading.hear();
+  }
+
+  /** The same, decoded; what is malformed resets the substream. */
+  public <M> CompletionStage<M> hear(Decoder<M> decoder) {
+    return hear()
+        .thenCompose(
+            bytes -> {
+              try {
+                return CompletableFuture.completedFuture(decoder.decode(bytes));
+              } catch (MalformedException malformed) {
+                reset(ErrorCode.PROTOCOL_VIOLATION);
+                return CompletableFuture.failedFuture(malformed);
+              }
+            });
+  }
+
+  /** Reads a message. */
+  @FunctionalInterface
+  public interface Decoder<M> {
+    /** What the bytes say. */
+    M decode(Bytes message) throws MalformedException;
   }
 
   @Override

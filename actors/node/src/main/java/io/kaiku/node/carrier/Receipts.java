@@ -1,5 +1,6 @@
 package io.kaiku.node.carrier;
 
+import io.kaiku.node.carrier.LinkCodec.LinkOp;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -17,11 +18,17 @@ final class Receipts {
   private static final long MAX_PATIENCE_MS = 1_000;
   private static final long SLACK_MS = 200;
 
-  private record Question(List<Object> keys, long askedMs) {}
+  private record Question(List<Object> keys, int kept, long askedMs) {}
 
   private final Deque<Question> questions = new ArrayDeque<>();
   private List<Object> unasked = new ArrayList<>();
   private long heardMs;
+
+  /** What may have to be written again, and how much of it no question covers yet. */
+  private final Deque<LinkOp.Queue> kept = new ArrayDeque<>(0);
+
+  private int keptUnasked;
+  private long keptBytes;
 
   /** How long an answer takes while nothing else waits, or -1 before the first. */
   private long usualMs = -1;
@@ -31,19 +38,36 @@ final class Receipts {
     unasked.add(key);
   }
 
+  /** Something was written that is kept until it is confirmed. */
+  synchronized void keep(LinkOp.Queue what) {
+    kept.add(what);
+    keptUnasked++;
+    keptBytes += what.framed().size();
+  }
+
+  synchronized long keptBytes() {
+    return keptBytes;
+  }
+
+  /** What is kept, the oldest first. */
+  synchronized List<LinkOp.Queue> kept() {
+    return List.copyOf(kept);
+  }
+
   /**
    * Whether a question has to be written now, which counts as written then.
    *
    * @param idle whether nothing more waits to be written
    */
   synchronized boolean asks(boolean idle, long nowMs) {
-    if (unasked.isEmpty() || (!idle && unasked.size() < PER_QUESTION)) {
+    if (Math.max(unasked.size(), keptUnasked) < (idle ? 1 : PER_QUESTION)) {
       return false;
     }
     if (questions.isEmpty()) {
       heardMs = nowMs;
     }
-    questions.add(new Question(unasked, nowMs));
+    questions.add(new Question(unasked, keptUnasked, nowMs));
+    keptUnasked = 0;
     unasked = new ArrayList<>();
     return true;
   }
@@ -54,6 +78,9 @@ final class Receipts {
     for (int i = 0; i < count && !questions.isEmpty(); i++) {
       Question first = questions.remove();
       taken.addAll(first.keys());
+      for (int frame = 0; frame < first.kept(); frame++) {
+        keptBytes -= kept.remove().framed().size();
+      }
       if (questions.isEmpty()) {
         learn(nowMs - first.askedMs());
       }

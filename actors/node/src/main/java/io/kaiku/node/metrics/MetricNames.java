@@ -30,6 +30,8 @@ import io.kaiku.kernel.error.ErrorCode;
  *     <td>inbound substreams: answered {@code na}, or reset, by the configuration key of the limit</td></tr>
  * <tr><td>{@code dial.failed.*}, {@code dial.wrong_peer}</td><td>dials by kind of failure</td></tr>
  * <tr><td>{@code disconnect.*}</td><td>peers that a protocol gave up, by error code</td></tr>
+ * <tr><td>{@code punch.direct}, {@code .failed}, {@code .hopeless}, {@code .throttled}</td><td>attempts at hole punching</td></tr>
+ * <tr><td>{@code link.moved}, {@code link.resumed}</td><td>went on over a direct connection, or a new one, without loss</td></tr>
  * <tr><td>{@code observed.*}</td><td>claims as whom others see us, by verdict</td></tr>
  * <tr><td>{@code peer.not_identified}</td><td>a peer did not tell its protocols in time and was asked for ours</td></tr>
  * <tr><td>{@code child.replaced}</td><td>an actor of the tree was stopped by somebody else and replaced</td></tr>
@@ -119,6 +121,12 @@ public final class MetricNames {
 
   /** Gauge of the servers of the DHT that are known; tag {@code peer}. */
   public static final String DHT_SERVERS = "kaiku.dht.servers";
+
+  /**
+   * Gauge of how a peer is reached; tags {@code peer} and {@code what}: addresses_reached,
+   * addresses_unreached, relays_held, peers_relayed, and as a relay reservations and circuits.
+   */
+  public static final String REACH = "kaiku.reach";
 
   /** How long lookups in the DHT took, our own and those that fill the table. */
   public static final String DHT_LOOKUP = "kaiku.dht.lookup";

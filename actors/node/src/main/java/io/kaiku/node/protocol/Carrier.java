@@ -20,6 +20,17 @@ public interface Carrier<M> {
   /** The peer speaks the protocol and is connected; called before the machine hears of it. */
   default void peerUp(PeerId peer, PeerLink link) {}
 
+  /** A peer that is up has a further connection. */
+  default void connectedAgain(PeerId peer) {}
+
+  /**
+   * Whether it can go on without loss when the network has taken the last connection to a peer, and
+   * there is another soon. Then the peer is dialed, and stays up for the machine for some seconds.
+   */
+  default boolean resumes(PeerId peer) {
+    return false;
+  }
+
   /** The peer is gone; called before the machine hears of it. */
   default void peerDown(PeerId peer) {}
 
@@ -116,6 +127,9 @@ public interface Carrier<M> {
      * PeerUp. Only in the actor.
      */
     void mended(PeerId peer);
+
+    /** See {@link MachineShell#rerouted}. Only in the actor. */
+    default void rerouted(PeerId peer) {}
 
     /** Runs a step of the carrier in the actor. */
     void step(Runnable step);

@@ -11,6 +11,7 @@ import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.metrics.MachineMetrics;
@@ -74,15 +75,23 @@ public final class MachineActor<X, C, M, T, E>
   /** How long what a departed peer has left behind may take, in milliseconds. */
   private static final long DRAIN_MS = 5_000;
 
+  /** How long a peer is waited for whose carrier {@link Carrier#resumes}, and how often dialed. */
+  private static final long RESUME_MS = 15_000;
+
+  private static final long REDIAL_MS = 1_000;
+
   /**
    * A connected speaker of the protocol, its newest connection, and whether the machine counts on
    * it.
    */
   private static final class Up {
-    final long epoch;
     final PeerLink link;
+    long epoch;
     long newest;
     boolean told = true;
+
+    /** Whether it has lost its last connection, and is waited for. */
+    boolean away;
 
     Up(long epoch, PeerLink link, long newest) {
       this.epoch = epoch;
@@ -138,7 +147,7 @@ public final class MachineActor<X, C, M, T, E>
       Class<C> commands,
       ProtocolContext context,
       Supplier<Machine<C, M, T, E>> machine,
-      Carrier.Shared<M> parent,
+      Carrier<M> parent,
       Predicate<E> events) {
     return MachineActor.<C, C, M, T, E>create(
         commands,
@@ -177,6 +186,15 @@ public final class MachineActor<X, C, M, T, E>
                 return over;
               }
             });
+  }
+
+  /** The same for a machine that exchanges no messages. */
+  public static <C, T, E> Behavior<C> child(
+      Class<C> commands,
+      ProtocolContext context,
+      Supplier<Machine<C, Void, T, E>> machine,
+      Predicate<E> events) {
+    return child(commands, context, machine, new Carrier<>() {}, events);
   }
 
   private MachineActor(
@@ -261,11 +279,44 @@ public final class MachineActor<X, C, M, T, E>
     for (PeerState state : feed.drain()) {
       PeerId peer = state.peer();
       Up known = ups.get(peer);
+      if (known != null && isAwaited(state, known)) {
+        continue;
+      }
       Optional<String> protocol = state.connected() ? upBy(state) : Optional.empty();
       if (known != null && (protocol.isEmpty() || known.epoch != state.epoch())) {
         departs(peer, known);
       }
       protocol.ifPresent(best -> isThere(state, best));
+    }
+  }
+
+  /** Who is back is waited for until it has shown again what it speaks. */
+  private boolean isAwaited(PeerState state, Up known) {
+    PeerId peer = state.peer();
+    if (state.left().isPresent()) {
+      boolean wasAway = known.away;
+      known.away = state.left().get().by() == End.By.NETWORK && carrier.resumes(peer);
+      if (known.away && !wasAway) {
+        redial(peer, known, known.epoch, RESUME_MS);
+      }
+    }
+    if (known.away && state.connected() && upBy(state).isPresent()) {
+      known.away = false;
+      known.epoch = state.epoch();
+    }
+    return known.away;
+  }
+
+  private void redial(PeerId peer, Up known, long epoch, long leftMs) {
+    if (!known.away || known.epoch != epoch) {
+      return;
+    }
+    if (leftMs > 0) {
+      var unused = context.swarm().dial(peer);
+      after(REDIAL_MS, () -> redial(peer, known, epoch, leftMs - REDIAL_MS));
+    } else {
+      known.away = false;
+      departs(peer, known);
     }
   }
 
@@ -284,12 +335,16 @@ public final class MachineActor<X, C, M, T, E>
       run(new In.PeerUp<>(peer, link));
     } else if (newest > up.newest) {
       up.newest = newest;
+      carrier.connectedAgain(peer);
       shell.connectedAgain(peer);
     }
   }
 
   /** By which protocol id a connected peer is up for the machine; empty: it is not. */
   private Optional<String> upBy(PeerState state) {
+    if (shell.isForDirect() && state.connections().getFirst().relayed()) {
+      return Optional.empty();
+    }
     List<String> ours = shell.protocols();
     return state
         .bestOf(ours)
@@ -447,6 +502,11 @@ public final class MachineActor<X, C, M, T, E>
       up.told = true;
       run(new In.PeerUp<>(peer, up.link));
     }
+  }
+
+  @Override
+  public void rerouted(PeerId peer) {
+    shell.rerouted(peer);
   }
 
   @Override

@@ -84,6 +84,14 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
     return false;
   }
 
+  /** Whether peers that only relays lead to are not up for the machine. */
+  protected boolean isForDirect() {
+    return false;
+  }
+
+  /** An incarnation begins; called in the actor. */
+  protected void began(Life<C, M> life) {}
+
   @Override
   public final String name() {
     return name;
@@ -132,6 +140,7 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
           };
       changes = context.self().onChange(() -> host.step(tell));
       host.step(tell);
+      began(life);
     }
 
     @Override
@@ -152,6 +161,11 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
     @Override
     public boolean isForAll() {
       return MachineModule.this.isForAll();
+    }
+
+    @Override
+    public boolean isForDirect() {
+      return MachineModule.this.isForDirect();
     }
 
     @Override

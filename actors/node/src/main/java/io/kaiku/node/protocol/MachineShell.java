@@ -36,6 +36,14 @@ public interface MachineShell<X, C, M, T, E> {
     return false;
   }
 
+  /** Whether peers that only relays lead to are not up for the machine. */
+  default boolean isForDirect() {
+    return false;
+  }
+
+  /** Messages to a peer go on a new substream, and it may have forgotten those on the old one. */
+  default void rerouted(PeerId peer) {}
+
   /** The machine begins; called in the actor, after its carrier was started. */
   default void started(Carrier.Host<M> host) {}
 

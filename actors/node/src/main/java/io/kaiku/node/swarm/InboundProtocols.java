@@ -30,6 +30,7 @@ public final class InboundProtocols {
   private static final int MAX_PARKED = 256;
 
   private final Map<String, Slot> slots = new ConcurrentHashMap<>();
+  private final Set<String> withheld = ConcurrentHashMap.newKeySet();
   private final Tools tools;
   private final Runnable changed;
 
@@ -79,12 +80,21 @@ public final class InboundProtocols {
 
   /** Every id that is answered now, sorted. */
   public Set<String> ids() {
-    return new TreeSet<>(slots.keySet());
+    Set<String> ids = new TreeSet<>(slots.keySet());
+    ids.removeAll(withheld);
+    return ids;
+  }
+
+  /** Has an id count as not answered, or as answered again. */
+  void withhold(String protocol, boolean held) {
+    if (held ? withheld.add(protocol) : withheld.remove(protocol)) {
+      changed.run();
+    }
   }
 
   /** Whether an id is answered. */
   public boolean supports(String protocol) {
-    return slots.containsKey(protocol);
+    return slots.containsKey(protocol) && !withheld.contains(protocol);
   }
 
   /** Gives a negotiated substream to its handler. */

@@ -14,7 +14,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 
 /**
  * Who the local peer is and what it says of itself. Thread-safe; every answer is a snapshot. Lives
@@ -34,6 +36,7 @@ public final class LocalPeer {
   private final List<Runnable> wakes = new CopyOnWriteArrayList<>();
   private List<Multiaddr> confirmed = List.of();
   private List<Multiaddr> relayed = List.of();
+  private List<Multiaddr> mapped = List.of();
   private List<Multiaddr> guessed = List.of();
   private Map<Multiaddr, Boolean> verdicts = Map.of();
   private List<Multiaddr> recorded = List.of();
@@ -103,10 +106,32 @@ public final class LocalPeer {
         new LinkedHashSet<>(announced.isEmpty() ? listenAddresses() : announced);
     addresses.removeIf(address -> address.scope() == AddressScope.UNSPECIFIED);
     synchronized (this) {
+      addresses.addAll(mapped);
       addresses.addAll(confirmed);
       addresses.addAll(guessed);
     }
     return List.copyOf(addresses);
+  }
+
+  /** The addresses that a router passes on to us: those that are announced, or mapped. */
+  public synchronized List<Multiaddr> forwarded() {
+    return Stream.concat(announced.stream(), mapped.stream()).toList();
+  }
+
+  /**
+   * Whether strangers can dial us, as far as is known: we have a public address, of an interface or
+   * forwarded, which has not failed a test. One that is merely observed does not count, even if it
+   * has passed: tests come from hosts that we talk to, and many NATs let only those in.
+   */
+  public boolean isPublic() {
+    Map<Multiaddr, Boolean> tested = verdicts();
+    return Stream.concat(listenAddresses().stream(), forwarded().stream())
+        .filter(
+            at ->
+                at.scope() == AddressScope.PUBLIC
+                    || at.scope() == AddressScope.NAME
+                    || tested.containsKey(at))
+        .anyMatch(at -> tested.getOrDefault(at, true));
   }
 
   /** Every protocol id that we answer now, in a stable order. */
@@ -139,6 +164,11 @@ public final class LocalPeer {
     return () -> wakes.remove(wake);
   }
 
+  /** Stops or begins again to answer and advertise a protocol of a module. */
+  public void withhold(String protocol, boolean withheld) {
+    inbound.withhold(protocol, withheld);
+  }
+
   /** Who answers which protocol. */
   InboundProtocols inbound() {
     return inbound;
@@ -150,16 +180,17 @@ public final class LocalPeer {
     changed();
   }
 
-  /** Notices from now on when interfaces come or go. */
-  void watchInterfaces() {
+  /** Notices from now on when interfaces come or go, and says so to {@code moved}, too. */
+  void watchInterfaces(Runnable moved) {
     List<Multiaddr> before = listenAddresses();
     Runnable look =
         () -> {
           if (!stopped) {
             if (!listenAddresses().equals(before)) {
+              moved.run();
               changed();
             }
-            watchInterfaces();
+            watchInterfaces(moved);
           }
         };
     var unused = tools.alarms().in(LOOK_MS, look);
@@ -187,12 +218,37 @@ public final class LocalPeer {
     changed();
   }
 
+  /** The addresses at which relays lead to us. */
+  public synchronized List<Multiaddr> relayed() {
+    return relayed;
+  }
+
   /** Replaces the addresses at which relays lead to us. */
   public void relayed(List<Multiaddr> addresses) {
     synchronized (this) {
       relayed = addresses;
     }
     changed();
+  }
+
+  /** Replaces the addresses that the router has mapped to us at our request. */
+  public void mapped(List<Multiaddr> addresses) {
+    synchronized (this) {
+      mapped = addresses;
+    }
+    changed();
+  }
+
+  /** The addresses at which others have tried to reach us, and whether they could. */
+  public Map<Multiaddr, Boolean> verdicts() {
+    Map<Multiaddr, Boolean> current;
+    synchronized (this) {
+      current = new TreeMap<>(verdicts);
+    }
+    if (!current.isEmpty()) {
+      current.keySet().retainAll(candidates());
+    }
+    return current;
   }
 
   /** Replaces the addresses at which others have tried to reach us, and whether they could. */

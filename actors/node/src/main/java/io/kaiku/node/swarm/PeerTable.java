@@ -8,6 +8,7 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.limits.PrunerConfig;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -36,11 +37,13 @@ public final class PeerTable {
   /** What a peer is worth to who protects it. */
   private static final long PROTECTED = Long.MAX_VALUE;
 
-  private record Way(Connection connection, long openedAtMs) {}
+  private record Way(Connection connection, int merit, long openedAtMs) {}
 
-  /** Not limited by a relay if there is one, then the oldest. */
+  /** A direct one, else one that no relay limits; then that of most merit, then the oldest. */
   private static final Comparator<Way> PREFERENCE =
       Comparator.<Way, Boolean>comparing(way -> way.connection().limited())
+          .thenComparing(way -> way.connection().relayed())
+          .thenComparing(Way::merit, Comparator.reverseOrder())
           .thenComparing((one, other) -> Long.signum(one.openedAtMs() - other.openedAtMs()))
           .thenComparingLong(way -> way.connection().id());
 
@@ -61,6 +64,7 @@ public final class PeerTable {
   }
 
   private final PrunerConfig pruning;
+  private final DialPolicy policy;
 
   /** The longest connected first. */
   private final Map<PeerId, Remote> remotes = new LinkedHashMap<>();
@@ -76,16 +80,18 @@ public final class PeerTable {
   private boolean pruned;
 
   /** Creates a table without connections. */
-  public PeerTable(PrunerConfig pruning) {
+  public PeerTable(PrunerConfig pruning, DialPolicy policy) {
+    this.policy = policy;
     this.pruning = pruning;
   }
 
   /** Adds an open connection. */
   public void add(Connection connection, long nowMs) {
     PeerId peer = connection.remotePeer();
+    Way way = new Way(connection, policy.merit(connection.remoteAddress()), nowMs);
     synchronized (this) {
       Remote remote = remotes.computeIfAbsent(peer, first -> new Remote(++lastEpoch));
-      remote.ways.add(new Way(connection, nowMs));
+      remote.ways.add(way);
       remote.ways.sort(PREFERENCE);
       open++;
       changed(peer);
@@ -171,6 +177,15 @@ public final class PeerTable {
     return remotes.keySet().stream().map(peer -> state(peer, Optional.empty())).toList();
   }
 
+  /** The peers to which only a relay leads. */
+  synchronized List<PeerId> relayed() {
+    return remotes.values().stream()
+        .map(remote -> remote.ways.getFirst().connection())
+        .filter(Connection::relayed)
+        .map(Connection::remotePeer)
+        .toList();
+  }
+
   /** All open connections. */
   public synchronized List<Connection> connections() {
     return remotes.values().stream()
@@ -179,9 +194,7 @@ public final class PeerTable {
         .toList();
   }
 
-  /**
-   * The preferred connection to a peer: not limited by a relay if there is one, then the oldest.
-   */
+  /** The preferred connection to a peer: a direct one if there is one. */
   public synchronized Optional<Connection> preferred(PeerId peer) {
     Remote remote = remotes.get(peer);
     return remote == null ? Optional.empty() : Optional.of(remote.ways.getFirst().connection());

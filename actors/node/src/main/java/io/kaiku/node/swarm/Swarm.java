@@ -1,11 +1,17 @@
 package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Circuits;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Inbound;
+import io.kaiku.kernel.net.NameResolver;
+import io.kaiku.kernel.net.PendingDial;
+import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
@@ -18,10 +24,12 @@ import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.RefusedException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Connections, substreams and remote peers of one local peer. Thread-safe; nothing blocks: what
@@ -41,27 +49,47 @@ public final class Swarm {
 
   /**
    * Opens a negotiated substream, over an open connection or else after dialing the addresses that
-   * the peerstore knows. Fails with {@link SwarmException.OnlyLimited} if a relay limits the only
-   * way there is.
+   * the peerstore knows. If a relay limits the only way there is, it waits for the punch that is
+   * under way, and fails with {@link SwarmException.OnlyLimited} if no direct connection comes
+   * about.
    *
    * @param protocols from most to least wanted
    */
   public CompletionStage<Substream> open(PeerId peer, List<String> protocols) {
     Optional<Connection> way = hub.usable(peer);
     if (way.isEmpty()) {
-      return dial(peer)
-          .thenCompose(
-              open ->
-                  open.limited()
-                      ? CompletableFuture.failedFuture(new SwarmException.OnlyLimited(peer))
-                      : open(open, protocols));
+      return unlimited(peer).thenCompose(open -> open(open, protocols));
     }
     CompletionStage<Substream> first = open(way.get(), protocols);
     return first.exceptionallyCompose(
         cause ->
             SwarmException.causeOf(cause) instanceof TransportException.ConnectionClosed
-                ? dial(peer).thenCompose(open -> open(open, protocols))
+                ? unlimited(peer).thenCompose(open -> open(open, protocols))
                 : first);
+  }
+
+  private CompletionStage<Connection> unlimited(PeerId peer) {
+    return dial(peer)
+        .thenCompose(
+            way ->
+                way.limited()
+                    ? upgraded(peer).thenCompose(over -> dialDirect(peer))
+                    : CompletableFuture.completedFuture(way))
+        .thenCompose(
+            way ->
+                way.limited()
+                    ? CompletableFuture.failedFuture(new SwarmException.OnlyLimited(peer))
+                    : CompletableFuture.completedFuture(way));
+  }
+
+  /** Completes when no punch to a peer is under way, whatever came of it. */
+  public CompletionStage<?> upgraded(PeerId peer) {
+    return Objects.requireNonNull(hub.upgrades().get()).apply(peer);
+  }
+
+  /** Says who answers {@link #upgraded} from now on. */
+  public void upgradesBy(Function<PeerId, CompletionStage<?>> puncher) {
+    hub.upgrades().set(puncher);
   }
 
   /**
@@ -98,7 +126,7 @@ public final class Swarm {
 
   /** The open connection that is preferred, or a new one to an address that the peerstore knows. */
   public CompletionStage<Connection> dial(PeerId peer) {
-    return dial(Optional.of(peer), Optional.empty());
+    return dial(Optional.of(peer), Optional.empty(), false);
   }
 
   /**
@@ -106,7 +134,7 @@ public final class Swarm {
    * over an open connection if there is one.
    */
   public CompletionStage<Connection> dial(Multiaddr address) {
-    return dial(address.peerId(), Optional.of(address));
+    return dial(address.peerId(), Optional.of(address), !address.has(Protocol.P2P_CIRCUIT));
   }
 
   /**
@@ -122,20 +150,75 @@ public final class Swarm {
     return dialed.exceptionallyCompose(nobody -> first);
   }
 
-  /** Who is connected by a relay that limits us is dialed directly, if that is possible. */
-  private CompletionStage<Connection> dial(Optional<PeerId> peer, Optional<Multiaddr> address) {
-    Optional<Connection> open = peer.flatMap(hub::usable);
+  /**
+   * One more connection, made just as it is asked for, whatever is open or has failed before: for
+   * probes and punches. It is one of the swarm like any other.
+   */
+  public PendingDial dial(Dial dial) {
+    Optional<PendingDial> begun =
+        hub.transports().stream()
+            .filter(
+                one ->
+                    one.dials(dial.address())
+                        && mayDial(dial.address(), dial.expected().orElseThrow()))
+            .findFirst()
+            .map(transport -> transport.dial(dial));
+    record Taken(CompletionStage<Connection> connection, Optional<PendingDial> begun)
+        implements PendingDial {
+      @Override
+      public void cancel() {
+        begun.ifPresent(PendingDial::cancel);
+      }
+    }
+    return new Taken(
+        begun
+            .map(pending -> pending.connection().thenApply(hub.intake()::takeOutbound))
+            .orElseGet(
+                () ->
+                    CompletableFuture.failedFuture(
+                        new TransportException.Unsupported(dial.address()))),
+        begun);
+  }
+
+  /** A relayed connection is better than none, also for who wishes for a direct one. */
+  private CompletionStage<Connection> dial(
+      Optional<PeerId> peer, Optional<Multiaddr> address, boolean direct) {
+    var wish = new SwarmActor.Reach(peer, address, direct, new CompletableFuture<>());
+    Optional<Connection> open = hub.satisfying(wish);
     if (open.isPresent()) {
       return CompletableFuture.completedFuture(open.get());
     }
-    CompletionStage<Connection> dialed =
-        hub.ask(new SwarmActor.Reach(peer, address, new CompletableFuture<>()));
+    CompletionStage<Connection> dialed = hub.ask(wish);
     return dialed.exceptionallyCompose(
         cause ->
-            peer.flatMap(hub.table()::preferred)
-                .filter(way -> !way.isClosed())
+            peer.flatMap(hub::open)
                 .<CompletionStage<Connection>>map(CompletableFuture::completedFuture)
                 .orElse(dialed));
+  }
+
+  /** Dials the direct addresses of a relayed peer; if none answers, its relayed connection. */
+  public CompletionStage<Connection> dialDirect(PeerId peer) {
+    return dial(Optional.of(peer), Optional.empty(), true);
+  }
+
+  /** How tries have ended, and what was decided on that. */
+  public Beliefs beliefs() {
+    return hub.beliefs();
+  }
+
+  /** Looks up names in addresses. */
+  public NameResolver names() {
+    return hub.names();
+  }
+
+  /** STUN on the ports of QUIC; empty if this peer has no QUIC. */
+  public Optional<StunPorts> stunPorts() {
+    return hub.transports().stream().flatMap(one -> one.stunPorts().stream()).findFirst();
+  }
+
+  /** Whether packets with a short time to live can be sent on this machine. */
+  public boolean limitsHops() {
+    return hub.transports().stream().anyMatch(Transport::limitsHops);
   }
 
   /** What makes connections by way of relays; empty if this peer can have none. */
@@ -184,6 +267,11 @@ public final class Swarm {
     return hub.table().peer(peer);
   }
 
+  /** The connected peers to which only a relay leads. */
+  public List<PeerId> relayedPeers() {
+    return hub.table().relayed();
+  }
+
   /** All connected peers. */
   public List<PeerState> peers() {
     return hub.table().peers();
@@ -224,11 +312,6 @@ public final class Swarm {
   /** Changes who may connect and be dialed; connections to peers that are denied now are closed. */
   public void gate(Consumer<Gater> change) {
     hub.intake().gate(change);
-  }
-
-  /** Says as which address a remote peer sees us over a connection: a claim, never more. */
-  public void observed(Connection connection, Multiaddr address) {
-    hub.actor().accept(new SwarmActor.Observed(connection, address));
   }
 
   /**

@@ -19,8 +19,6 @@ import io.kaiku.node.SwarmConfig;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.reach.ObservedAddresses;
-import io.kaiku.reach.ObservedAddresses.Verdict;
 import io.kaiku.swarm.dial.AttemptError;
 import io.kaiku.swarm.dial.DialCommand;
 import io.kaiku.swarm.dial.DialEvent;
@@ -33,12 +31,10 @@ import io.kaiku.swarm.peers.Peerstore;
 import io.kaiku.swarm.peers.Provenance;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -51,10 +47,12 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Decides about connections: whom to dial and how, by the {@link Dialer}, which to give up when
- * there are too many, and at which address we say that we are. Its children are the remote peers.
+ * Decides about connections: whom to dial and how, by the {@link Dialer}, and which to give up when
+ * there are too many. Its children are the remote peers.
  *
  * <p>The connections themselves are in the {@link PeerTable}. A restarted swarm finds them there,
  * and has lost nothing but the dials that were under way, whose callers are told.
@@ -69,23 +67,26 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
    *
    * @param peer empty: whoever is at the address
    * @param address empty: one that the peerstore knows
+   * @param direct whether only a connection without a relay will do
    */
   record Reach(
-      Optional<PeerId> peer, Optional<Multiaddr> address, CompletableFuture<Connection> answer)
+      Optional<PeerId> peer,
+      Optional<Multiaddr> address,
+      boolean direct,
+      CompletableFuture<Connection> answer)
       implements Command {
     String target() {
       return address.map(Multiaddr::toString).orElseGet(() -> peer.orElseThrow().toString());
     }
   }
 
-  /** A remote peer says as whom it sees us. */
-  record Observed(Connection connection, Multiaddr address) implements Command {}
-
   /**
    * Something to be done in the incarnation that has begun it, and in none after it, whose tickets
    * and attempts have the numbers of others.
    */
   private record Step(SwarmActor life, Runnable step) implements Command {}
+
+  private static final Logger LOG = LoggerFactory.getLogger(SwarmActor.class);
 
   private final SwarmHub hub;
   private final SupervisorStrategy restart;
@@ -100,11 +101,6 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   private final Map<Long, PendingDial> attempts = new HashMap<>();
   private final Map<Long, Connection> established = new HashMap<>();
   private long tickets;
-
-  private final ObservedAddresses observed;
-
-  /** The connections whose end matters to what they have claimed, however often they did. */
-  private final Set<Long> observers = new HashSet<>();
 
   /**
    * The behavior of one incarnation.
@@ -127,8 +123,10 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     this.timers = timers;
     this.self = actor.getSelf();
     SwarmConfig config = hub.settings().config().swarm();
-    this.dialer = new Dialer(hub.self().id(), config.dial());
-    this.observed = new ObservedAddresses(config.minObservers());
+    this.dialer =
+        new Dialer(hub.self().id(), config.dial(), hub.settings().dialing(), hub.beliefs());
+    timers.startTimerWithFixedDelay(new Step(this, hub::noteBeliefs), Duration.ofMinutes(1));
+
     timers.startTimerWithFixedDelay(new Step(this, this::tidy), config.connections().silence());
     hub.asked().forEach(self::tell);
     this.feed = hub.table().feed(() -> step(this::peersChanged));
@@ -138,7 +136,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   public Behavior<Command> onMessage(Command command) {
     switch (command) {
       case Reach wish -> reach(wish);
-      case Observed(Connection connection, Multiaddr address) -> observed(connection, address);
+
       case Step(SwarmActor life, Runnable step) -> {
         if (life == this) {
           step.run();
@@ -168,37 +166,13 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   }
 
   private void tidy() {
-    announce();
+
     hub.intake().showLimits();
     hub.tools().counters().count("connection.pruned", hub.table().prune(nowMs()));
   }
 
   private long nowMs() {
     return hub.tools().clock().nowMs();
-  }
-
-  // As whom others see us, and which of that we believe and say.
-
-  private void observed(Connection by, Multiaddr address) {
-    observed.listeners(hub.self().listenAddresses());
-    Verdict verdict =
-        observed.observe(by.id(), by.remoteAddress(), by.facts().localAddress(), address, nowMs());
-    hub.tools().counters().count("observed." + verdict);
-    if (verdict == Verdict.COUNTED) {
-      announce();
-      if (observers.add(by.id())) {
-        var unused = by.closed().thenAccept(end -> step(() -> unobserved(by.id())));
-      }
-    }
-  }
-
-  private void unobserved(long connection) {
-    observers.remove(connection);
-    observed.closed(connection, nowMs());
-  }
-
-  private void announce() {
-    hub.self().observed(observed.advertised(nowMs()), List.of());
   }
 
   // Remote peers.
@@ -244,7 +218,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
 
   private void reach(Reach wish) {
     // A dial may have ended after this one was asked for, so there may be a connection by now.
-    Optional<Connection> open = wish.peer().flatMap(hub::usable);
+    Optional<Connection> open = hub.satisfying(wish);
     if (open.isPresent()) {
       wish.answer().complete(open.get());
       return;
@@ -275,7 +249,11 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
                     new DialCommand.Dial(
                         ticket,
                         new Target.Peer(peer),
-                        peerstore.addresses(peer, nowMs).stream()
+                        hub
+                            .settings()
+                            .dialing()
+                            .resolve(peer, peerstore.addresses(peer, nowMs))
+                            .stream()
                             .filter(one -> !relayed || one.scope() != AddressScope.RELAYED)
                             .toList(),
                         peerstore.ownAddresses(peer, nowMs),
@@ -295,7 +273,8 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     run(
         new In.PeerUp<>(
             way.remotePeer(),
-            new PeerLink(way.direction(), "", way.limited(), way.remoteAddress())));
+            new PeerLink(
+                way.direction(), "", way.limited() || way.relayed(), way.remoteAddress())));
   }
 
   /** Tells the dialer something when it has done what it is doing; from any thread. */
@@ -395,6 +374,13 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
       later(new DialCommand.AttemptFailed(attempt, error, detail, actual));
       return;
     }
+    if (LOG.isDebugEnabled()) {
+      expected.stream()
+          .flatMap(peer -> hub.beliefs().why(peer).reversed().stream())
+          .filter(decision -> decision.what().contains(address + " "))
+          .findFirst()
+          .ifPresent(decision -> LOG.debug("to reach {}, {}", expected.get(), decision));
+    }
     Dial to = Dial.to(address);
     PendingDial pending = transport.get().dial(expected.map(to::expecting).orElse(to));
     attempts.put(attempt, pending);
@@ -419,7 +405,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
 
   /** Who refuses us may be gone before the peerstore hears of it from the table. */
   private static void remember(Peerstore store, Connection connection, long nowMs) {
-    if (!connection.limited()) {
+    if (!connection.relayed()) {
       Multiaddr there = connection.remoteAddress();
       store.add(connection.remotePeer(), List.of(there), Provenance.CONNECTION, nowMs);
     }
@@ -434,6 +420,8 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
           case TransportException.NoCommonSecurity refused -> AttemptError.HANDSHAKE;
           case TransportException.Unsupported unknown -> AttemptError.UNSUPPORTED;
           case SwarmException.NotAllowed refused -> AttemptError.NOT_ALLOWED;
+          case TransportException.Refused refused when refused.hasNoRoute() ->
+              AttemptError.NO_ROUTE;
           default -> AttemptError.UNREACHABLE;
         };
     String detail =

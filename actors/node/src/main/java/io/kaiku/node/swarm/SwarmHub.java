@@ -1,7 +1,8 @@
 package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.belief.Beliefs;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Circuits;
@@ -15,6 +16,7 @@ import io.kaiku.node.PeerSettings;
 import io.kaiku.node.TransportFactory.Transports;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.protocol.Tools;
@@ -28,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -45,6 +48,8 @@ import java.util.function.ToLongFunction;
  * @param names looks names up
  * @param circuits makes connections by way of relays
  * @param peerstore knows addresses
+ * @param beliefs how tries have ended
+ * @param upgrades says when a punch that is under way to a peer is over
  * @param actor reaches the swarm actor, whichever holds its place
  * @param asked dials that are not answered yet
  * @param dialed takes how long dials took, in nanoseconds
@@ -60,6 +65,8 @@ public record SwarmHub(
     NameResolver names,
     Optional<Circuits> circuits,
     Peerbook peerstore,
+    Beliefs beliefs,
+    AtomicReference<Function<PeerId, CompletionStage<?>>> upgrades,
     Consumer<SwarmActor.Command> actor,
     Set<SwarmActor.Reach> asked,
     LongConsumer dialed,
@@ -74,13 +81,15 @@ public record SwarmHub(
     PeerConfig config = settings.config();
     LocalPeer self = new LocalPeer(settings.identity(), config.network(), config.announce(), tools);
     settings.modules().forEach(module -> self.inbound().reserve(module.name(), module.protocols()));
-    PeerTable table = new PeerTable(config.swarm().connections());
+    PeerTable table = new PeerTable(config.swarm().connections(), settings.dialing());
     Intake intake = new Intake(self, config.swarm().access(), table, tools);
     Transports transports =
         settings
             .transports()
             .create(
                 settings.identity(), config.network(), config.swarm().access().membership()::keys);
+    Beliefs beliefs = new Beliefs();
+    tools.notes().forEach(beliefs::recall);
     return new SwarmHub(
         settings,
         tools,
@@ -91,6 +100,8 @@ public record SwarmHub(
         transports.names(),
         settings.transports().circuits(settings.identity(), config.network()),
         peerstore,
+        beliefs,
+        new AtomicReference<>(CompletableFuture::completedFuture),
         actor,
         ConcurrentHashMap.newKeySet(),
         Metrics.timer(MetricNames.DIAL, Map.of("outcome", "connected")),
@@ -104,10 +115,19 @@ public record SwarmHub(
 
   /** An open connection on which anything may be opened, so that none has to be dialed. */
   Optional<Connection> usable(PeerId peer) {
-    return table
-        .preferred(peer)
-        .filter(way -> !intake.isClosed() && !way.limited())
-        .filter(way -> !way.isClosed());
+    return open(peer).filter(way -> !way.limited());
+  }
+
+  /** An open connection that is what somebody wishes for. */
+  Optional<Connection> satisfying(SwarmActor.Reach wish) {
+    return wish.peer()
+        .flatMap(this::open)
+        .filter(way -> !wish.direct() || !(way.relayed() || way.limited()));
+  }
+
+  /** The preferred connection, unless it or this peer is closing. */
+  Optional<Connection> open(PeerId peer) {
+    return table.preferred(peer).filter(way -> !intake.isClosed() && !way.isClosed());
   }
 
   /**
@@ -150,7 +170,7 @@ public record SwarmHub(
     for (Multiaddr address : settings.config().listen()) {
       bound = bound.thenCompose(before -> bind(address)).thenAccept(self::listening);
     }
-    return bound.thenRun(self::watchInterfaces);
+    return bound.thenRun(() -> self.watchInterfaces(beliefs::doubt));
   }
 
   private CompletionStage<Listener> bind(Multiaddr address) {
@@ -195,10 +215,7 @@ public record SwarmHub(
 
   /** Closes every connection and every transport, first those that others carry; never fails. */
   public CompletionStage<Void> closeAll() {
-    List<Connection> relayed =
-        table.connections().stream()
-            .filter(way -> way.remoteAddress().has(Protocol.P2P_CIRCUIT))
-            .toList();
+    List<Connection> relayed = table.connections().stream().filter(Connection::relayed).toList();
     relayed.forEach(SwarmHub::close);
     return all(relayed, Connection::closed)
         .thenCompose(
@@ -213,8 +230,25 @@ public record SwarmHub(
     connection.close(ErrorCode.SHUTDOWN, "the peer is stopping");
   }
 
+  /** Keeps the beliefs for the next life of the peer, if it has a data folder. */
+  void noteBeliefs() {
+    Notes notes = tools.notes();
+    if (!notes.equals(Notes.NONE)) {
+      Map<Bytes, Bytes> changed = beliefs.notes();
+      notes.forEach(
+          (subject, note) -> {
+            if (!changed.containsKey(subject)) {
+              notes.remove(subject);
+            }
+            changed.remove(subject, note);
+          });
+      changed.forEach(notes::put);
+    }
+  }
+
   /** Fails whatever is asked and not yet answered: the peer has ended. */
   public void ended() {
+    noteBeliefs();
     peerstore.close();
     for (SwarmActor.Reach pending : asked) {
       pending.answer().completeExceptionally(new SwarmException.Interrupted("a dial"));

@@ -38,7 +38,7 @@ class LocalPeerTest {
     var listener = new AllInterfaces();
     listener.addresses.add(Multiaddr.of("/ip4/10.0.0.1/tcp/4001"));
     peer.listening(listener);
-    peer.watchInterfaces();
+    peer.watchInterfaces(() -> {});
     var changes = new AtomicInteger();
     peer.onChange(changes::incrementAndGet);
 

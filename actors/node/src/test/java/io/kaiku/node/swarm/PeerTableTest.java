@@ -11,6 +11,7 @@ import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.StubConnection;
+import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.limits.PrunerConfig;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +26,9 @@ class PeerTableTest {
   private static final Identity BOB = Keys.of(2);
 
   private final PeerTable table =
-      new PeerTable(new PrunerConfig(2, 4, Duration.ofSeconds(20), Duration.ofSeconds(10)));
+      new PeerTable(
+          new PrunerConfig(2, 4, Duration.ofSeconds(20), Duration.ofSeconds(10)),
+          DialPolicy.DEFAULT);
   private final AtomicInteger wakes = new AtomicInteger();
   private int peers = 10;
 

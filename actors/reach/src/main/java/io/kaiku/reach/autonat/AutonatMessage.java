@@ -15,7 +15,10 @@ import io.kaiku.reach.proto.DialResponse;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What is said when a peer asks another to dial it (libp2p specs: autonat/autonat-v2.md). */
+/**
+ * What is said when a peer asks another to dial it (libp2p specs: autonat/autonat-v2.md); {@link
+ * AutonatV1} writes the same in the first version.
+ */
 public sealed interface AutonatMessage {
   /** On which is asked. */
   String REQUEST = "/libp2p/autonat/2/dial-request";
@@ -35,6 +38,12 @@ public sealed interface AutonatMessage {
    * @param nonce by which the one who dials is known
    */
   record Request(List<Multiaddr> addresses, long nonce) implements AutonatMessage {}
+
+  /** Dial me at all of these addresses of my host: the question of the first version. */
+  record AnyOf(List<Multiaddr> addresses) implements AutonatMessage {}
+
+  /** You were reached there: the good answer of the first version. */
+  record ReachedAt(Multiaddr address) implements AutonatMessage {}
 
   /** First show that you do not have somebody else dialed for nothing: send so many bytes. */
   record DataWanted(int index, long bytes) implements AutonatMessage {}
@@ -106,7 +115,7 @@ public sealed interface AutonatMessage {
                   .setStatus(outcome.status)
                   .setAddrIdx(index)
                   .setDialStatus(outcome.dialStatus));
-      case Paid paid -> throw new IllegalStateException("nothing of it is on the wire: " + paid);
+      default -> throw new IllegalStateException("it is no message of AutoNAT v2: " + this);
     }
     return ProtoBytes.encode(message.build());
   }
@@ -137,7 +146,7 @@ public sealed interface AutonatMessage {
   }
 
   /** Empty stands for one that we do not understand, so that the others keep their index. */
-  private static Multiaddr known(Bytes address) {
+  static Multiaddr known(Bytes address) {
     try {
       return Multiaddr.fromBytes(address);
     } catch (MalformedException unknown) {
@@ -184,10 +193,7 @@ public sealed interface AutonatMessage {
                 3, ProtoLimits.message("DialDataRequest").maxBytes(64).scalar(1).scalar(2).build())
             .nested(
                 4,
-                ProtoLimits.message("DialDataResponse")
-                    .maxBytes(MAX_BYTES)
-                    .bytes(1, MAX_BYTES)
-                    .build())
+                ProtoLimits.message("DialDataResponse").maxBytes(MAX_BYTES).bytes(1, 4_096).build())
             .build();
 
     static final ProtoLimits DIAL_BACK =

@@ -1,22 +1,25 @@
 package io.kaiku.reach.autonat;
 
-import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.reach.Port;
 import io.kaiku.reach.autonat.AutonatMessage.DataWanted;
 import io.kaiku.reach.autonat.AutonatMessage.Outcome;
 import io.kaiku.reach.autonat.AutonatMessage.Paid;
 import io.kaiku.reach.autonat.AutonatMessage.Request;
 import io.kaiku.reach.autonat.AutonatMessage.Response;
 import java.net.InetAddress;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 
 /**
@@ -30,21 +33,29 @@ public final class DialBacks
   private static final int LEAST_BYTES = 30_000;
   private static final int MOST_BYTES = 100_000;
 
+  /** Addresses that are dialed for one question of the first version. */
+  private static final int MOST_AT_ONCE = 4;
+
   /**
    * What is granted.
    *
    * @param perMinute dials a minute
    * @param perPeer of these, for one peer
-   * @param atOnce dials at a time
+   * @param atOnce questions of one peer that are dialed for at a time
    * @param isLocal whether private addresses are dialed, too
    */
   public record Grants(int perMinute, int perPeer, int atOnce, boolean isLocal) {}
 
-  /** Dial this, and say the nonce to whoever answers; to be answered by {@link Dialed}. */
-  public record Dial(long question, int index, PeerId peer, Multiaddr address, long nonce) {}
+  /**
+   * Dial these; to be answered by {@link Dialed}.
+   *
+   * @param nonce to say at the one address of the second version; empty in the first
+   */
+  public record Dial(
+      long question, int index, PeerId peer, List<Multiaddr> addresses, OptionalLong nonce) {}
 
   /** What came of a {@link Dial}. */
-  public record Dialed(long question, int index, Outcome outcome) {}
+  public record Dialed(long question, AutonatMessage answer) {}
 
   private final Grants grants;
   private final RandomGenerator random;
@@ -54,9 +65,9 @@ public final class DialBacks
   /** Dials that have to be paid first, the newest of them. */
   private final Map<Long, Dial> unpaid = new LinkedHashMap<>();
 
+  private final Map<Long, PeerId> dialing = new LinkedHashMap<>();
   private long minuteBeganMs;
   private int thisMinute;
-  private int dialing;
 
   /** Nobody has asked yet. */
   public DialBacks(Grants grants, RandomGenerator random, long nowMs) {
@@ -76,18 +87,20 @@ public final class DialBacks
         switch (wish) {
           case Request(var addresses, long nonce) ->
               asked(from, question, addresses, nonce, nowMs, out);
+          case AutonatMessage.AnyOf(var addresses) ->
+              askedForAny(from, question, addresses, nowMs, out);
           case Paid(long before) -> {
             Dial paid = unpaid.remove(before);
             if (paid != null) {
-              dial(new Dial(question, paid.index(), from, paid.address(), paid.nonce()), out);
+              dial(new Dial(question, paid.index(), from, paid.addresses(), paid.nonce()), out);
             }
           }
           default -> out.reply(question, new Response(Outcome.FAILED, 0));
         }
       }
-      case In.Do<Dialed, AutonatMessage, Void>(Dialed(long question, int index, var outcome)) -> {
-        dialing--;
-        out.reply(question, new Response(outcome, index));
+      case In.Do<Dialed, AutonatMessage, Void>(Dialed(long question, var answer)) -> {
+        dialing.remove(question);
+        out.reply(question, answer);
       }
       case In.Received<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
       case In.Fired<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
@@ -111,7 +124,7 @@ public final class DialBacks
     for (int index = 0; index < addresses.size(); index++) {
       Multiaddr address = addresses.get(index);
       if (isDialed(address)) {
-        Dial dial = new Dial(question, index, from, address, nonce);
+        Dial dial = new Dial(question, index, from, List.of(address), OptionalLong.of(nonce));
         if (address.ip().equals(connected.getOrDefault(from, Optional.empty()))) {
           dial(dial, out);
         } else {
@@ -125,6 +138,25 @@ public final class DialBacks
       }
     }
     out.reply(question, new Response(Outcome.REFUSED, 0));
+  }
+
+  private void askedForAny(
+      PeerId from,
+      long question,
+      List<Multiaddr> addresses,
+      long nowMs,
+      Outbox<AutonatMessage, Void, Dial> out) {
+    List<Multiaddr> dialed =
+        addresses.stream()
+            .filter(at -> isDialed(at) && at.ip().equals(connected.get(from)))
+            .sorted(Comparator.comparing(at -> Port.Kind.of(at).isEmpty()))
+            .limit(MOST_AT_ONCE)
+            .toList();
+    if (!dialed.isEmpty() && mayAsk(from, nowMs)) {
+      dial(new Dial(question, 0, from, dialed, OptionalLong.empty()), out);
+    } else {
+      out.reply(question, new Response(Outcome.REFUSED, 0));
+    }
   }
 
   private boolean mayAsk(PeerId peer, long nowMs) {
@@ -144,17 +176,15 @@ public final class DialBacks
 
   /** An address of a name would be another one by the time that it is dialed. */
   private boolean isDialed(Multiaddr address) {
-    AddressScope scope = address.scope();
-    boolean near = scope == AddressScope.PRIVATE || scope == AddressScope.LOOPBACK;
-    return (scope == AddressScope.PUBLIC || (grants.isLocal() && near))
+    return Port.isOutside(address, grants.isLocal())
         && (address.has(Protocol.TCP) || address.has(Protocol.QUIC_V1));
   }
 
   private void dial(Dial dial, Outbox<AutonatMessage, Void, Dial> out) {
-    if (dialing >= grants.atOnce()) {
+    if (Collections.frequency(dialing.values(), dial.peer()) >= grants.atOnce()) {
       out.reply(dial.question(), new Response(Outcome.REJECTED, 0));
     } else {
-      dialing++;
+      dialing.put(dial.question(), dial.peer());
       out.emit(dial);
     }
   }

@@ -39,6 +39,9 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
       CircuitLimit limit,
       Set<PeerId> trusted) {}
 
+  /** How many reservations and circuits a relay has. */
+  public record Load(int reservations, int circuits) {}
+
   private record Circuit(PeerId from, PeerId to, long question, CircuitLimit limit) {
     boolean has(PeerId peer) {
       return from.equals(peer) || to.equals(peer);
@@ -61,6 +64,11 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
   public RelayService(PeerId self, Grants grants) {
     this.self = self;
     this.grants = grants;
+  }
+
+  /** What it has now. */
+  public Load load() {
+    return new Load(reservations.size(), circuits.size());
   }
 
   @Override

@@ -1,38 +1,55 @@
 package io.kaiku.reach.relay;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.belief.Beliefs;
+import io.kaiku.kernel.belief.Beliefs.Question;
+import io.kaiku.kernel.belief.Beliefs.Subject;
+import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
+import java.time.Duration;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
- * Keeps us within reach of others through relays: has a reservation with each, renews it before it
- * ends, and asks again when it is refused or lost (libp2p specs: relay/circuit-v2.md).
+ * Keeps us within reach of others through relays (libp2p specs: relay/circuit-v2.md): has a
+ * reservation with each that is named, and with the likeliest of those that are found; renews them
+ * before they end, and asks again, or elsewhere, when one is refused or lost.
  */
 public final class Reservations
-    implements Machine<Reservations.Keep, RelayMessage, Reservations.Timer, Reservations.Event> {
-
+    implements Machine<Reservations.Command, RelayMessage, Reservations.Timer, Reservations.Event> {
   /** A connection that broke is made anew at once, for others may be on their way. */
   private static final long AT_ONCE_MS = 500;
 
   private static final long FIRST_PAUSE_MS = 5_000;
   private static final long LONGEST_PAUSE_MS = 300_000;
-  private static final long SOONEST_RENEWAL_MS = 30_000;
+  private static final long SOONEST_RENEWAL_MS = 5_000;
   private static final long LATEST_RENEWAL_MS = 1_800_000;
 
-  /** Have reservations with these relays, and no others. */
-  public record Keep(List<PeerId> relays) {}
+  /** What the machine is told. */
+  public sealed interface Command {}
 
-  /**
-   * It is time to ask a relay again.
-   *
-   * @param attempt the one that the timer was set for
-   */
-  public record Timer(PeerId relay, long attempt) {}
+  /** Have reservations with these relays, and with found ones until there are {@code least}. */
+  public record Keep(List<PeerId> relays, int least) implements Command {}
+
+  /** A connected peer says that it is a relay. */
+  public record Found(PeerId relay) implements Command {}
+
+  /** Its timers. */
+  public sealed interface Timer {}
+
+  /** It is time to ask the relay again that is still at this turn. */
+  private record Again(long turn) implements Timer {}
+
+  private record SearchDue() implements Timer {}
 
   /** What has become of a reservation. */
   public sealed interface Event {
@@ -44,127 +61,222 @@ public final class Reservations
 
     /** The relay has none for us, or cannot be reached. */
     record Refused(PeerId relay, String why) implements Event {}
+
+    /** The connected relays are too few: meet other peers. */
+    record Search() implements Event {}
   }
 
   private static final class Relay {
-    boolean up;
+    final PeerId peer;
     boolean held;
-    long attempt;
+
+    /** Whether it is dialed or asked now, and whether it is left alone. */
+    boolean tried;
+
+    boolean resting;
+
+    /** Names its newest question or timer. */
+    long turn;
+
+    long askedMs;
     long pauseMs = FIRST_PAUSE_MS;
-  }
 
-  private final Map<PeerId, Relay> relays = new LinkedHashMap<>();
-  private final Map<Long, PeerId> asked = new LinkedHashMap<>();
-  private long exchanges;
-
-  @Override
-  public void handle(
-      In<Keep, RelayMessage, Timer> in, long nowMs, Outbox<RelayMessage, Timer, Event> out) {
-    switch (in) {
-      case In.Do<Keep, RelayMessage, Timer>(Keep(var wanted)) -> keep(wanted, out);
-      case In.PeerUp<Keep, RelayMessage, Timer>(PeerId peer, var link) -> {
-        Relay relay = relays.get(peer);
-        if (relay != null && !relay.up) {
-          relay.up = true;
-          tryNow(peer, relay, out);
-        }
-      }
-      case In.PeerDown<Keep, RelayMessage, Timer>(PeerId peer) -> {
-        Relay relay = relays.get(peer);
-        if (relay != null) {
-          relay.up = false;
-          lost(peer, relay, out);
-          later(peer, relay, AT_ONCE_MS, out);
-        }
-      }
-      case In.Fired<Keep, RelayMessage, Timer>(Timer(PeerId peer, long attempt)) -> {
-        Relay relay = relays.get(peer);
-        if (relay != null && relay.attempt == attempt) {
-          tryNow(peer, relay, out);
-        }
-      }
-      case In.Unreachable<Keep, RelayMessage, Timer>(PeerId peer, var why) ->
-          failed(peer, why.detail(), out);
-      case In.Answered<Keep, RelayMessage, Timer>(long exchange, RelayMessage answer) -> {
-        PeerId peer = asked.remove(exchange);
-        if (peer != null) {
-          answered(peer, answer, out);
-        }
-      }
-      case In.Failed<Keep, RelayMessage, Timer>(long exchange, var why) -> {
-        PeerId peer = asked.remove(exchange);
-        if (peer != null) {
-          failed(peer, why.detail(), out);
-        }
-      }
-      case In.Received<Keep, RelayMessage, Timer> other -> throw other.unexpected();
-      case In.Asked<Keep, RelayMessage, Timer> other -> throw other.unexpected();
+    Relay(PeerId peer) {
+      this.peer = peer;
     }
   }
 
-  private void keep(List<PeerId> wanted, Outbox<RelayMessage, Timer, Event> out) {
-    relays.forEach(
-        (peer, relay) -> {
-          if (!wanted.contains(peer)) {
-            lost(peer, relay, out);
-          }
-        });
-    relays.keySet().retainAll(wanted);
-    for (PeerId peer : wanted) {
-      if (!relays.containsKey(peer)) {
-        Relay relay = new Relay();
-        relays.put(peer, relay);
-        tryNow(peer, relay, out);
+  private final Beliefs beliefs;
+  private final Set<PeerId> connected = new LinkedHashSet<>();
+
+  /** Those that are named, and those that are found and connected. */
+  private final Map<PeerId, Relay> relays = new LinkedHashMap<>();
+
+  private Keep keep = new Keep(List.of(), 0);
+  private long turns;
+  private long searchMs = FIRST_PAUSE_MS;
+  private long searchedMs;
+  private boolean searching;
+
+  /** When the input that is being handled came, and where its effects go. */
+  private long nowMs;
+
+  private Outbox<RelayMessage, Timer, Event> out = new Outbox<>();
+
+  /** Nothing is reserved yet. */
+  public Reservations(Beliefs beliefs) {
+    this.beliefs = beliefs;
+  }
+
+  @Override
+  public void handle(
+      In<Command, RelayMessage, Timer> in,
+      long timeMs,
+      Outbox<RelayMessage, Timer, Event> effects) {
+    nowMs = timeMs;
+    out = effects;
+    switch (in) {
+      case In.Do<Command, RelayMessage, Timer>(Keep wanted) -> {
+        keep = wanted;
+        keep.relays.forEach(peer -> relays.computeIfAbsent(peer, Relay::new));
       }
+      case In.Do<Command, RelayMessage, Timer>(Found(PeerId peer)) -> {
+        if (connected.contains(peer)) {
+          relays.computeIfAbsent(peer, Relay::new);
+        }
+      }
+      case In.PeerUp<Command, RelayMessage, Timer>(PeerId peer, var link) -> {
+        connected.add(peer);
+        relay(peer).ifPresent(this::tryNow);
+      }
+      case In.PeerDown<Command, RelayMessage, Timer>(PeerId peer) -> {
+        connected.remove(peer);
+        relay(peer).ifPresent(this::gone);
+      }
+      case In.Fired<Command, RelayMessage, Timer>(Again again) ->
+          at(again.turn).ifPresent(this::due);
+      case In.Fired<Command, RelayMessage, Timer>(SearchDue due) -> search();
+      case In.Unreachable<Command, RelayMessage, Timer>(PeerId peer, var why) ->
+          relay(peer)
+              .filter(relay -> !connected.contains(peer))
+              .ifPresent(relay -> failed(relay, why.detail()));
+      case In.Answered<Command, RelayMessage, Timer>(long turn, RelayMessage answer) ->
+          at(turn).ifPresent(relay -> answered(relay, answer));
+      case In.Failed<Command, RelayMessage, Timer>(long turn, var why) ->
+          at(turn).ifPresent(relay -> failed(relay, why.detail()));
+      default -> throw in.unexpected();
+    }
+    balance();
+  }
+
+  /** Asks those that are wanted, and lets go of found ones that are not. */
+  private void balance() {
+    idle().filter(this::isNamed).forEach(this::tryNow);
+    int missing = missing();
+    if (missing > 0) {
+      idle()
+          .sorted(Comparator.comparingDouble(relay -> -odds(relay).mean()))
+          .limit(missing)
+          .forEach(this::tryNow);
+    }
+    long surplus = relays.values().stream().filter(relay -> relay.held).count() - keep.least;
+    relays.values().stream()
+        .filter(relay -> relay.held && !isNamed(relay))
+        .limit(Math.max(0, surplus))
+        .forEach(this::release);
+    if (missing() > 0 && !searching) {
+      searching = true;
+      out.after(FIRST_PAUSE_MS, new SearchDue());
+    }
+  }
+
+  /** Looks often, and searches less and less often. */
+  private void search() {
+    searching = false;
+    if (missing() > 0 && nowMs - searchedMs >= searchMs) {
+      searchedMs = nowMs;
+      searchMs = Math.min(searchMs + FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
+      out.emit(new Event.Search());
     }
   }
 
   /** Renewing is asking again. */
-  private void tryNow(PeerId peer, Relay relay, Outbox<RelayMessage, Timer, Event> out) {
-    relay.attempt++;
-    if (relay.up) {
-      asked.put(++exchanges, peer);
-      out.ask(peer, exchanges, new RelayMessage.Reserve());
-    } else {
-      out.dial(peer);
+  private void due(Relay relay) {
+    relay.resting = false;
+    if (relay.held) {
+      tryNow(relay);
     }
   }
 
-  private void answered(PeerId peer, RelayMessage answer, Outbox<RelayMessage, Timer, Event> out) {
-    Relay relay = relays.get(peer);
-    if (relay == null || !relay.up) {
-      return;
+  private void tryNow(Relay relay) {
+    relay.tried = true;
+    relay.resting = false;
+    relay.turn = ++turns;
+    relay.askedMs = nowMs;
+    if (connected.contains(relay.peer)) {
+      beliefs.decided(relay.peer, new Beliefs.Decision(nowMs, "reserve with it", odds(relay)));
+      out.ask(relay.peer, relay.turn, new RelayMessage.Reserve());
+    } else {
+      out.dial(relay.peer);
     }
+  }
+
+  private void answered(Relay relay, RelayMessage answer) {
     if (answer instanceof RelayMessage.Reserved reserved) {
+      relay.tried = false;
       relay.held = true;
       relay.pauseMs = FIRST_PAUSE_MS;
-      out.emit(new Event.Held(peer, reserved.addresses(), reserved.limit()));
-      long half = reserved.ttlSeconds() * 1_000 / 2;
-      later(peer, relay, Math.clamp(half, SOONEST_RENEWAL_MS, LATEST_RENEWAL_MS), out);
+      beliefs.succeeded(question(relay), nowMs - relay.askedMs, nowMs);
+      out.emit(new Event.Held(relay.peer, reserved.addresses(), reserved.limit()));
+      later(relay, Math.clamp(reserved.ttlSeconds() * 500, SOONEST_RENEWAL_MS, LATEST_RENEWAL_MS));
     } else {
-      failed(peer, "it answered " + answer, out);
+      failed(relay, "it answered " + answer);
     }
   }
 
-  private void failed(PeerId peer, String why, Outbox<RelayMessage, Timer, Event> out) {
-    Relay relay = relays.get(peer);
-    if (relay != null) {
-      lost(peer, relay, out);
-      out.emit(new Event.Refused(peer, why));
-      later(peer, relay, relay.pauseMs, out);
-      relay.pauseMs = Math.min(2 * relay.pauseMs, LONGEST_PAUSE_MS);
+  private void failed(Relay relay, String why) {
+    release(relay);
+    beliefs.failed(question(relay), 1, nowMs);
+    out.emit(new Event.Refused(relay.peer, why));
+    relay.resting = true;
+    later(relay, relay.pauseMs);
+    relay.pauseMs = Math.min(2 * relay.pauseMs, LONGEST_PAUSE_MS);
+  }
+
+  private void gone(Relay relay) {
+    release(relay);
+    if (isNamed(relay)) {
+      relay.resting = true;
+      later(relay, AT_ONCE_MS);
+    } else {
+      relays.remove(relay.peer);
     }
   }
 
-  private void later(
-      PeerId peer, Relay relay, long delayMs, Outbox<RelayMessage, Timer, Event> out) {
-    out.after(delayMs, new Timer(peer, ++relay.attempt));
-  }
-
-  private static void lost(PeerId peer, Relay relay, Outbox<RelayMessage, Timer, Event> out) {
+  private void release(Relay relay) {
+    relay.tried = false;
+    relay.turn = ++turns;
     if (relay.held) {
       relay.held = false;
-      out.emit(new Event.Lost(peer));
+      searchMs = FIRST_PAUSE_MS;
+      out.emit(new Event.Lost(relay.peer));
     }
+  }
+
+  private void later(Relay relay, long delayMs) {
+    relay.turn = ++turns;
+    out.after(delayMs, new Again(relay.turn));
+  }
+
+  private int missing() {
+    return keep.least - (int) relays.values().stream().filter(one -> one.held || one.tried).count();
+  }
+
+  private Stream<Relay> idle() {
+    return relays.values().stream().filter(relay -> !relay.held && !relay.tried && !relay.resting);
+  }
+
+  private boolean isNamed(Relay relay) {
+    return keep.relays.contains(relay.peer);
+  }
+
+  private Optional<Relay> relay(PeerId peer) {
+    return Optional.ofNullable(relays.get(peer));
+  }
+
+  private Optional<Relay> at(long turn) {
+    return relays.values().stream().filter(relay -> relay.turn == turn).findFirst();
+  }
+
+  private Odds odds(Relay relay) {
+    return beliefs.odds(question(relay), nowMs);
+  }
+
+  private static Question question(Relay relay) {
+    return new Question(
+        0.8,
+        List.of(
+            new Subject("reserve", 8, Duration.ofDays(1)),
+            new Subject("reserve " + relay.peer, 2, Duration.ofHours(6))));
   }
 }

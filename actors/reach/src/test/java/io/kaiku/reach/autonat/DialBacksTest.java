@@ -21,6 +21,7 @@ import io.kaiku.reach.autonat.DialBacks.Dialed;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -48,7 +49,9 @@ class DialBacksTest {
 
     long before = questions;
     assertThat(handle(new In.Asked<>(PEERS.get(0), ++questions, new Paid(before))))
-        .containsExactly(new Out.Emit<>(new Dial(questions, 0, PEERS.get(0), OTHER, 42)));
+        .containsExactly(
+            new Out.Emit<>(
+                new Dial(questions, 0, PEERS.get(0), List.of(OTHER), OptionalLong.of(42))));
     assertThat(handle(new In.Asked<>(PEERS.get(0), ++questions, new Paid(before))))
         .as("paid once, dialed once")
         .isEmpty();
@@ -58,8 +61,10 @@ class DialBacksTest {
   void itsOwnHostIsDialedAtOnce() {
     up(0);
     assertThat(ask(0, OWN))
-        .isEqualTo(new Out.Emit<>(new Dial(questions, 0, PEERS.get(0), OWN, 42)));
-    assertThat(handle(new In.Do<>(new Dialed(questions, 0, Outcome.REACHED))))
+        .isEqualTo(
+            new Out.Emit<>(
+                new Dial(questions, 0, PEERS.get(0), List.of(OWN), OptionalLong.of(42))));
+    assertThat(handle(new In.Do<>(new Dialed(questions, new Response(Outcome.REACHED, 0)))))
         .containsExactly(new Out.Reply<>(questions, new Response(Outcome.REACHED, 0)));
   }
 
@@ -74,7 +79,9 @@ class DialBacksTest {
             Multiaddr.of("/dns4/example.com/tcp/1"),
             OWN);
     assertThat(handle(new In.Asked<>(PEERS.get(0), ++questions, new Request(addresses, 42))))
-        .containsExactly(new Out.Emit<>(new Dial(questions, 4, PEERS.get(0), OWN, 42)));
+        .containsExactly(
+            new Out.Emit<>(
+                new Dial(questions, 4, PEERS.get(0), List.of(OWN), OptionalLong.of(42))));
     assertThat(
             handle(
                 new In.Asked<>(
@@ -86,14 +93,14 @@ class DialBacksTest {
   void fewAreDialedAtATimeAndInAMinute() {
     IntStream.range(0, 10).forEach(this::up);
     ask(0, OWN);
-    ask(1, OWN);
-    assertThat(ask(2, OWN)).isEqualTo(rejected());
-    handle(new In.Do<>(new Dialed(1, 0, Outcome.NOT_REACHED)));
-    handle(new In.Do<>(new Dialed(2, 0, Outcome.NOT_REACHED)));
+    ask(0, OWN);
+    assertThat(ask(0, OWN)).isEqualTo(rejected());
+    handle(new In.Do<>(new Dialed(1, new Response(Outcome.NOT_REACHED, 0))));
+    handle(new In.Do<>(new Dialed(2, new Response(Outcome.NOT_REACHED, 0))));
 
-    assertThat(dialed(0, 100)).as("of one peer, with the first").isEqualTo(11);
+    assertThat(dialed(0, 100)).as("of one peer, with the first three").isEqualTo(9);
     int all = IntStream.range(1, 10).map(i -> dialed(i, 100)).sum();
-    assertThat(all).as("of all, with the first three").isEqualTo(60 - 3 - 11);
+    assertThat(all).as("of all, with the first three").isEqualTo(60 - 3 - 9);
     nowMs += 60_000;
     assertThat(dialed(0, 100)).isEqualTo(12);
   }
@@ -103,7 +110,7 @@ class DialBacksTest {
     for (int i = 0; i < times; i++) {
       if (ask(peer, OWN) instanceof Out.Emit) {
         dialed++;
-        handle(new In.Do<>(new Dialed(questions, 0, Outcome.NOT_REACHED)));
+        handle(new In.Do<>(new Dialed(questions, new Response(Outcome.NOT_REACHED, 0))));
       }
     }
     return dialed;

@@ -9,8 +9,8 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.reach.Driven;
 import io.kaiku.reach.autonat.AutonatMessage.Outcome;
 import io.kaiku.reach.autonat.AutonatMessage.Request;
 import io.kaiku.reach.autonat.AutonatMessage.Response;
@@ -31,12 +31,11 @@ class ReachabilityTest {
   private static final Multiaddr OPEN = Multiaddr.of("/ip4/8.8.8.8/tcp/4001");
   private static final Multiaddr SHUT = Multiaddr.of("/ip4/8.8.8.8/udp/4001/quic-v1");
 
-  private final Reachability reachability = new Reachability(new SplittableRandom(1));
-  private final Outbox<AutonatMessage, Look, Reached> out = new Outbox<>();
+  private final Driven<Own, AutonatMessage, Look, Reached> machine =
+      new Driven<>(new Reachability(new SplittableRandom(1)));
   private final Map<PeerId, Function<Multiaddr, Outcome>> servers = new LinkedHashMap<>();
   private final List<PeerId> asked = new ArrayList<>();
   private Map<Multiaddr, Boolean> reached = Map.of();
-  private long nowMs;
 
   @Test
   void threeHostsThatAgreeDecide() {
@@ -61,13 +60,38 @@ class ReachabilityTest {
 
   @Test
   void whoDoesNotDialIsNotAskedAgain() {
-    server("/ip4/9.9.9.1/tcp/1", address -> Outcome.REJECTED);
+    server("/ip4/9.9.9.1/tcp/1", address -> Outcome.REFUSED);
     server(
         "/ip4/9.9.9.2/tcp/1", address -> address.equals(SHUT) ? Outcome.REFUSED : truth(address));
     run(new In.Do<>(new Own(List.of(OPEN, SHUT))), 60);
 
     assertThat(reached).containsOnly(Map.entry(OPEN, true));
-    assertThat(asked).hasSizeLessThanOrEqualTo(3);
+    assertThat(asked).as("each about each address").hasSize(4);
+  }
+
+  @Test
+  void whoWasBusyIsAskedLater() {
+    server("/ip4/9.9.9.1/tcp/1", address -> asked.size() == 1 ? Outcome.REJECTED : truth(address));
+    run(new In.Do<>(new Own(List.of(OPEN))), 29);
+    assertThat(asked).hasSize(1);
+    run(new In.Do<>(new Own(List.of(OPEN))), 11);
+    assertThat(reached).containsOnly(Map.entry(OPEN, true));
+  }
+
+  @Test
+  void liarsOfOneNetworkDoNotHideUs() {
+    server("/ip4/6.6.6.1/tcp/1", address -> Outcome.NOT_REACHED);
+    server("/ip4/6.6.6.2/tcp/1", address -> Outcome.NOT_REACHED);
+    server("/ip4/9.9.9.1/tcp/1", ReachabilityTest::truth);
+    run(new In.Do<>(new Own(List.of(OPEN))), 30);
+    assertThat(machine.events).extracting(Reached::addresses).containsOnly(Map.of(OPEN, true));
+  }
+
+  @Test
+  void aNeighbourIsNotAskedAboutTheWayFromOutside() {
+    server("/ip4/192.168.1.7/tcp/1", address -> Outcome.NOT_REACHED);
+    run(new In.Do<>(new Own(List.of(OPEN))), 30);
+    assertThat(asked).isEmpty();
   }
 
   @Test
@@ -99,32 +123,20 @@ class ReachabilityTest {
 
   /** Goes on for so many seconds, in which servers answer at once. */
   private void run(In<Own, AutonatMessage, Look> first, long seconds) {
-    long endMs = nowMs + 1_000 * seconds;
-    In<Own, AutonatMessage, Look> next = first;
-    while (next != null) {
-      reachability.handle(next, nowMs, out);
-      next = null;
-      List<Out<AutonatMessage, Look, Reached>> effects = new ArrayList<>();
-      out.drain(effects::add);
-      for (var effect : effects) {
-        switch (effect) {
-          case Out.Emit<AutonatMessage, Look, Reached>(Reached(var addresses)) ->
-              reached = addresses;
-          case Out.After<AutonatMessage, Look, Reached>(long delayMs, Look timer) -> {
-            if (nowMs + delayMs <= endMs) {
-              nowMs += delayMs;
-              next = new In.Fired<>(timer);
-            }
-          }
-          case Out.Ask<AutonatMessage, Look, Reached>(PeerId to, long exchange, var question) -> {
+    machine.world =
+        effect -> {
+          if (effect
+              instanceof
+              Out.Ask<AutonatMessage, Look, Reached>(var to, long exchange, Request question)) {
             asked.add(to);
-            Multiaddr address = ((Request) question).addresses().getFirst();
-            Outcome outcome = servers.get(to).apply(address);
-            next = new In.Answered<>(exchange, new Response(outcome, 0));
+            machine.handle(
+                new In.Answered<>(
+                    exchange,
+                    new Response(servers.get(to).apply(question.addresses().getFirst()), 0)));
           }
-          default -> throw new AssertionError(effect);
-        }
-      }
-    }
+        };
+    machine.handle(first);
+    machine.pass(1_000 * seconds);
+    machine.events.forEach(event -> reached = event.addresses());
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.reach.relay;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
@@ -14,12 +15,14 @@ import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.machine.Reason;
+import io.kaiku.reach.Driven;
 import io.kaiku.reach.relay.Reservations.Event;
 import io.kaiku.reach.relay.Reservations.Keep;
 import io.kaiku.reach.relay.Reservations.Timer;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Being reached through a relay while it comes, refuses and goes. */
@@ -31,12 +34,12 @@ class ReservationsTest {
   private static final RelayMessage GRANTED =
       new RelayMessage.Reserved(3_600, List.of(), Bytes.EMPTY, CircuitLimit.NONE);
 
-  private final Reservations reservations = new Reservations();
+  private final Reservations reservations = new Reservations(new Beliefs());
   private final Outbox<RelayMessage, Timer, Event> out = new Outbox<>();
 
   @Test
   void aReservationIsRenewedAndHeldAgain() {
-    assertThat(handle(new In.Do<>(new Keep(List.of(RELAY)))))
+    assertThat(handle(new In.Do<>(new Keep(List.of(RELAY), 0))))
         .containsExactly(new Out.Dial<>(RELAY));
     long question = questionIn(handle(new In.PeerUp<>(RELAY, LINK)));
 
@@ -57,7 +60,7 @@ class ReservationsTest {
 
   @Test
   void whoIsRefusedAsksLessAndLessOften() {
-    handle(new In.Do<>(new Keep(List.of(RELAY))));
+    handle(new In.Do<>(new Keep(List.of(RELAY), 0)));
     long question = questionIn(handle(new In.PeerUp<>(RELAY, LINK)));
     List<Long> pauses = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
@@ -71,13 +74,46 @@ class ReservationsTest {
 
   @Test
   void whatIsNotWantedAnyMoreIsGone() {
-    handle(new In.Do<>(new Keep(List.of(RELAY))));
+    handle(new In.Do<>(new Keep(List.of(RELAY), 0)));
     long question = questionIn(handle(new In.PeerUp<>(RELAY, LINK)));
     handle(new In.Answered<>(question, GRANTED));
 
-    assertThat(handle(new In.Do<>(new Keep(List.of()))))
+    assertThat(handle(new In.Do<>(new Keep(List.of(), 0))))
         .containsExactly(new Out.Emit<>(new Event.Lost(RELAY)));
     assertThat(handle(new In.PeerDown<>(RELAY))).isEmpty();
+  }
+
+  @Test
+  void foundRelaysAreHeldReplacedAndSearchedFor() {
+    var machine = new Driven<>(reservations);
+    List<PeerId> found = Stream.generate(Driven::peer).limit(4).toList();
+    machine.world =
+        effect -> {
+          if (effect instanceof Out.Ask<RelayMessage, Timer, Event>(var to, long turn, var any)) {
+            var full = new RelayMessage.Refused(RelayMessage.Status.RESERVATION_REFUSED);
+            machine.handle(new In.Answered<>(turn, to.equals(found.get(0)) ? full : GRANTED));
+          }
+        };
+    for (PeerId relay : found) {
+      machine.up(relay, "/ip4/9.9.9.9/tcp/1");
+      machine.tell(new Reservations.Found(relay));
+    }
+    assertThat(machine.said).as("while others can dial us").isEmpty();
+
+    machine.tell(new Keep(List.of(), 2));
+    machine.pass(60_000);
+    assertThat(machine.seen(Event.Held.class))
+        .extracting(Event.Held::relay)
+        .containsExactlyInAnyOrder(found.get(1), found.get(2));
+
+    machine.handle(new In.PeerDown<>(found.get(1)));
+    assertThat(machine.seen(Event.Held.class).getLast().relay()).isEqualTo(found.get(3));
+    assertThat(machine.seen(Event.Refused.class)).as("who has refused comes last").hasSize(1);
+    assertThat(machine.seen(Event.Search.class)).isEmpty();
+
+    machine.handle(new In.PeerDown<>(found.get(2)));
+    machine.pass(10_000);
+    assertThat(machine.seen(Event.Search.class)).isNotEmpty();
   }
 
   private static long questionIn(List<Out<RelayMessage, Timer, Event>> effects) {
@@ -89,7 +125,8 @@ class ReservationsTest {
     return (Out.After<RelayMessage, Timer, Event>) effects.getLast();
   }
 
-  private List<Out<RelayMessage, Timer, Event>> handle(In<Keep, RelayMessage, Timer> in) {
+  private List<Out<RelayMessage, Timer, Event>> handle(
+      In<Reservations.Command, RelayMessage, Timer> in) {
     reservations.handle(in, 0, out);
     List<Out<RelayMessage, Timer, Event>> effects = new ArrayList<>();
     out.drain(effects::add);

@@ -2,8 +2,10 @@ package io.kaiku.swarm.dial;
 
 /** How an attempt to reach one address failed. */
 public enum AttemptError {
-  /** Nobody there: refused, unreachable, reset. */
+  /** Nobody there: refused, or reset. */
   UNREACHABLE,
+  /** The system, or a router, knows no way there. */
+  NO_ROUTE,
   /** No answer in time. */
   TIMEOUT,
   /** Security or muxer could not be agreed on, or the other side broke the handshake. */
@@ -20,7 +22,7 @@ public enum AttemptError {
   /** Whether trying again at once would be a waste. */
   boolean backsOff() {
     return switch (this) {
-      case UNREACHABLE, TIMEOUT, HANDSHAKE, WRONG_PEER -> true;
+      case UNREACHABLE, NO_ROUTE, TIMEOUT, HANDSHAKE, WRONG_PEER -> true;
       case UNSUPPORTED, NOT_ALLOWED, SELF -> false;
     };
   }

@@ -39,8 +39,8 @@ public sealed interface DialEvent {
   record Discard(long attempt) implements DialEvent {}
 
   /**
-   * Keep the connection of this attempt as one more to the peer: nobody waits for it, because
-   * another connection came in while it was being established, and closing it might close both
+   * Keep the connection of this attempt as one more to the peer: it has more merit than the one
+   * that won, or another came in while it was being established, and closing it might close both
    * ends' only one.
    */
   record Spare(long attempt, PeerId peer) implements DialEvent {}

@@ -3,21 +3,16 @@ package io.kaiku.swarm.dial;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.belief.Odds;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
-/**
- * In which order, and how long after one another, the addresses of a peer are tried: the ranking
- * that go-libp2p uses, with the staggered starts of RFC 8305 (Happy Eyeballs).
- *
- * <p>Local, public and relayed addresses are ranked apart; local and public ones start together,
- * relayed ones 500 ms later if there is a direct one. Within a group QUIC comes before TCP and
- * WebSocket, these before everything else; of each transport the first IPv6 address starts, then
- * the first IPv4 address, then the rest. WebSockets come after plain TCP, which costs less, and
- * lower ports first, since they are rather those of a listener.
- */
+/** In which order, and how long after one another, the addresses of a peer are tried. */
 public final class DialPlan {
   private static final long RELAY_DELAY_MS = 500;
 
@@ -54,7 +49,77 @@ public final class DialPlan {
   /** An address and when it is tried, in milliseconds from the beginning. */
   public record Step(Multiaddr address, long delayMs) {}
 
-  /** The steps, sorted by their delays; the same addresses in another order give the same steps. */
+  /**
+   * The order of least expected time: by odds over the time that a handshake takes (Smith's rule),
+   * which puts local networks first. The likelier an address, the longer the next one waits for it.
+   * A circuit costs a relay's bytes and a punch, so it waits while a direct success is likely.
+   */
+  static List<Step> byOdds(Map<Multiaddr, Odds> candidates) {
+    Function<Multiaddr, Odds> odds = candidates::get;
+    List<Multiaddr> ranked =
+        rank(candidates.keySet()).stream()
+            .map(Step::address)
+            .sorted(Comparator.comparingDouble(at -> -odds.apply(at).mean() / handshakeMs(at)))
+            .toList();
+    List<Step> steps = new ArrayList<>();
+    steps.addAll(
+        staggered(ranked.stream().filter(at -> at.scope() != AddressScope.RELAYED), odds, 0));
+    double noneInTime = 1;
+    for (Step step : steps) {
+      noneInTime *= step.delayMs < RELAY_DELAY_MS ? 1 - odds.apply(step.address).mean() : 1;
+    }
+    long relaysMs = noneInTime < 0.25 ? RELAY_DELAY_MS : 0;
+    steps.addAll(
+        staggered(
+            ranked.stream().filter(at -> at.scope() == AddressScope.RELAYED), odds, relaysMs));
+    steps.sort(Comparator.comparingLong(Step::delayMs));
+    return steps;
+  }
+
+  /** The more have stayed silent, the less a guess is waited for. */
+  private static List<Step> staggered(
+      Stream<Multiaddr> ranked, Function<Multiaddr, Odds> beliefs, long fromMs) {
+    List<Step> steps = new ArrayList<>();
+    long atMs = fromMs;
+    int[] guesses = new int[2];
+    for (Multiaddr address : ranked.toList()) {
+      steps.add(new Step(address, atMs));
+      Odds odds = beliefs.apply(address);
+      double nominalMs = handshakeMs(address);
+      double takesMs =
+          odds.successes() > 0.1
+              ? Math.clamp(odds.usualMs(), 20, 3 * nominalMs)
+              : nominalMs / ++guesses[isLocal(address) ? 0 : 1];
+      atMs += Math.round(odds.mean() * 1.5 * takesMs + (1 - odds.mean()) * Math.min(20, takesMs));
+    }
+    return steps;
+  }
+
+  /** Before one was measured. */
+  private static double handshakeMs(Multiaddr address) {
+    double quicMs = isLocal(address) ? 25 : address.scope() == AddressScope.RELAYED ? 500 : 200;
+    return switch (Kind.of(address)) {
+      case QUIC -> quicMs;
+      case STREAM -> 1.25 * quicMs;
+      case OTHER -> 4 * quicMs;
+    };
+  }
+
+  /** Whether an address is one of this host, or of a private network. */
+  static boolean isLocal(Multiaddr address) {
+    return nearness(address.scope()) < nearness(AddressScope.PUBLIC);
+  }
+
+  /**
+   * The fixed ranking of go-libp2p, with the staggered starts of RFC 8305, sorted by delay. Among
+   * equal odds it is ours, too.
+   *
+   * <p>Local, public and relayed addresses are ranked apart; local and public ones start together,
+   * relayed ones 500 ms later if there is a direct one. Within a group QUIC comes before TCP and
+   * WebSocket, these before everything else; of each transport the first IPv6 address starts, then
+   * the first IPv4 address, then the rest. WebSockets come after plain TCP, which costs less, and
+   * lower ports first, since they are rather those of a listener.
+   */
   public static List<Step> rank(Collection<Multiaddr> addresses) {
     List<Multiaddr> local = new ArrayList<>();
     List<Multiaddr> global = new ArrayList<>();

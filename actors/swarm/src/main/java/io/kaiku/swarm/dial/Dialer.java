@@ -2,6 +2,8 @@ package io.kaiku.swarm.dial;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.belief.Beliefs;
+import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -15,11 +17,14 @@ import io.kaiku.swarm.peers.Dialable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -27,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reaches peers: one dial per target however many callers wait for it, addresses in the order of a
- * {@link DialPlan}, a few at a time; what failed is left alone for a while, what loses is
+ * {@link DialPolicy}, a few at a time; what failed is left alone for a while, what loses is
  * cancelled.
  *
  * <p>It exchanges no messages; its shell does the work that {@link DialEvent} asks for and says
@@ -39,8 +44,14 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       "another peer told this name, and it stands for private addresses;"
           + " kaiku.swarm.dial.names.allow-private allows that";
 
+  /** Addresses of a dial whose odds are kept, for whoever asks why. */
+  private static final int EXPLAINED = 8;
+
   private final PeerId self;
   private final DialConfig config;
+  private final DialPolicy policy;
+  private final Beliefs beliefs;
+  private final DialBeliefs lessons;
   private final BackOffBook backOff;
   private final Map<Target, PendingDial> dials = new LinkedHashMap<>();
   private final Map<Long, PendingDial> byId = new HashMap<>();
@@ -51,10 +62,8 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private final Map<Long, Lookup> lookups = new HashMap<>();
   private final Map<Long, Attempt> attempts = new HashMap<>();
 
-  /**
-   * Attempts whose dial has ended because another connection came in, with the peer they lead to.
-   */
-  private final Map<Long, PeerId> spares = new LinkedHashMap<>();
+  /** Attempts that go on though their dial has succeeded, with the peer they lead to. */
+  private final Map<Long, Spare> spares = new LinkedHashMap<>();
 
   /** Dials that have an address due but found no free attempt. */
   private final Set<PendingDial> starved = new LinkedHashSet<>();
@@ -67,7 +76,10 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();
 
   /** A dialer of the peer {@code self}. */
-  public Dialer(PeerId self, DialConfig config) {
+  public Dialer(PeerId self, DialConfig config, DialPolicy policy, Beliefs beliefs) {
+    this.policy = policy;
+    this.beliefs = beliefs;
+    this.lessons = new DialBeliefs(beliefs);
     this.self = self;
     this.config = config;
     this.backOff = new BackOffBook(config.backOff());
@@ -230,9 +242,11 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   private void established(long id, PeerId remote) {
-    PeerId spare = spares.remove(id);
+    Spare spare = spares.remove(id);
     Attempt attempt = attempts.get(id);
-    if (spare != null && spare.equals(remote)) {
+    if (spare != null && spare.peer.equals(remote)) {
+      lessons.succeeded(
+          spare.attempt.dial.target, spare.attempt.address, spare.attempt.beganMs, nowMs);
       out.emit(new DialEvent.Spare(id, remote));
       feedStarved();
       return;
@@ -253,6 +267,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     }
     attempts.remove(id);
     dial.attempts.remove(id);
+    won(attempt, remote);
     succeed(dial, remote, OptionalLong.of(id));
     if (expected.isEmpty() && !attempt.address.has(Protocol.P2P_CIRCUIT)) {
       connected(remote);
@@ -260,14 +275,42 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     feedStarved();
   }
 
+  /** Attempts of more merit go on. Of the others only those count that began before the winner. */
+  private void won(Attempt winner, PeerId peer) {
+    PendingDial dial = winner.dial;
+    if (dial.target.expected().isEmpty()) {
+      Odds odds = lessons.odds(dial.target, winner.address, nowMs);
+      beliefs.decided(peer, new Beliefs.Decision(winner.beganMs, "dial " + winner.address, odds));
+    }
+    lessons.succeeded(dial.target, winner.address, winner.beganMs, nowMs);
+    for (long id : List.copyOf(dial.attempts.keySet())) {
+      Attempt other = Objects.requireNonNull(attempts.get(id));
+      if (policy.merit(other.address) > policy.merit(winner.address)) {
+        spare(id, peer);
+      } else if (other.beganMs - winner.beganMs < 0) {
+        lessons.overtaken(dial.target, other.address, nowMs);
+      }
+    }
+  }
+
+  private void spare(long id, PeerId peer) {
+    Attempt attempt = Objects.requireNonNull(attempts.remove(id));
+    attempt.dial.attempts.remove(id);
+    spares.put(id, new Spare(attempt, peer));
+  }
+
   private void attemptFailed(AttemptFailed failed) {
-    spares.remove(failed.attempt());
+    Spare spare = spares.remove(failed.attempt());
+    if (spare != null) {
+      lessons.missed(spare.attempt.dial.target, spare.attempt.miss(failed), true, nowMs);
+    }
     Attempt attempt = attempts.remove(failed.attempt());
     if (attempt != null) {
       PendingDial dial = attempt.dial;
       Multiaddr address = attempt.address;
       dial.attempts.remove(failed.attempt());
       dial.failed(address, failed.detail());
+      dial.misses.add(attempt.miss(failed));
       dial.self |= failed.error() == AttemptError.SELF;
       boolean wrongPeer = failed.error() == AttemptError.WRONG_PEER;
       if (failed.error().backsOff()) {
@@ -289,11 +332,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     if (dial == null) {
       return;
     }
-    for (long attempt : dial.attempts.keySet()) {
-      attempts.remove(attempt);
-      spares.put(attempt, peer);
-    }
-    dial.attempts.clear();
+    List.copyOf(dial.attempts.keySet()).forEach(attempt -> spare(attempt, peer));
     succeed(dial, peer, OptionalLong.empty());
     feedStarved();
   }
@@ -333,8 +372,24 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       out.emit(new DialEvent.Resolve(id, name, Math.max(1, dial.room(config.maxAddresses()))));
     }
     if (!addresses.isEmpty()) {
-      dial.plan(addresses, nowMs);
+      dial.plan(addresses, nowMs, waiting -> rank(dial.target, waiting));
     }
+  }
+
+  private List<DialPlan.Step> rank(Target target, List<Multiaddr> addresses) {
+    Map<Multiaddr, Odds> candidates = new LinkedHashMap<>();
+    addresses.forEach(address -> candidates.put(address, lessons.odds(target, address, nowMs)));
+    List<DialPlan.Step> steps =
+        new ArrayList<>(policy.rank(Collections.unmodifiableMap(candidates)));
+    steps.removeIf(step -> !candidates.containsKey(step.address()));
+    steps.sort(Comparator.comparingLong(DialPlan.Step::delayMs));
+    for (DialPlan.Step step : steps.subList(0, Math.min(steps.size(), EXPLAINED))) {
+      String what = "dial " + step.address() + " after " + step.delayMs() + " ms";
+      var decision =
+          new Beliefs.Decision(nowMs, what, Objects.requireNonNull(candidates.get(step.address())));
+      target.expected().ifPresent(peer -> beliefs.decided(peer, decision));
+    }
+    return steps;
   }
 
   /** A dnsaddr often lists many peers; the others are no failure of this one. */
@@ -355,14 +410,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     }
     return config.names().allowPrivate()
         ? found
-        : found.stream().filter(address -> !isLocal(address)).toList();
-  }
-
-  private static boolean isLocal(Multiaddr address) {
-    return switch (Dialable.firstHop(address).scope()) {
-      case LOOPBACK, LINK_LOCAL, PRIVATE -> true;
-      default -> false;
-    };
+        : found.stream().filter(address -> !DialPlan.isLocal(Dialable.firstHop(address))).toList();
   }
 
   /**
@@ -381,7 +429,9 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     boolean idle = dial.attempts.isEmpty();
     long horizonMs = idle && dial.nextAtMs() - nowMs > 0 ? dial.nextAtMs() : nowMs;
     while (dial.hasNext() && dial.nextAtMs() - horizonMs <= 0) {
-      if (dial.attempts.size() >= config.concurrency().attemptsPerDial()) {
+      List<Multiaddr> underWay = List.copyOf(dial.attempts.values());
+      if (underWay.size() >= config.concurrency().attemptsPerDial()
+          || !(underWay.isEmpty() || policy.admits(dial.next(), underWay))) {
         return;
       }
       if (attemptCount() >= config.concurrency().attempts()) {
@@ -398,7 +448,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private void start(PendingDial dial) {
     long id = ++lastId;
     Multiaddr address = dial.takeNext();
-    attempts.put(id, new Attempt(dial, address));
+    attempts.put(id, new Attempt(dial, address, nowMs));
     dial.attempts.put(id, address);
     dial.tried = true;
     out.emit(new DialEvent.Attempt(id, address, dial.target.expected()));
@@ -423,6 +473,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   private void succeed(PendingDial dial, PeerId peer, OptionalLong attempt) {
     List<Long> tickets = List.copyOf(dial.tickets);
+    dial.misses.forEach(miss -> lessons.missed(dial.target, miss, true, nowMs));
     backOff.clear(dial.target);
     stop(dial);
     out.emit(new DialEvent.Succeeded(tickets, peer, attempt));
@@ -431,6 +482,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private void fail(PendingDial dial, Kind kind) {
     List<Long> tickets = List.copyOf(dial.tickets);
     long retryAfterMs = kind == Kind.BACKING_OFF ? dial.backOffMs : 0;
+    dial.misses.forEach(miss -> lessons.missed(dial.target, miss, false, nowMs));
     backOff.unreachable(dial.target, dial.given);
     stop(dial);
     out.emit(
@@ -458,5 +510,11 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   private record Lookup(PendingDial dial, Multiaddr name, int depth) {}
 
-  private record Attempt(PendingDial dial, Multiaddr address) {}
+  private record Attempt(PendingDial dial, Multiaddr address, long beganMs) {
+    DialBeliefs.Miss miss(AttemptFailed failed) {
+      return new DialBeliefs.Miss(address, failed.error(), beganMs);
+    }
+  }
+
+  private record Spare(Attempt attempt, PeerId peer) {}
 }

@@ -11,6 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 
 /** One target that is being dialed: who waits for it, what is tried, what comes next. */
 final class PendingDial {
@@ -33,6 +34,9 @@ final class PendingDial {
   final Set<Multiaddr> own = new LinkedHashSet<>();
 
   final List<AddressFailure> failures = new ArrayList<>();
+
+  /** What they prove depends on how the dial ends. */
+  final List<DialBeliefs.Miss> misses = new ArrayList<>();
 
   /** Whether we listen at one of its addresses ourselves. */
   boolean self;
@@ -94,13 +98,19 @@ final class PendingDial {
   }
 
   /** Ranks new addresses together with those that wait. */
-  void plan(Collection<Multiaddr> fresh, long fromMs) {
+  void plan(
+      Collection<Multiaddr> fresh,
+      long fromMs,
+      Function<List<Multiaddr>, List<DialPlan.Step>> ranking) {
     List<Multiaddr> waiting = new ArrayList<>(fresh);
     queue.forEach(due -> waiting.add(due.address));
     queue.clear();
-    for (DialPlan.Step step : DialPlan.rank(waiting)) {
-      queue.add(new Due(step.address(), fromMs + step.delayMs()));
+    for (DialPlan.Step step : ranking.apply(waiting)) {
+      if (waiting.remove(step.address())) {
+        queue.add(new Due(step.address(), fromMs + step.delayMs()));
+      }
     }
+    waiting.forEach(address -> failed(address, "the dial policy has left it out"));
   }
 
   boolean hasNext() {
@@ -110,6 +120,10 @@ final class PendingDial {
   /** When the next address is due; only if there is one. */
   long nextAtMs() {
     return queue.element().atMs;
+  }
+
+  Multiaddr next() {
+    return queue.element().address;
   }
 
   Multiaddr takeNext() {

@@ -3,6 +3,7 @@ package io.kaiku.swarm.dial;
 import static io.kaiku.swarm.TestPeers.peer;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
@@ -27,8 +28,15 @@ final class DialerDriver {
       new PriorityQueue<>(Comparator.comparingLong(Due::atMs).thenComparingLong(Due::order));
   private long order;
 
+  final Beliefs beliefs = new Beliefs();
+
+  /** With fixed delays, which tests can count on. */
   DialerDriver(DialConfig config) {
-    this.dialer = new Dialer(SELF, config);
+    this(config, DialPolicy.FIXED);
+  }
+
+  DialerDriver(DialConfig config, DialPolicy policy) {
+    this.dialer = new Dialer(SELF, config, policy, beliefs);
   }
 
   DialerDriver() {

@@ -1,5 +1,6 @@
 package io.kaiku.traversal.autonat;
 
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
@@ -21,9 +22,11 @@ import io.kaiku.reach.autonat.AutonatMessage.Data;
 import io.kaiku.reach.autonat.AutonatMessage.DataWanted;
 import io.kaiku.reach.autonat.AutonatMessage.Outcome;
 import io.kaiku.reach.autonat.AutonatMessage.Paid;
+import io.kaiku.reach.autonat.AutonatV1;
 import io.kaiku.reach.autonat.DialBacks;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -48,11 +51,13 @@ public final class DialBackModule
         }
       };
 
+  static final List<String> VERSIONS = List.of(AutonatMessage.REQUEST, AutonatV1.ID);
+
   private final AutonatSettings settings;
 
   /** A module with these settings. */
   public DialBackModule(AutonatSettings settings) {
-    super("autonat", DialBacks.Dialed.class, List.of(AutonatMessage.REQUEST));
+    super("autonat", DialBacks.Dialed.class, VERSIONS);
     this.settings = settings;
   }
 
@@ -76,14 +81,18 @@ public final class DialBackModule
     return true;
   }
 
+  /** The host of a relayed peer is not known. */
+  @Override
+  protected boolean isForDirect() {
+    return true;
+  }
+
   @Override
   protected void happened(DialBacks.Dial dial, Life<DialBacks.Dialed, AutonatMessage> life) {
     var unused =
         ((Dialing) life.shared().carrier())
             .dial(dial)
-            .thenAccept(
-                outcome ->
-                    life.self().tell(new DialBacks.Dialed(dial.question(), dial.index(), outcome)));
+            .thenAccept(answer -> life.self().tell(new DialBacks.Dialed(dial.question(), answer)));
   }
 
   /** Answers, and dials from ports that nobody has seen, through which no NAT lets us. */
@@ -110,12 +119,20 @@ public final class DialBackModule
       context = host.context();
       transports = context.swarm().newTransports();
       questions =
-          new OpenQuestions<>(
-              host,
-              settings.requests(),
-              AutonatMessage.MAX_BYTES,
-              (way, message) -> AutonatMessage.decode(message));
-      served = context.swarm().handle(List.of(AutonatMessage.REQUEST), questions::serve);
+          new OpenQuestions<>(host, settings.requests(), AutonatMessage.MAX_BYTES, Dialing::read);
+      served = context.swarm().handle(VERSIONS, questions::serve);
+    }
+
+    private static AutonatMessage read(Substream substream, Bytes message)
+        throws MalformedException {
+      Connection way = substream.connection();
+      return isV1(substream)
+          ? AutonatV1.readQuestion(message, way.remotePeer(), way.remoteAddress())
+          : AutonatMessage.decode(message);
+    }
+
+    private static boolean isV1(Substream substream) {
+      return substream.protocol().equals(AutonatV1.ID);
     }
 
     @Override
@@ -128,7 +145,7 @@ public final class DialBackModule
     @Override
     public void reply(long question, AutonatMessage answer) {
       Optional<Opening> opening = questions.take(question);
-      opening.ifPresent(one -> one.say(answer.encoded()));
+      opening.ifPresent(one -> one.say(isV1(one) ? AutonatV1.answer(answer) : answer.encoded()));
       if (answer instanceof DataWanted wanted) {
         opening.ifPresent(one -> awaitData(question, one, wanted.bytes(), questions.endLater(one)));
       } else {
@@ -166,15 +183,33 @@ public final class DialBackModule
       }
     }
 
-    CompletionStage<Outcome> dial(DialBacks.Dial wanted) {
-      Optional<Transport> way =
-          transports.stream().filter(one -> one.dials(wanted.address())).findFirst();
-      if (way.isEmpty() || !context.swarm().mayDial(wanted.address(), wanted.peer())) {
+    /** The first address that is reached answers; else one that was dialed, if any was. */
+    CompletionStage<AutonatMessage> dial(DialBacks.Dial wanted) {
+      CompletableFuture<AutonatMessage> answer = new CompletableFuture<>();
+      CompletionStage<Outcome> all = CompletableFuture.completedFuture(Outcome.REFUSED);
+      for (Multiaddr address : wanted.addresses()) {
+        CompletionStage<Outcome> one =
+            dial(wanted, address)
+                .whenComplete(
+                    (outcome, never) -> {
+                      if (outcome == Outcome.REACHED && wanted.nonce().isEmpty()) {
+                        answer.complete(new AutonatMessage.ReachedAt(address));
+                      }
+                    });
+        all = all.thenCombine(one, (before, next) -> before == Outcome.REFUSED ? next : before);
+      }
+      all.thenAccept(
+          outcome -> answer.complete(new AutonatMessage.Response(outcome, wanted.index())));
+      return answer;
+    }
+
+    private CompletionStage<Outcome> dial(DialBacks.Dial wanted, Multiaddr address) {
+      Optional<Transport> way = transports.stream().filter(one -> one.dials(address)).findFirst();
+      if (way.isEmpty() || !context.swarm().mayDial(address, wanted.peer())) {
         return CompletableFuture.completedFuture(Outcome.REFUSED);
       }
-      Dial dial = Dial.to(wanted.address()).expecting(wanted.peer());
       return way.get()
-          .dial(dial)
+          .dial(Dial.to(address).expecting(wanted.peer()))
           .connection()
           .thenCompose(connection -> tellNonce(connection, wanted.nonce()))
           .exceptionally(cause -> isOurs(cause) ? Outcome.REFUSED : Outcome.NOT_REACHED);
@@ -186,15 +221,19 @@ public final class DialBackModule
       return why.contains("Network is unreachable");
     }
 
-    private CompletionStage<Outcome> tellNonce(Connection connection, long nonce) {
+    private CompletionStage<Outcome> tellNonce(Connection connection, OptionalLong nonce) {
       connection.accept(NOTHING);
+      if (nonce.isEmpty()) {
+        connection.close(ErrorCode.NO_ERROR, "it was reached");
+        return CompletableFuture.completedFuture(Outcome.REACHED);
+      }
       return connection
           .open(List.of(AutonatMessage.DIAL_BACK))
           .thenCompose(
               substream -> {
                 Opening opening = new Opening(substream, AutonatMessage.MAX_BYTES);
                 var deadline = questions.endLater(opening);
-                opening.say(AutonatMessage.nonce(nonce));
+                opening.say(AutonatMessage.nonce(nonce.getAsLong()));
                 opening.outbound().onComplete();
                 return opening.hear().whenComplete((answer, cause) -> deadline.close());
               })

@@ -1,11 +1,12 @@
 package io.kaiku.traversal.autonat;
 
-import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.Opening;
@@ -13,16 +14,16 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.reach.Port;
 import io.kaiku.reach.autonat.AutonatMessage;
 import io.kaiku.reach.autonat.AutonatMessage.Data;
 import io.kaiku.reach.autonat.AutonatMessage.DataWanted;
 import io.kaiku.reach.autonat.AutonatMessage.Outcome;
 import io.kaiku.reach.autonat.AutonatMessage.Request;
 import io.kaiku.reach.autonat.AutonatMessage.Response;
+import io.kaiku.reach.autonat.AutonatV1;
 import io.kaiku.reach.autonat.Reachability;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -41,17 +42,11 @@ public final class ReachabilityModule
   private static final Logger LOG = LoggerFactory.getLogger(ReachabilityModule.class);
 
   private final AutonatSettings settings;
-  private volatile Map<Multiaddr, Boolean> reached = Map.of();
 
   /** A module with these settings. */
   public ReachabilityModule(AutonatSettings settings) {
-    super("reachability", Reachability.Own.class, List.of(AutonatMessage.REQUEST));
+    super("reachability", Reachability.Own.class, DialBackModule.VERSIONS);
     this.settings = settings;
-  }
-
-  /** For each address on which others agree: whether they reach us there. */
-  public Map<Multiaddr, Boolean> reached() {
-    return reached;
   }
 
   @Override
@@ -71,27 +66,37 @@ public final class ReachabilityModule
   }
 
   @Override
+  protected boolean isForDirect() {
+    return true;
+  }
+
+  @Override
   protected Reachability.Own whenSelfChanges(ProtocolContext context) {
     return new Reachability.Own(
         context.self().candidates().stream().filter(this::isTested).toList());
   }
 
   private boolean isTested(Multiaddr address) {
-    AddressScope scope = address.scope();
-    return scope == AddressScope.PUBLIC
-        || (settings.grants().isLocal()
-            && (scope == AddressScope.PRIVATE || scope == AddressScope.LOOPBACK));
+    return Port.isOutside(address, settings.grants().isLocal());
   }
 
   @Override
   protected void happened(Reachability.Reached event, Life<Reachability.Own, AutonatMessage> life) {
-    reached = Map.copyOf(event.addresses());
-    Set<Multiaddr> unreached = new LinkedHashSet<>(reached.keySet());
-    unreached.removeIf(reached::get);
-    if (!unreached.isEmpty()) {
-      LOG.info("others do not reach peer {} at {}", life.context().localPeer(), unreached);
-    }
-    life.context().self().verdicts(reached);
+    ProtocolContext context = life.context();
+    boolean reached = event.addresses().getOrDefault(event.address(), false);
+    var decision =
+        new Beliefs.Decision(
+            context.tools().clock().nowMs(),
+            (reached ? "advertise " : "do not advertise ") + event.address(),
+            event.odds());
+    context.swarm().beliefs().decided(context.localPeer(), decision);
+    LOG.info(
+        "others {} peer {} at {}: {}",
+        reached ? "reach" : "do not reach",
+        context.localPeer(),
+        event.address(),
+        event.odds());
+    context.self().verdicts(event.addresses());
   }
 
   /** Asks, pays with data where that is wanted, and knows by its nonce who dials back. */
@@ -135,7 +140,10 @@ public final class ReachabilityModule
               .whenComplete(
                   (bytes, cause) -> {
                     deadline.close();
-                    if (cause == null && isAwaited(bytes)) {
+                    boolean dialed =
+                        substream.connection().direction() == Direction.INBOUND
+                            && !substream.connection().relayed();
+                    if (cause == null && dialed && isAwaited(bytes)) {
                       opening.say(AutonatMessage.taken());
                       opening.outbound().onComplete();
                     } else {
@@ -155,40 +163,50 @@ public final class ReachabilityModule
 
     @Override
     public CompletionStage<AutonatMessage> ask(PeerId to, AutonatMessage question) {
-      long nonce = ((Request) question).nonce();
-      awaited.add(nonce);
       return context
           .swarm()
-          .openConnected(to, List.of(AutonatMessage.REQUEST))
+          .openConnected(to, DialBackModule.VERSIONS)
           .thenCompose(
               substream -> {
                 Opening opening = new Opening(substream, AutonatMessage.MAX_BYTES);
-                Registration deadline = endLater(opening);
-                opening.say(question.encoded());
-                return answer(opening, true).whenComplete((answer, cause) -> deadline.close());
-              })
-          .whenComplete((answer, cause) -> awaited.remove(nonce))
-          .thenApply(answer -> believed(answer, heard.remove(nonce)));
+                var unused = endLater(opening);
+                Request request = (Request) question;
+                return substream.protocol().equals(AutonatV1.ID)
+                    ? askV1(opening, request.addresses().getFirst())
+                    : askV2(opening, request);
+              });
+    }
+
+    private CompletionStage<AutonatMessage> askV1(Opening opening, Multiaddr address) {
+      opening.say(AutonatV1.question(context.localPeer(), address));
+      opening.outbound().onComplete();
+      return opening.hear(bytes -> AutonatV1.readAnswer(bytes, address));
+    }
+
+    private CompletionStage<AutonatMessage> askV2(Opening opening, Request request) {
+      awaited.add(request.nonce());
+      opening.say(request.encoded());
+      return answer(opening, true)
+          .thenApply(answer -> believed(answer, heard.contains(request.nonce())))
+          .whenComplete(
+              (answer, cause) -> {
+                awaited.remove(request.nonce());
+                heard.remove(request.nonce());
+              });
     }
 
     /** Pays once at most. */
     private CompletionStage<AutonatMessage> answer(Opening opening, boolean pays) {
       return opening
-          .hear()
+          .hear(AutonatMessage::decode)
           .thenCompose(
-              bytes -> {
-                try {
-                  AutonatMessage answer = AutonatMessage.decode(bytes);
-                  if (pays && answer instanceof DataWanted wanted && wanted.bytes() <= MOST_BYTES) {
-                    pay(opening, wanted.bytes());
-                    return answer(opening, false);
-                  }
-                  opening.outbound().onComplete();
-                  return CompletableFuture.completedFuture(answer);
-                } catch (MalformedException malformed) {
-                  opening.reset(ErrorCode.PROTOCOL_VIOLATION);
-                  return CompletableFuture.failedFuture(malformed);
+              answer -> {
+                if (pays && answer instanceof DataWanted wanted && wanted.bytes() <= MOST_BYTES) {
+                  pay(opening, wanted.bytes());
+                  return answer(opening, false);
                 }
+                opening.outbound().onComplete();
+                return CompletableFuture.completedFuture(answer);
               });
     }
 
@@ -205,11 +223,8 @@ public final class ReachabilityModule
       return isClaim && !wasHeard ? new Response(Outcome.FAILED, 0) : answer;
     }
 
-    private Registration endLater(Substream substream) {
-      Registration alarm =
-          context.tools().alarms().in(deadlineMs, () -> substream.reset(ErrorCode.NO_ERROR));
-      substream.closed().thenAccept(end -> alarm.close());
-      return alarm;
+    private Registration endLater(Opening opening) {
+      return opening.deadline(context.tools().alarms(), deadlineMs);
     }
   }
 }

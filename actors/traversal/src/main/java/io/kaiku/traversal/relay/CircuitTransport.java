@@ -105,7 +105,8 @@ final class CircuitTransport implements Transport {
   private void answer(Opening opening, Bytes bytes) {
     Connection relay = opening.connection();
     try {
-      if (RelayMessage.ofStop(bytes) instanceof RelayMessage.Call(PeerId from, var limit)) {
+      if (!relay.relayed()
+          && RelayMessage.ofStop(bytes) instanceof RelayMessage.Call(PeerId from, var limit)) {
         opening.say(new RelayMessage.Joined(CircuitLimit.NONE, 0).stop());
         Multiaddr remote =
             relay.remoteAddress().withPeerId(relay.remotePeer()).encapsulate(CIRCUIT);
@@ -119,11 +120,8 @@ final class CircuitTransport implements Transport {
     opening.reset(ErrorCode.PROTOCOL_VIOLATION);
   }
 
-  private Registration endLater(Substream substream) {
-    Registration alarm =
-        context.tools().alarms().in(deadlineMs, () -> substream.reset(ErrorCode.NO_ERROR));
-    substream.closed().thenAccept(end -> alarm.close());
-    return alarm;
+  private Registration endLater(Opening opening) {
+    return opening.deadline(context.tools().alarms(), deadlineMs);
   }
 
   private final class Calling implements PendingDial {

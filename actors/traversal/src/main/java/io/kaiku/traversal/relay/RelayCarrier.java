@@ -2,12 +2,12 @@ package io.kaiku.traversal.relay;
 
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.OpenQuestions;
 import io.kaiku.node.carrier.Opening;
 import io.kaiku.node.carrier.Requests;
@@ -69,8 +69,9 @@ final class RelayCarrier implements Carrier<RelayMessage> {
   }
 
   /** Whoever comes through a relay gets no further (specs: no relay over a relay). */
-  private RelayMessage read(Connection way, Bytes message) {
-    if (way.remoteAddress().has(Protocol.P2P_CIRCUIT)) {
+  private RelayMessage read(Substream substream, Bytes message) {
+    Connection way = substream.connection();
+    if (way.relayed()) {
       return new Refused(Status.PERMISSION_DENIED);
     }
     try {

@@ -14,6 +14,7 @@ import java.util.List;
  */
 public final class RelayModule extends MachineModule<Void, RelayMessage, Void, Void> {
   private final RelaySettings settings;
+  private volatile RelayService.Load load = new RelayService.Load(0, 0);
 
   /** A module with these settings. */
   public RelayModule(RelaySettings settings) {
@@ -21,9 +22,18 @@ public final class RelayModule extends MachineModule<Void, RelayMessage, Void, V
     this.settings = settings;
   }
 
+  /** What it does for others now. */
+  public RelayService.Load load() {
+    return load;
+  }
+
   @Override
   protected Machine<Void, RelayMessage, Void, Void> machine(ProtocolContext context) {
-    return new RelayService(context.localPeer(), settings.grants());
+    RelayService service = new RelayService(context.localPeer(), settings.grants());
+    return (in, nowMs, out) -> {
+      service.handle(in, nowMs, out);
+      load = service.load();
+    };
   }
 
   @Override

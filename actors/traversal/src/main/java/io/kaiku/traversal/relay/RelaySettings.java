@@ -17,16 +17,24 @@ import java.util.Set;
  * kaiku.relay}.
  *
  * @param via relays through which others reach us; each ends in {@code /p2p/…}
+ * @param find how many we find by ourselves while nobody can dial us
  * @param serves whether we are a relay
  * @param grants of the relay that we are
  * @param requests how what is asked of relays is bounded
  */
 public record RelaySettings(
-    List<Multiaddr> via, boolean serves, RelayService.Grants grants, Requests.Bounds requests) {
+    List<Multiaddr> via,
+    int find,
+    boolean serves,
+    RelayService.Grants grants,
+    Requests.Bounds requests) {
 
   /** Checks the values. */
   public RelaySettings {
     via = List.copyOf(via);
+    if (find < 0 || find > 8) {
+      throw new IllegalArgumentException("kaiku.relay.find must be 0 to 8, not " + find);
+    }
     for (Multiaddr relay : via) {
       if (relay.peerId().isEmpty()) {
         throw new IllegalArgumentException(
@@ -64,6 +72,7 @@ public record RelaySettings(
               serve.getDuration("max-duration").toSeconds(), serve.getBytes("max-bytes"));
       return new RelaySettings(
           via,
+          relay.getInt("find"),
           serve.getBoolean("mode"),
           new RelayService.Grants(
               serve.getInt("reservations"),

@@ -1,5 +1,6 @@
 package io.kaiku.traversal.relay;
 
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -12,17 +13,25 @@ import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.carrier.Requests.Frames;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
+import io.kaiku.node.protocol.PeerFeed;
+import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.reach.Port;
 import io.kaiku.reach.relay.RelayMessage;
 import io.kaiku.reach.relay.Reservations;
 import io.kaiku.reach.relay.Voucher;
+import io.kaiku.swarm.peers.PeerInfo;
+import io.kaiku.swarm.peers.Peerstore;
 import io.kaiku.swarm.peers.Provenance;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,16 +40,29 @@ import org.slf4j.LoggerFactory;
  * Its actor is told nothing. One instance serves one peer.
  */
 public final class ReservationsModule
-    extends MachineModule<Reservations.Keep, RelayMessage, Reservations.Timer, Reservations.Event> {
+    extends MachineModule<
+        Reservations.Command, RelayMessage, Reservations.Timer, Reservations.Event> {
   private static final Logger LOG = LoggerFactory.getLogger(ReservationsModule.class);
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
 
-  private final RelaySettings settings;
+  /** Of one relay, that we tell others. */
+  private static final int MOST_ADDRESSES = 4;
 
-  /** A module with these settings. */
-  public ReservationsModule(RelaySettings settings) {
-    super("reservations", Reservations.Keep.class, List.of(RelayMessage.STOP));
+  /** Peers that one search for relays dials. */
+  private static final int MOST_MET = 3;
+
+  private final RelaySettings settings;
+  private final boolean withPrivate;
+
+  /**
+   * A module with these settings.
+   *
+   * @param withPrivate whether relays at private addresses are found, too
+   */
+  public ReservationsModule(RelaySettings settings, boolean withPrivate) {
+    super("reservations", Reservations.Command.class, List.of(RelayMessage.STOP));
     this.settings = settings;
+    this.withPrivate = withPrivate;
   }
 
   /** Relays call us on substreams that no actor has to be alive for. */
@@ -59,7 +81,7 @@ public final class ReservationsModule
   }
 
   @Override
-  protected Machine<Reservations.Keep, RelayMessage, Reservations.Timer, Reservations.Event>
+  protected Machine<Reservations.Command, RelayMessage, Reservations.Timer, Reservations.Event>
       machine(ProtocolContext context) {
     for (Multiaddr relay : settings.via()) {
       PeerId peer = relay.peerId().orElseThrow();
@@ -67,7 +89,7 @@ public final class ReservationsModule
           .peerstore()
           .update((store, now) -> store.add(peer, List.of(relay), Provenance.SEED, now));
     }
-    return new Reservations();
+    return new Reservations(context.swarm().beliefs());
   }
 
   @Override
@@ -82,17 +104,76 @@ public final class ReservationsModule
   }
 
   @Override
+  protected boolean isForDirect() {
+    return true;
+  }
+
+  /** Who does not listen does not want to be called. */
+  @Override
   protected Reservations.Keep whenSelfChanges(ProtocolContext context) {
+    boolean hidden =
+        !settings.serves()
+            && !context.self().listenAddresses().isEmpty()
+            && !context.self().isPublic();
+    int least = settings.via().isEmpty() ? settings.find() : Math.min(1, settings.find());
     return new Reservations.Keep(
-        settings.via().stream().map(relay -> relay.peerId().orElseThrow()).distinct().toList());
+        settings.via().stream().map(relay -> relay.peerId().orElseThrow()).distinct().toList(),
+        hidden ? least : 0);
   }
 
   @Override
-  protected void happened(Reservations.Event event, Life<Reservations.Keep, RelayMessage> life) {
+  protected void began(Life<Reservations.Command, RelayMessage> life) {
+    Ways ways = (Ways) life.shared().carrier();
+    Runnable look =
+        () ->
+            ways.feed.drain().stream()
+                .filter(state -> state.protocols().contains(RelayMessage.HOP) && isOutside(state))
+                .forEach(state -> life.self().tell(new Reservations.Found(state.peer())));
+    ways.feed = life.context().swarm().feed(() -> life.shared().host().step(look));
+  }
+
+  private boolean isOutside(PeerState state) {
+    return state.connections().stream()
+        .anyMatch(way -> Port.isOutside(way.remoteAddress(), withPrivate));
+  }
+
+  /**
+   * Dials relays that were met before, then strangers that peer exchange or the DHT has named. Who
+   * talks to nobody outside its own network has no use for a relay.
+   */
+  private void search(ProtocolContext context) {
+    if (context.swarm().peers().stream().noneMatch(this::isOutside)) {
+      return;
+    }
+    context
+        .peerstore()
+        .ask(Peerstore::snapshot)
+        .thenAccept(
+            known -> {
+              List<PeerInfo> others = new ArrayList<>(known);
+              others.removeIf(
+                  peer ->
+                      peer.presence().connected()
+                          || peer.addresses().stream()
+                              .noneMatch(at -> Port.isOutside(at.address(), withPrivate)));
+              Collections.shuffle(others, context.tools().random());
+              Stream.concat(
+                      others.stream()
+                          .filter(peer -> peer.software().protocols().contains(RelayMessage.HOP))
+                          .limit(MOST_MET - 1),
+                      others.stream().filter(peer -> peer.software().protocols().isEmpty()))
+                  .limit(MOST_MET)
+                  .forEach(peer -> context.swarm().dial(peer.peer()));
+            });
+  }
+
+  @Override
+  protected void happened(Reservations.Event event, Life<Reservations.Command, RelayMessage> life) {
     Ways ways = (Ways) life.shared().carrier();
     switch (event) {
       case Reservations.Event.Held(PeerId relay, List<Multiaddr> addresses, var limit) ->
           ways.held(relay, addresses);
+      case Reservations.Event.Search() -> search(life.context());
       case Reservations.Event.Lost(PeerId relay) -> ways.lost(relay);
       case Reservations.Event.Refused(PeerId relay, String why) ->
           life.context()
@@ -108,6 +189,7 @@ public final class ReservationsModule
     private final Requests.Bounds bounds;
     private final Map<PeerId, List<Multiaddr>> addresses = new LinkedHashMap<>();
     private final Map<PeerId, Registration> kept = new LinkedHashMap<>();
+    private PeerFeed feed = PeerFeed.NONE;
 
     @SuppressWarnings("NullAway.Init") // start comes first
     private Requests<RelayMessage> requests;
@@ -133,12 +215,16 @@ public final class ReservationsModule
 
     @Override
     public void stop() {
+      feed.close();
       requests.stop();
       kept.values().forEach(Registration::close);
       context.self().relayed(List.of());
     }
 
-    /** A relay leads to us, at its addresses as it has told them, or as we know them. */
+    /**
+     * A relay leads to us, where we have dialed it and where it says that it is. Of a public relay
+     * only public addresses are of use.
+     */
     void held(PeerId relay, List<Multiaddr> told) {
       List<Multiaddr> known =
           context.swarm().peer(relay).stream()
@@ -146,7 +232,16 @@ public final class ReservationsModule
               .filter(way -> way.direction() == Direction.OUTBOUND)
               .map(Connection::remoteAddress)
               .toList();
-      if (addresses.put(relay, told.isEmpty() ? known : told) == null) {
+      boolean isPublic = known.stream().anyMatch(at -> at.scope() == AddressScope.PUBLIC);
+      List<Multiaddr> useful =
+          Stream.concat(known.stream(), told.stream().map(Multiaddr::withoutPeerId))
+              .filter(at -> at.scope() == AddressScope.NAME || Port.isOutside(at, !isPublic))
+              .filter(
+                  at -> at.bytes().size() < Multiaddr.MAX_SIZE / 2 && at.components().size() < 8)
+              .distinct()
+              .limit(MOST_ADDRESSES)
+              .toList();
+      if (addresses.put(relay, useful) == null) {
         LOG.info("peer {} is reached through the relay {}", context.localPeer(), relay);
       }
       kept.computeIfAbsent(relay, context.swarm()::protect);

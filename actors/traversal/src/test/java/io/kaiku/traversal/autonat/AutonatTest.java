@@ -17,6 +17,7 @@ import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.carrier.Opening;
 import io.kaiku.reach.autonat.AutonatMessage;
+import io.kaiku.reach.autonat.AutonatV1;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -86,10 +87,44 @@ class AutonatTest {
         .awaitAssert(
             PATIENCE,
             () -> {
-              assertThat(module.reached()).containsExactly(Map.entry(there, true));
+              assertThat(client.self().verdicts()).containsExactly(Map.entry(there, true));
               return client;
             });
     assertThat(client.self().advertisedAddresses()).containsExactly(there);
+  }
+
+  /** The host that it names is replaced by its own, so nobody else is dialed. */
+  @Test
+  void theFirstVersionDialsTheHostThatAsks() {
+    PeerHandle server = peer("");
+    PeerHandle client = peer("");
+    await(client.swarm().dial(address(server)));
+    Multiaddr own = client.self().listenAddresses().getFirst();
+    Opening opening =
+        new Opening(
+            await(client.swarm().openConnected(server.id(), List.of(AutonatV1.ID))), 10_000);
+
+    opening.say(
+        AutonatV1.question(
+            client.id(), Multiaddr.of(own.toString().replace("127.0.0.1", "127.0.0.9"))));
+
+    AutonatMessage answer = await(opening.hear(bytes -> AutonatV1.readAnswer(bytes, own)));
+    assertThat(answer).isEqualTo(new AutonatMessage.Response(AutonatMessage.Outcome.REACHED, 0));
+  }
+
+  /** Case AN2. */
+  @Test
+  void aNonceThatWeHaveNotGivenIsNotTaken() {
+    PeerHandle client = peer("");
+    PeerHandle liar = peer("");
+    await(liar.swarm().dial(address(client)));
+    Opening opening =
+        new Opening(
+            await(liar.swarm().openConnected(client.id(), List.of(AutonatMessage.DIAL_BACK))), 100);
+
+    opening.say(AutonatMessage.nonce(42));
+
+    assertThat(await(opening.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
 
   @Test

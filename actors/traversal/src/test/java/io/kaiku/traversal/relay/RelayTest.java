@@ -212,7 +212,7 @@ class RelayTest {
             ConfigFactory.parseString(relay)
                 .withFallback(ConfigFactory.load().getConfig("kaiku.relay")));
     List<ProtocolModule<?>> modules = new ArrayList<>();
-    modules.add(new ReservationsModule(settings));
+    modules.add(new ReservationsModule(settings, false));
     if (settings.serves()) {
       modules.add(new RelayModule(settings));
     }

@@ -1,0 +1,239 @@
+package io.kaiku.traversal.mapping;
+
+import io.kaiku.kernel.addr.Component;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.reach.Port;
+import io.kaiku.reach.mapping.Pcp;
+import io.kaiku.reach.mapping.PortMappings;
+import io.kaiku.reach.mapping.PortMappings.Inside;
+import io.kaiku.reach.mapping.PortMappings.Lease;
+import io.kaiku.reach.mapping.Upnp;
+import io.kaiku.reach.nat.StunMessage;
+import io.kaiku.traversal.udp.Udp;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.DatagramSocket;
+import java.net.HttpURLConnection;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Our default gateway, asked by PCP, NAT-PMP and UPnP until one of them maps a port. It blocks, and
+ * is for one virtual thread at a time; an interrupt ends what it waits for.
+ */
+final class Router {
+  private static final Path ROUTES = Path.of("/proc/net/route");
+  private static final InetSocketAddress SSDP = new InetSocketAddress("239.255.255.250", 1900);
+  private static final int HTTP_MS = 3_000;
+  private static final int LONGEST_DOCUMENT = 128 << 10;
+  private static final String PORT_IS_TAKEN = "718";
+  private static final String ONLY_PERMANENT = "725";
+
+  private enum Dialect {
+    PCP,
+    NAT_PMP,
+    UPNP;
+
+    @Override
+    public String toString() {
+      return this == UPNP ? "UPnP" : name().replace('_', '-');
+    }
+  }
+
+  private final SecureRandom random = new SecureRandom();
+  private final Bytes nonce = StunMessage.newId(random);
+
+  /** The one that has worked last comes first. */
+  private final List<Dialect> dialects = new ArrayList<>(List.of(Dialect.values()));
+
+  /** The outside ports that we have had, which we ask for again. */
+  private final Map<Inside, Integer> held = new LinkedHashMap<>();
+
+  private @Nullable Upnp service;
+
+  /** Makes or renews mappings. */
+  PortMappings.Granted map(List<Inside> ports) {
+    Map<Inside, Lease> leases = new LinkedHashMap<>();
+    Set<String> failures = new TreeSet<>();
+    for (Dialect dialect : List.copyOf(dialects)) {
+      for (Inside port : ports) {
+        try {
+          Lease lease = ask(dialect, port, PortMappings.LEASE_SECONDS);
+          leases.put(port, lease);
+          held.put(port, Port.numberOf(lease.outside()));
+        } catch (MalformedException refused) {
+          failures.add(dialect + ": " + refused.getMessage());
+        } catch (IOException silent) {
+          failures.add(dialect + ": " + silent.getMessage());
+          break;
+        }
+      }
+      if (!leases.isEmpty()) {
+        Collections.swap(dialects, 0, dialects.indexOf(dialect));
+        return new PortMappings.Granted(leases, "by " + dialect);
+      }
+      service = null;
+    }
+    return new PortMappings.Granted(
+        leases,
+        "the router maps no port "
+            + failures
+            + "; allow one of them there, or forward a port by hand and name it in"
+            + " kaiku.node.announce");
+  }
+
+  /** Ends all mappings. */
+  void unmap() throws IOException, MalformedException {
+    for (Inside port : held.keySet()) {
+      var unused = ask(dialects.getFirst(), port, 0);
+    }
+  }
+
+  private Lease ask(Dialect dialect, Inside port, int seconds)
+      throws IOException, MalformedException {
+    InetAddress gateway = gateway();
+    int outside = held.getOrDefault(port, port.port());
+    return switch (dialect) {
+      case PCP -> {
+        Bytes question = Pcp.map(Udp.sourceTo(gateway), nonce, port, outside, seconds);
+        yield Pcp.mapped(question, exchange(gateway, question), port);
+      }
+      case NAT_PMP -> {
+        Bytes question = Pcp.pmpMap(port, outside, seconds);
+        yield Pcp.pmpMapped(
+            question, exchange(gateway, question), exchange(gateway, Pcp.PMP_ADDRESS), port);
+      }
+      case UPNP -> byUpnp(gateway, port, outside, seconds);
+    };
+  }
+
+  private static Bytes exchange(InetAddress gateway, Bytes question) throws IOException {
+    return fromGateway(gateway, new InetSocketAddress(gateway, Pcp.PORT), question);
+  }
+
+  /** What other devices answer is not looked at. */
+  private static Bytes fromGateway(InetAddress gateway, InetSocketAddress to, Bytes question)
+      throws IOException {
+    try (DatagramSocket socket = new DatagramSocket(0, Udp.sourceTo(gateway))) {
+      return Udp.ask(
+              socket,
+              to,
+              question,
+              socket,
+              (sender, packet) -> Optional.of(packet).filter(any -> sender.equals(gateway)))
+          .orElseThrow(() -> new IOException("no answer"));
+    }
+  }
+
+  private Lease byUpnp(InetAddress gateway, Inside port, int wanted, int seconds)
+      throws IOException, MalformedException {
+    Upnp known = service == null ? find(gateway) : service;
+    service = known;
+    InetAddress host = Component.parse(Protocol.IP4, addressOf(known)).ip();
+    int outside = wanted;
+    int lease = seconds;
+    for (int left = 4; ; left--) {
+      String answer =
+          seconds == 0
+              ? act(known, "DeletePortMapping", Upnp.mapping(port, outside))
+              : act(
+                  known,
+                  "AddPortMapping",
+                  Upnp.mapping(port, outside, Udp.sourceTo(gateway), lease));
+      String error = Upnp.field(answer, "errorCode").replaceAll("\\D", "");
+      if (answer.contains("PortMappingResponse")) {
+        return new Lease(Multiaddr.of(host, port.transport(), outside), seconds);
+      } else if (left > 0 && error.equals(PORT_IS_TAKEN)) {
+        outside = random.nextInt(10_000, 65_536);
+      } else if (left > 0 && error.equals(ONLY_PERMANENT)) {
+        lease = 0;
+      } else {
+        throw new MalformedException("it refuses with code " + error);
+      }
+    }
+  }
+
+  private static Upnp find(InetAddress gateway) throws IOException {
+    URI location =
+        Upnp.location(gateway, fromGateway(gateway, SSDP, Upnp.SEARCH))
+            .orElseThrow(() -> new IOException("it names no description of itself"));
+    for (Upnp candidate : Upnp.services(location, read(open(location)))) {
+      if (addressOf(candidate).matches("[1-9].*")) {
+        return candidate;
+      }
+    }
+    throw new IOException("it has no connection with a public address");
+  }
+
+  private static String addressOf(Upnp service) throws IOException {
+    return Upnp.field(act(service, "GetExternalIPAddress", ""), "NewExternalIPAddress");
+  }
+
+  private static String act(Upnp service, String action, String arguments) throws IOException {
+    HttpURLConnection http = open(service.control());
+    http.setRequestProperty("Content-Type", "text/xml; charset=\"utf-8\"");
+    http.setRequestProperty("SOAPAction", "\"" + service.type() + "#" + action + "\"");
+    http.setDoOutput(true);
+    http.getOutputStream()
+        .write(service.envelope(action, arguments).getBytes(StandardCharsets.UTF_8));
+    return read(http);
+  }
+
+  private static HttpURLConnection open(URI url) throws IOException {
+    HttpURLConnection http = (HttpURLConnection) url.toURL().openConnection(Proxy.NO_PROXY);
+    http.setInstanceFollowRedirects(false);
+    http.setConnectTimeout(HTTP_MS);
+    http.setReadTimeout(HTTP_MS);
+    return http;
+  }
+
+  private static String read(HttpURLConnection http) throws IOException {
+    try (InputStream body =
+        http.getResponseCode() < 400 ? http.getInputStream() : http.getErrorStream()) {
+      return body == null
+          ? ""
+          : new String(body.readNBytes(LONGEST_DOCUMENT), StandardCharsets.UTF_8);
+    } finally {
+      http.disconnect();
+    }
+  }
+
+  /** Java does not know routes. Linux lists them in a file; elsewhere x.y.z.1 is assumed. */
+  private static InetAddress gateway() throws IOException {
+    if (!Files.isReadable(ROUTES)) {
+      byte[] own =
+          Udp.sourceTo(InetAddress.getByAddress(new byte[] {(byte) 192, 0, 2, 1})).getAddress();
+      own[3] = 1;
+      return InetAddress.getByAddress(own);
+    }
+    for (String route : Files.readAllLines(ROUTES)) {
+      String[] columns = route.split("\\s+");
+      if (columns.length > 2 && columns[1].equals("00000000") && !columns[2].equals("00000000")) {
+        ByteBuffer ip = ByteBuffer.allocate(4).order(ByteOrder.nativeOrder());
+        return InetAddress.getByAddress(
+            ip.putInt(Integer.parseUnsignedInt(columns[2], 16)).array());
+      }
+    }
+    throw new IOException("there is no default route");
+  }
+}
