@@ -14,6 +14,7 @@ import io.kaiku.app.cli.Errors;
 import io.kaiku.app.command.CompletionCommand;
 import io.kaiku.app.command.DhtCommand;
 import io.kaiku.app.command.DiscoverCommand;
+import io.kaiku.app.command.DoctorCommand;
 import io.kaiku.app.command.IdentifyCommand;
 import io.kaiku.app.command.KeyCommand;
 import io.kaiku.app.command.ListenCommand;
@@ -21,6 +22,7 @@ import io.kaiku.app.command.NodeCommand;
 import io.kaiku.app.command.PeersCommand;
 import io.kaiku.app.command.PingCommand;
 import io.kaiku.app.command.PubCommand;
+import io.kaiku.app.command.RelayCommand;
 import io.kaiku.app.command.StreamCommand;
 import io.kaiku.app.command.SubCommand;
 import io.kaiku.app.demo.DemoCommand;
@@ -62,6 +64,8 @@ final class Kaiku {
   static {
     COMMANDS.put("demo", DemoCommand.class);
     COMMANDS.put("node", NodeCommand.class);
+    COMMANDS.put("relay", RelayCommand.class);
+    COMMANDS.put("doctor", DoctorCommand.class);
     COMMANDS.put("health", HealthCommand.class);
     COMMANDS.put("top", TopCommand.class);
     COMMANDS.put("trace", TraceCommand.class);

@@ -84,6 +84,8 @@ final class Api {
         new Route("GET", "/api/openapi.json", Api::description),
         new Route("GET", "/api/peer", call -> call.json(200, self())),
         new Route("GET", "/api/peers", call -> call.answer(peer.peers().thenApply(Api::peers))),
+        new Route("GET", "/api/peers/{peer}/why", this::why),
+        new Route("GET", "/api/reach", call -> call.json(200, ReachReport.of(peer.reach()))),
         new Route("GET", "/api/overlay", this::overlay),
         new Route("GET", "/api/stream", this::follow),
         new Route("GET", "/api/topics", call -> call.json(200, topics())),
@@ -205,6 +207,17 @@ final class Api {
         .put("address", link.address().toString())
         .put("outbound", link.outbound())
         .put("rttMs", link.rtt().map(rtt -> rtt.toNanos() / 1e6).orElse(null));
+  }
+
+  private void why(Call call) {
+    try {
+      call.json(
+          200,
+          Fields.document()
+              .put("decisions", ReachReport.why(peer.reach(), PeerId.parse(call.variable()))));
+    } catch (MalformedException e) {
+      call.refuse(400, "name a PeerId: " + e.getMessage());
+    }
   }
 
   private void overlay(Call call) {
@@ -353,7 +366,7 @@ final class Api {
         .toList();
   }
 
-  private static List<String> texts(List<?> things) {
+  static List<String> texts(List<?> things) {
     return things.stream().map(Object::toString).toList();
   }
 }

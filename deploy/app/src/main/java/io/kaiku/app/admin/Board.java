@@ -1,5 +1,6 @@
 package io.kaiku.app.admin;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.Overlay.Link;
 import io.kaiku.streams.overlay.Overlay.Member;
@@ -34,6 +35,7 @@ final class Board {
   private static final int MOST_NOTES = 20;
 
   private final Rates rates = new Rates();
+  private String reach = "";
 
   /** What a line is, for those who colour it. */
   enum Tone {
@@ -82,13 +84,18 @@ final class Board {
     var lines = new ArrayList<Line>();
     lines.add(new Line(Tone.TITLE, head(overlay)));
     lines.add(numbers(overlay));
-    lines.add(new Line(Tone.PLAIN, ""));
+    lines.add(new Line(Tone.PLAIN, reach));
     lines.addAll(first(peers, shownPeers));
     lines.add(new Line(Tone.PLAIN, ""));
     lines.addAll(first(topics, shownTopics));
     lines.add(new Line(Tone.PLAIN, ""));
     lines.addAll(notes.subList(0, Math.min(notes.size(), Math.max(3, height - lines.size()))));
     return lines.subList(0, Math.min(lines.size(), height));
+  }
+
+  /** Says how the node is reached, as its API tells. */
+  void reach(JsonNode told) {
+    reach = clean(ReachReport.line(told), 200);
   }
 
   private static String head(Overlay overlay) {

@@ -38,6 +38,12 @@ final class RunningNode {
       description = "Where the node serves, as it was told by its own --admin.")
   private String address = "";
 
+  static RunningNode at(String address) {
+    RunningNode node = new RunningNode();
+    node.address = address;
+    return node;
+  }
+
   String url(String path) {
     return AdminAddress.parse(address).reachable().url(path);
   }

@@ -1,5 +1,6 @@
 package io.kaiku.app.admin;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
@@ -36,7 +37,7 @@ public final class TopCommand implements Callable<Integer> {
       node.json(node.get("/api/overlay"))
           .properties()
           .forEach(one -> fields.put(one.getKey(), one.getValue()));
-      output.event(fields, () -> "");
+      output.event(fields.put("reach", reach()), () -> "");
     } else if (once || !Console.isTerminal()) {
       print(output);
     } else {
@@ -51,6 +52,7 @@ public final class TopCommand implements Callable<Integer> {
     long end = System.nanoTime() + SETTLED_NANOS;
     node.follow(
         overlay -> {
+          board.reach(reach());
           var lines = board.lines(overlay, Integer.MAX_VALUE);
           if (System.nanoTime() - end < 0) {
             return false;
@@ -66,10 +68,15 @@ public final class TopCommand implements Callable<Integer> {
     try (var screen = new Screen(output.stream())) {
       node.follow(
           overlay -> {
+            board.reach(reach());
             show(screen, board, overlay);
             return output.isBroken();
           });
     }
+  }
+
+  private JsonNode reach() {
+    return node.json(node.get("/api/reach"));
   }
 
   private static void show(Screen screen, Board board, Overlay overlay) {

@@ -7,6 +7,7 @@ import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.LivePeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
+import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Spec;
       "Example: kaiku node --listen /ip4/0.0.0.0/tcp/4001 --key eu-1.key --data-centre eu --topic"
           + " news"
     })
-public final class NodeCommand implements Callable<Integer> {
+public sealed class NodeCommand implements Callable<Integer> permits RelayCommand {
   private static final String ECHO = "/echo/1.0.0";
 
   @Option(
@@ -71,7 +72,7 @@ public final class NodeCommand implements Callable<Integer> {
     var newcomer = options.makeKey();
     admin.prepare();
     try (admin;
-        var live = LivePeer.start(options.peerAsConfigured())) {
+        var live = LivePeer.start(peer(options))) {
       if (echo) {
         var unused =
             live.peer()
@@ -95,6 +96,10 @@ public final class NodeCommand implements Callable<Integer> {
       admin.announce(output);
       return EventPrinter.print(live, topicOptions, topics, output, 0);
     }
+  }
+
+  PeerBuilder peer(PeerOptions given) {
+    return given.peerAsConfigured();
   }
 
   List<String> seeds() {

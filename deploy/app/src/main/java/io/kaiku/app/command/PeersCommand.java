@@ -1,5 +1,7 @@
 package io.kaiku.app.command;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.admin.ReachReport;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
@@ -8,10 +10,12 @@ import io.kaiku.app.peer.Failures;
 import io.kaiku.app.peer.LivePeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RemotePeer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -45,11 +49,27 @@ public final class PeersCommand implements Callable<Integer> {
       description = "How long to listen for peers at most (default: ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
+  @Option(
+      names = "--why",
+      paramLabel = "PEER",
+      description = "Reach this PeerId, and show the odds and the evidence behind each decision.")
+  private @Nullable String why;
+
+  @Option(
+      names = "--admin",
+      paramLabel = "[HOST:]PORT",
+      description = "With --why: show the decisions of the node that serves there.")
+  private @Nullable String admin;
+
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final Console console = new Console();
 
   @Override
   public Integer call() {
+    PeerId sought = why == null ? null : peerId(why);
+    if (sought != null && admin != null) {
+      return explain(ReachReport.why(admin, sought));
+    }
     if (!options.hasSeeds()) {
       throw new CommandException(
           ExitCode.USAGE, "there is nobody to ask; name a running peer with --seed");
@@ -58,12 +78,23 @@ public final class PeersCommand implements Callable<Integer> {
       throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
     }
     var output = console.output();
-    try (var live = LivePeer.start(options.peer())) {
+    try (var live =
+        LivePeer.start(sought == null ? options.peer() : options.peer(LivePeer.ANYWHERE))) {
       if (output.isJson()) {
         live.announce(output, true);
       }
       var unused = Failures.await(live.peer().seeded(), "joining", ANSWER_S);
       var peers = settled(live.peer());
+      if (sought != null) {
+        var reach = live.peer().reach();
+        var over =
+            live.peer()
+                .connect(sought)
+                .thenCompose(reach::direct)
+                .exceptionally(unreachable -> false);
+        var unusedPath = Failures.await(over, "reaching it", 6 * ANSWER_S);
+        return explain(ReachReport.why(reach, sought));
+      }
       var roundTrips = roundTrips(live.peer(), peers);
       for (var peer : peers) {
         var ping = roundTrips.get(peer.id());
@@ -75,6 +106,35 @@ public final class PeersCommand implements Callable<Integer> {
           () -> peers.size() + (peers.size() == 1 ? " peer" : " peers"));
       return ExitCode.OK;
     }
+  }
+
+  private static PeerId peerId(String text) {
+    try {
+      return PeerId.parse(text);
+    } catch (MalformedException e) {
+      throw new CommandException(ExitCode.USAGE, "--why needs a PeerId: " + e.getMessage(), e);
+    }
+  }
+
+  private int explain(List<JsonNode> decisions) {
+    if (decisions.isEmpty()) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          "nothing was decided about " + why + ": it has dialed us, or no address of it is known");
+    }
+    for (JsonNode decision : decisions) {
+      var fields = Fields.event("decision");
+      decision.properties().forEach(one -> fields.put(one.getKey(), one.getValue()));
+      console
+          .output()
+          .event(
+              fields,
+              () ->
+                  Instant.ofEpochMilli(decision.path("atMs").asLong())
+                      + "  "
+                      + decision.path("text").asText());
+    }
+    return ExitCode.OK;
   }
 
   private List<RemotePeer> settled(Peer peer) {

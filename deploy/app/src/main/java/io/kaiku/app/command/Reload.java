@@ -27,6 +27,7 @@ final class Reload implements Supplier<SortedMap<String, Boolean>> {
   private static final String OPTIONS = "kaiku.options.";
 
   private final Peer peer;
+  private final boolean isRelay;
   private final List<String> arguments;
 
   /** What options hold, by name. */
@@ -35,6 +36,7 @@ final class Reload implements Supplier<SortedMap<String, Boolean>> {
   /** A node that runs as its command line was read. */
   Reload(Peer peer, CommandSpec command) {
     this.peer = peer;
+    this.isRelay = command.userObject() instanceof RelayCommand;
     this.arguments = command.commandLine().getParseResult().expandedArgs();
     this.holding = values(command);
   }
@@ -42,7 +44,7 @@ final class Reload implements Supplier<SortedMap<String, Boolean>> {
   /** Does it, and says of each setting that has changed whether it holds now or after a restart. */
   @Override
   public synchronized SortedMap<String, Boolean> get() {
-    var again = new NodeCommand();
+    var again = isRelay ? new RelayCommand() : new NodeCommand();
     var line =
         new CommandLine(again)
             .setDefaultValueProvider(new Defaults(System.getenv(), variable -> true));

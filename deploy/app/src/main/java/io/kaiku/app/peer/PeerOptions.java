@@ -120,6 +120,18 @@ public final class PeerOptions {
   private boolean relay;
 
   @Option(
+      names = "--port-mapping",
+      description = "Ask the router to forward the ports at which it listens (PCP, NAT-PMP, UPnP).")
+  private boolean portMapping;
+
+  @Option(
+      names = "--stun",
+      paramLabel = "HOST[:PORT]",
+      split = ",",
+      description = "Learn the public address from these STUN servers, too.")
+  private List<String> stun = new ArrayList<>();
+
+  @Option(
       names = "--dht",
       paramLabel = "MODE",
       description =
@@ -146,6 +158,14 @@ public final class PeerOptions {
   public PeerBuilder peer(String... otherwise) {
     var builder = peerAsConfigured();
     return listen.isEmpty() ? builder.listen(otherwise) : builder;
+  }
+
+  /** A port on all interfaces: of TCP, and of QUIC unless a network key rules that out. */
+  public String[] everywhere(int port) {
+    String tcp = "/ip4/0.0.0.0/tcp/" + port;
+    return networkKey != null && members == null
+        ? new String[] {tcp}
+        : new String[] {tcp, "/ip4/0.0.0.0/udp/" + port + "/quic-v1"};
   }
 
   /** Makes the key file if there is none yet, and returns who has it then. */
@@ -193,6 +213,12 @@ public final class PeerOptions {
     }
     if (relay) {
       builder.relay(true);
+    }
+    if (portMapping) {
+      builder.portMapping(true);
+    }
+    if (!stun.isEmpty()) {
+      builder.stun(stun.toArray(String[]::new));
     }
     if (dht != null) {
       builder.dht(dhtMode(dht));

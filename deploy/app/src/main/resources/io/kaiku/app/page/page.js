@@ -4,6 +4,7 @@ import { Overlay } from './overlay.js';
 import { eventPage, overview, peerPage, tables } from './views.js';
 import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
+import './reach.js';
 import './graph.js';
 import './line.js';
 

@@ -6,6 +6,7 @@ import { bytes, count, dateAndTime, link, millis, plural, time } from './words.j
 
 export function overview(overlay, topic) {
   return html`${topics(overlay, topic)} ${events(overlay, topic)} ${publish(overlay, topic)}
+    <reach-view .nameOf=${(id) => overlay.nameOf(id)}></reach-view>
     <dht-view .nameOf=${(id) => overlay.nameOf(id)}></dht-view>`;
 }
 

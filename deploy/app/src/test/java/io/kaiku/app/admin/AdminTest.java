@@ -94,7 +94,10 @@ class AdminTest {
           continue; // has no end
         }
         var url =
-            path.getKey().replace("{topic}", "orders%2Feu").replace("{logger}", "io.kaiku.test");
+            path.getKey()
+                .replace("{topic}", "orders%2Feu")
+                .replace("{logger}", "io.kaiku.test")
+                .replace("{peer}", json(get("/api/peer")).path("id").asText());
         var answer = send(url, method.getKey().toUpperCase(java.util.Locale.ROOT), "INFO", TOKEN);
 
         var content =

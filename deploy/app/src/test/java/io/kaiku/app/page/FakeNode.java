@@ -26,6 +26,13 @@ final class FakeNode implements AutoCloseable {
           + "\"steps\":[{\"afterMs\":1.5,\"peer\":\"12D3KooWone\",\"what\":\"answered\",\"closer\":7}],"
           + "\"found\":[{\"peer\":\"12D3KooWtwo\",\"addresses\":[\"/ip4/192.0.2.7/tcp/4001\"]}]}";
 
+  private static final String REACH =
+      """
+      {"ports":[{"address":"/ip4/45.4.0.2/tcp/4001","nat":"symmetric NAT","confidence":0.4}],
+       "addresses":[],"mapping":"","relays":["12D3KooWone"],"relayed":[],"reservations":0,
+       "punches":[{"peer":"12D3KooWtwo","outcome":"direct","tookMs":312,"probability":0.9}]}
+      """;
+
   private static final Map<String, String> TYPES =
       Map.of(
           "html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
@@ -47,6 +54,8 @@ final class FakeNode implements AutoCloseable {
     server.createContext("/api/stream", this::follow);
     server.createContext(
         "/api/dht", exchange -> answer(exchange, 200, "application/json", DHT.getBytes(UTF_8)));
+    server.createContext(
+        "/api/reach", exchange -> answer(exchange, 200, "application/json", REACH.getBytes(UTF_8)));
     server.createContext("/api/topics/", this::change);
     server.createContext("/api/demo/", this::change);
     server.start();

@@ -158,6 +158,17 @@ class PageTest {
   }
 
   @Test
+  void showsTheNatRelaysAndPunches() throws Exception {
+    try (var node = new FakeNode(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('reach-view dl')");
+      assertThat(browser.evaluate("document.querySelector('reach-view dl').innerText").asText())
+          .contains("symmetric NAT, 40 % sure", "Its relays", "at odds of 90 %")
+          .doesNotContain("As a relay");
+    }
+  }
+
+  @Test
   void showsTheDhtAndEachStepOfASearch() throws Exception {
     try (var node = new FakeNode(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address());

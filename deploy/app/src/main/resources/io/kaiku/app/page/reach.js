@@ -1,0 +1,63 @@
+/** `<reach-view>`: the NAT of the node, its relays and its punches; nothing where there are none. */
+import { html, render } from './lit-html/lit-html.js';
+import { link, millis, plural } from './words.js';
+
+const LOOK_AGAIN_MS = 3000;
+const PUNCHES = 5;
+
+class ReachView extends HTMLElement {
+  /** What a peer is called. */
+  nameOf = String;
+  #timer = 0;
+
+  connectedCallback() {
+    this.#timer = setInterval(() => this.#look(), LOOK_AGAIN_MS);
+    this.#look();
+  }
+
+  disconnectedCallback() {
+    clearInterval(this.#timer);
+  }
+
+  async #look() {
+    try {
+      const rows = this.#rows(await (await fetch('api/reach')).json());
+      render(rows.length ? section(rows) : '', this);
+    } catch {
+      // The page says that the node does not answer.
+    }
+  }
+
+  #rows({ ports, addresses, mapping, relays, relayed, reservations, circuits, punches }) {
+    const peer = (id) => html`<a href=${link('peer', id)}><bdi>${this.nameOf(id)}</bdi></a> `;
+    const punch = (it) =>
+      html`${peer(it.peer)} ${it.outcome === 'direct' ? `in ${millis(it.tookMs)}` : it.outcome}, at
+      odds of ${share(it.probability)}`;
+    return [
+      ['Outside', ports.map((it) => `${it.address}: ${it.nat}, ${share(it.confidence)} sure`)],
+      ['Reached at', addresses.filter((it) => it.reached).map((it) => it.address)],
+      ['Not reached at', addresses.filter((it) => !it.reached).map((it) => it.address)],
+      ['Port mapping', mapping ? [mapping] : []],
+      ['Its relays', relays.map(peer)],
+      ['Only by relay', relayed.map(peer)],
+      ['As a relay', reservations ? [plural(reservations, 'reservation'), plural(circuits, 'circuit')] : []],
+      ['Punches', punches.slice(0, PUNCHES).map(punch)],
+    ].filter(([, lines]) => lines.length);
+  }
+}
+
+const share = (probability) => `${Math.round(100 * probability)} %`;
+
+const section = (rows) =>
+  html`<section aria-labelledby="reach">
+    <h2 id="reach">Reach</h2>
+    <dl>
+      ${rows.map(
+        ([name, lines]) =>
+          html`<dt>${name}</dt>
+            <dd>${lines.map((line) => html`<div>${line}</div>`)}</dd>`,
+      )}
+    </dl>
+  </section>`;
+
+customElements.define('reach-view', ReachView);
