@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/pnet"
+	"github.com/libp2p/go-libp2p/p2p/host/observedaddrs"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
@@ -51,6 +52,14 @@ func newHost(o *options, listen ...string) (host.Host, error) {
 	if o.relay {
 		relay = libp2p.ChainOptions(relay, libp2p.EnableRelayService(), libp2p.ForceReachabilityPublic())
 	}
+	nat := libp2p.EnableAutoNATv2()
+	switch o.nat {
+	case "on":
+		nat = libp2p.ChainOptions(nat, libp2p.EnableHolePunching())
+		observedaddrs.ActivationThresh = 1 // in place of four observers
+	case "v1":
+		nat = libp2p.EnableNATService()
+	}
 	return libp2p.New(
 		libp2p.Identity(key),
 		libp2p.PrivateNetwork(networkKey),
@@ -59,7 +68,7 @@ func newHost(o *options, listen ...string) (host.Host, error) {
 		libp2p.Muxer(yamux.ID, yamux.DefaultTransport),
 		libp2p.UserAgent("go-libp2p/"+libraryVersion()),
 		relay,
-		libp2p.EnableAutoNATv2(),
+		nat,
 		libp2p.DisableMetrics(),
 		libp2p.ResourceManager(&network.NullResourceManager{}),
 		libp2p.ConnectionManager(connmgr.NullConnMgr{}),

@@ -40,7 +40,11 @@ func listen(ctx context.Context, o *options) error {
 	if err != nil {
 		return err
 	}
-	identifications, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
+	news, err := h.EventBus().Subscribe([]any{
+		new(event.EvtPeerIdentificationCompleted),
+		new(event.EvtHostReachableAddrsChanged),
+		new(event.EvtLocalReachabilityChanged),
+	})
 	if err != nil {
 		return err
 	}
@@ -49,7 +53,7 @@ func listen(ctx context.Context, o *options) error {
 		addresses[i] += "/p2p/" + h.ID().String()
 	}
 	emit("ready", fields{"peerId": h.ID(), "addresses": addresses})
-	watch(h, identifications)
+	watch(h, news)
 	if err := g.start(o.topics); err != nil {
 		return err
 	}
@@ -98,8 +102,8 @@ func reserve(ctx context.Context, h host.Host, relay string) error {
 	return nil
 }
 
-// watch prints connections, disconnections and identifications.
-func watch(h host.Host, identifications event.Subscription) {
+// watch prints connections, disconnections, identifications and the verdicts of AutoNAT.
+func watch(h host.Host, news event.Subscription) {
 	connectedness := func(name string, want network.Connectedness) func(network.Network, network.Conn) {
 		return func(n network.Network, c network.Conn) {
 			if n.Connectedness(c.RemotePeer()) == want {
@@ -112,8 +116,19 @@ func watch(h host.Host, identifications event.Subscription) {
 		DisconnectedF: connectedness("disconnected", network.NotConnected),
 	})
 	go func() {
-		for e := range identifications.Out() {
-			emit("identified", identified(e.(event.EvtPeerIdentificationCompleted)))
+		for e := range news.Out() {
+			switch e := e.(type) {
+			case event.EvtPeerIdentificationCompleted:
+				emit("identified", identified(e))
+			case event.EvtHostReachableAddrsChanged:
+				for _, address := range e.Reachable {
+					emit("reachable", fields{"version": 2, "address": address.String()})
+				}
+			case event.EvtLocalReachabilityChanged:
+				if e.Reachability == network.ReachabilityPublic {
+					emit("reachable", fields{"version": 1})
+				}
+			}
 		}
 	}()
 }

@@ -9,7 +9,7 @@ import (
 
 const usage = `usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
                    [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
-                   [--lan on|off] [--relay on|off] [--via ADDR]
+                   [--lan on|off] [--relay on|off] [--via ADDR] [--nat on|v1]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]
        peer bench [--listen MULTIADDR]...
 all take [--key-seed N] [--security noise|tls] [--psk FILE]`
@@ -26,6 +26,7 @@ type options struct {
 	lan      bool
 	relay    bool
 	via      string
+	nat      string
 	keySeed  string
 	psk      string
 	security string
@@ -47,7 +48,7 @@ func parse(args []string) (*options, error) {
 	case "bench":
 		allowed = append(allowed, "--listen")
 	case "listen":
-		allowed = append(allowed, "--listen", "--seed", "--topic", "--policy", "--msg-id", "--dht", "--lan", "--relay", "--via")
+		allowed = append(allowed, "--listen", "--seed", "--topic", "--policy", "--msg-id", "--dht", "--lan", "--relay", "--via", "--nat")
 	case "dial":
 		if len(args) < 2 {
 			return nil, errors.New("dial needs an address and one of ping, identify, echo")
@@ -102,6 +103,9 @@ func (o *options) set(name, value string) error {
 		o.lan, err = choice(name, value, "on", "off")
 	case "--relay":
 		o.relay, err = choice(name, value, "on", "off")
+	case "--nat":
+		o.nat = value
+		_, err = choice(name, value, "on", "v1")
 	case "--via":
 		o.via = value
 	case "--security":

@@ -7,7 +7,7 @@ use futures::{FutureExt, StreamExt};
 use libp2p::core::transport::ListenerId;
 use libp2p::swarm::SwarmEvent;
 use libp2p::swarm::dial_opts::DialOpts;
-use libp2p::{Multiaddr, Swarm, gossipsub, identify, ping, relay};
+use libp2p::{Multiaddr, Swarm, dcutr, gossipsub, identify, ping, relay};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, oneshot};
@@ -74,6 +74,12 @@ pub async fn run(options: &Options, listen: &Listen) -> Result<(), Error> {
     if listen.relay {
         let relay = relay::Behaviour::new(peer_id, relay::Config::default());
         swarm.behaviour_mut().relay = Some(relay).into();
+    }
+    if listen.nat {
+        let behaviour = swarm.behaviour_mut();
+        behaviour.dcutr = Some(dcutr::Behaviour::new(peer_id)).into();
+        behaviour.reachability = Some(Default::default()).into();
+        behaviour.dial_backs = Some(Default::default()).into();
     }
     let addresses = bind(&mut swarm, &listen.addresses).await?;
     if listen.dht.is_some() || listen.rendezvous.is_some() || listen.relay {
@@ -189,6 +195,12 @@ impl Peer {
             SwarmEvent::Behaviour(BehaviourEvent::Circuits(
                 relay::client::Event::ReservationReqAccepted { relay_peer_id, .. },
             )) => emit("reserved", json!({ "peerId": relay_peer_id.to_string() })),
+            SwarmEvent::Behaviour(BehaviourEvent::Reachability(test)) if test.result.is_ok() => {
+                emit(
+                    "reachable",
+                    json!({ "version": 2, "address": test.tested_addr.to_string() }),
+                );
+            }
             SwarmEvent::ConnectionEstablished {
                 peer_id,
                 connection_id,

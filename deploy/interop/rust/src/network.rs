@@ -8,8 +8,8 @@ use libp2p::identity::Keypair;
 use libp2p::swarm::NetworkBehaviour;
 use libp2p::swarm::behaviour::toggle::Toggle;
 use libp2p::{
-    Multiaddr, PeerId, Swarm, Transport, gossipsub, identify, multiaddr, noise, ping, quic, relay, swarm,
-    tcp, tls, websocket, yamux,
+    Multiaddr, PeerId, Swarm, Transport, autonat, dcutr, gossipsub, identify, multiaddr, noise,
+    ping, quic, relay, swarm, tcp, tls, websocket, yamux,
 };
 use sha2::{Digest, Sha256};
 
@@ -30,6 +30,9 @@ pub struct Behaviour {
     pub meet: Toggle<meet::Behaviour>,
     pub relay: Toggle<relay::Behaviour>,
     pub circuits: relay::client::Behaviour,
+    pub dcutr: Toggle<dcutr::Behaviour>,
+    pub reachability: Toggle<autonat::v2::client::Behaviour>,
+    pub dial_backs: Toggle<autonat::v2::server::Behaviour>,
 }
 
 /// A swarm on QUIC, TCP, WebSocket and Yamux with the protocols that every peer has, and gossipsub if given.
@@ -53,6 +56,9 @@ pub fn swarm(
         meet: None.into(),
         relay: None.into(),
         circuits,
+        dcutr: None.into(),
+        reachability: None.into(),
+        dial_backs: None.into(),
     };
     let config = swarm::Config::with_tokio_executor().with_idle_connection_timeout(IDLE_TIMEOUT);
     Ok(Swarm::new(

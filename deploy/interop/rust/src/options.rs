@@ -5,7 +5,7 @@ use crate::Error;
 pub const USAGE: &str = "\
 usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
                    [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
-                   [--lan on|off] [--rendezvous server|client] [--relay on|off] [--via ADDR]
+                   [--lan on|off] [--rendezvous server|client] [--relay on|off] [--via ADDR] [--nat on|off]
                    [--key-seed N] [--security noise|tls]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]   [--key-seed N] [--security noise|tls]
        peer bench [--listen MULTIADDR]... [--security noise|tls]";
@@ -34,6 +34,7 @@ pub struct Listen {
     pub lan: bool,
     pub rendezvous: Option<Rendezvous>,
     pub relay: bool,
+    pub nat: bool,
     pub via: Option<String>,
 }
 
@@ -82,7 +83,9 @@ impl Options {
                 self.key_seed = Some(value);
             }
             (_, "--security") => self.tls = choice(name, &value, ["tls", "noise"])?,
-            (Command::Listen(listen) | Command::Bench(listen), "--listen") => listen.addresses.push(value),
+            (Command::Listen(listen) | Command::Bench(listen), "--listen") => {
+                listen.addresses.push(value)
+            }
             (Command::Listen(listen), "--seed") => listen.seeds.push(value),
             (Command::Listen(listen), "--topic") => listen.topics.push(value),
             (Command::Listen(listen), "--policy") => {
@@ -101,6 +104,7 @@ impl Options {
             (Command::Listen(listen), "--relay") => {
                 listen.relay = choice(name, &value, ["on", "off"])?;
             }
+            (Command::Listen(listen), "--nat") => listen.nat = choice(name, &value, ["on", "off"])?,
             (Command::Listen(listen), "--via") => listen.via = Some(value),
             (Command::Listen(listen), "--rendezvous") => {
                 let server = choice(name, &value, ["server", "client"])?;

@@ -63,8 +63,8 @@ public final class Interop implements Callable<Integer> {
   /**
    * What is tried with each foreign peer: {we dial, they dial} × {ping, identify, echo, signed and
    * unsigned events both ways, a restart amid events, strangers who try to join, a DHT, finding one
-   * another, relays, the first four over TLS, WebSockets and QUIC}, and a mesh and a DHT of us and
-   * all of them.
+   * another, relays, NATs, the first four over TLS, WebSockets and QUIC}, and a mesh and a DHT of
+   * us and all of them.
    */
   static List<Case> cases(List<String> languages, int messages) {
     var probes = new Probes(PeerProcess.LOCAL, "noise");
@@ -94,6 +94,9 @@ public final class Interop implements Callable<Integer> {
       cases.add(new Case(peer, we, "lan", () -> Meetings.onLan(peer)));
       cases.add(new Case(peer, we, "relay", () -> Relays.theirs(peer)));
       cases.add(new Case(peer, they, "relay", () -> Relays.ours(peer)));
+      if (!peer.equals("js")) {
+        cases.addAll(Nats.cases(peer));
+      }
       if (peer.equals("rust")) {
         cases.add(new Case(peer, we, "rendezvous", () -> Meetings.atTheirPoint(peer)));
         cases.add(new Case(peer, they, "rendezvous", () -> Meetings.atOurPoint(peer)));

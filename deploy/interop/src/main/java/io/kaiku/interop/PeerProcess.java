@@ -153,6 +153,20 @@ public final class PeerProcess implements AutoCloseable {
     return found.subList(0, count);
   }
 
+  /** The first of the last lines of its log that has this text, as soon as there is one. */
+  synchronized String awaitLog(String text) {
+    long endNanos = System.nanoTime() + PATIENCE.toNanos();
+    while (!ended && System.nanoTime() - endNanos < 0) {
+      for (String line : log) {
+        if (line.contains(text)) {
+          return line.substring(line.indexOf(text));
+        }
+      }
+      var unused = eventsFrom(events.size(), Duration.ofMillis(50));
+    }
+    throw failed("has not logged '" + text + "'");
+  }
+
   /** All events so far that fit. */
   public synchronized List<JsonNode> events(Predicate<JsonNode> fits) {
     return events.stream().filter(fits).toList();
@@ -183,6 +197,7 @@ public final class PeerProcess implements AutoCloseable {
         name
             + (ended ? ", which has ended, " : " ")
             + what
+            + (events.isEmpty() ? "" : "; its last event is " + events.getLast())
             + (log.isEmpty() ? "" : "; its log ends with: " + String.join(" ⏎ ", log)));
   }
 
@@ -201,7 +216,7 @@ public final class PeerProcess implements AutoCloseable {
     }
   }
 
-  void endInput() {
+  public void endInput() {
     try {
       process.getOutputStream().close();
     } catch (IOException e) {
