@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Counts as which public addresses other peers see our listeners, and believes what several groups
@@ -144,6 +145,15 @@ public final class ObservedAddresses {
       }
     }
     return seen;
+  }
+
+  /** The groups that see a listener over a connection that is still open. */
+  Set<IpPrefix> watching(Multiaddr listener) {
+    Endpoint bound = listeners.get(listener);
+    return votes.values().stream()
+        .filter(vote -> vote.open && bound != null && vote.local.isAt(bound))
+        .map(Vote::group)
+        .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
   /** The open connections that see us elsewhere than where we are, the oldest vote first. */

@@ -44,7 +44,7 @@ public final class OwnAddress
   private static final int OBSERVERS = 3;
 
   private static final long TICK_MS = 15_000;
-  private static final long PROBE_AGAIN_MS = 45_000;
+  private static final long PROBE_AGAIN_MS = 25_000;
   private static final long PACE_AGAIN_MS = 600_000;
 
   /** How long a punch waits for a probe. */
@@ -235,7 +235,7 @@ public final class OwnAddress
       return;
     }
     Probing state = probing(kind);
-    Set<IpPrefix> seenBy = observed.sightings(listener).keySet();
+    Set<IpPrefix> seenBy = observed.watching(listener);
     state.triedMs.values().removeIf(thenMs -> nowMs - thenMs >= PROBE_AGAIN_MS);
     // Where this kind is blocked, a few observers are enough to try.
     for (Iterator<Dial> dials = dials(kind).iterator();

@@ -380,7 +380,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
       return;
     }
     link.ended(nowMs());
-    if (link.moving || (link.window > 0 && end.by() == End.By.NETWORK)) {
+    boolean supplanted = end.by() == End.By.US && end.code().equals(ErrorCode.SUPPLANTED);
+    if (link.moving || (link.window > 0 && (end.by() == End.By.NETWORK || supplanted))) {
       resume(link);
       return;
     }

@@ -1,7 +1,11 @@
 package io.kaiku.node.swarm;
 
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.PeerState;
@@ -11,6 +15,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractMatchingBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -22,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * One connected remote peer. It sees to it that we learn what the peer speaks, also when the peer
  * never answers identify: after the deadline each protocol of ours is proposed to it in turn, and
  * the answers are taken for what they are.
+ *
+ * <p>A peer behind a NAT that connects once more may have lost its older connections, of which no
+ * packet tells us. Those that stay silent while the new one answers are closed.
  *
  * <p>Lives from the first connection to the last. Killing it costs no connection.
  */
@@ -36,6 +44,13 @@ final class RemoteActor extends AbstractMatchingBehavior<RemoteActor.Command> {
   private record Silent(long epoch) implements Command {}
 
   private record Answered(boolean over) implements Command {}
+
+  /** An old connection was pinged some time ago, when it had received so many bytes. */
+  private record Doubted(Connection old, long bytesIn, CompletableFuture<?> pong, Connection newer)
+      implements Command {}
+
+  /** How much longer than a new connection an old one may take to answer. */
+  private static final long DOUBT_MS = 1_500;
 
   private final SwarmHub hub;
   private final TimerScheduler<Command> timers;
@@ -68,6 +83,7 @@ final class RemoteActor extends AbstractMatchingBehavior<RemoteActor.Command> {
     return switch (command) {
       case Changed(PeerState now) -> changed(now);
       case Silent(long epoch) -> silent(epoch);
+      case Doubted doubted -> judge(doubted);
       case Answered(boolean over) -> answered(over);
     };
   }
@@ -77,12 +93,46 @@ final class RemoteActor extends AbstractMatchingBehavior<RemoteActor.Command> {
       return Behaviors.stopped();
     }
     boolean another = now.epoch() != state.epoch();
+    now.connections().stream()
+        .filter(
+            way ->
+                way.direction() == Direction.INBOUND
+                    && isPublic(way)
+                    && !state.connections().contains(way))
+        .findFirst()
+        .ifPresent(
+            newer ->
+                state.connections().stream()
+                    .filter(RemoteActor::isPublic)
+                    .forEach(old -> doubt(old, newer)));
     state = now;
     if (another) {
       unasked.clear();
       awaitIdentify();
     }
     return this;
+  }
+
+  private void doubt(Connection old, Connection newer) {
+    Doubted doubted =
+        new Doubted(old, old.stats().bytesIn(), old.ping().toCompletableFuture(), newer);
+    var self = getContext().getSelf();
+    newer
+        .ping()
+        .thenAccept(
+            rtt -> hub.tools().alarms().in(DOUBT_MS + rtt.toMillis(), () -> self.tell(doubted)));
+  }
+
+  private Behavior<Command> judge(Doubted it) {
+    if (!it.pong.isDone() && it.old.stats().bytesIn() == it.bytesIn && !it.newer.isClosed()) {
+      hub.table()
+          .close(it.old, new Reason(ErrorCode.SUPPLANTED, "it is silent, and a newer one is not"));
+    }
+    return this;
+  }
+
+  private static boolean isPublic(Connection way) {
+    return way.remoteAddress().scope() == AddressScope.PUBLIC;
   }
 
   private void awaitIdentify() {
