@@ -63,6 +63,7 @@ final class Buses {
       String port = quic ? "/udp/4001/quic-v1" : "/tcp/4001";
       String listen = "kaiku.node.listen = [\"/ip4/0.0.0.0" + port + "\"]";
       PeerProcess outside = Lab.java(Lab.site(1, "public"), Service.class, "eu", listen);
+      outside.await("its start", PeerProcess.is("state"));
       PeerProcess inside =
           Lab.java(Lab.site(2, "full-cone"), Service.class, "us", listen, "/ip4/45.1.0.2" + port);
       List<PeerProcess> both = List.of(outside, inside);
@@ -70,9 +71,7 @@ final class Buses {
       Lab.step("its public address is advertised", () -> advertises(inside, "45.2.0.2", true));
       flow(both);
 
-      Lab.sh(
-          "ip -n router2 address flush wan; ip -n router2 address add 45.2.0.9/24 dev wan; ip -n"
-              + " router2 route add default via 45.2.0.1");
+      Lab.sh("\"$LAB\" renumber 2");
       Lab.step("the router has another address: events flow", () -> flow(both));
       Lab.step("the new address is advertised", () -> advertises(inside, "45.2.0.9", true));
       Lab.step("the old one is not", () -> advertises(inside, "45.2.0.2", false));

@@ -139,9 +139,7 @@ final class Routers {
       Lab.sh(
           """
           kill -9 $(cat /run/upnp#.pid); rm /run/upnp#.pid
-          ip -n router# address flush wan
-          ip -n router# address add 45.#.0.9/24 dev wan
-          ip -n router# route add default via 45.#.0.1
+          "$LAB" renumber #
           """
               .replace("#", "" + site));
       var unused = router(site);
