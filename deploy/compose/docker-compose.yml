@@ -21,6 +21,48 @@ x-environment: &environment
   KAIKU_ADMIN: 0.0.0.0:9464 # `kaiku health` asks there
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 
+# The profile nat: each data centre is a node on a host whose only way to the others is a router that masquerades.
+x-nat-node: &nat-node
+  <<: *node
+  profiles: [nat]
+  volumes: ["secrets:/run/kaiku:ro", "./nat.conf:/etc/kaiku/node.conf:ro"]
+
+x-behind-nat: &behind-nat
+  <<: *nat-node
+  depends_on: {relay: {condition: service_healthy}}
+
+x-nat-environment: &nat-environment
+  <<: *environment
+  KAIKU_SEED: ${NAT_INTERNET}.200:4001
+
+x-host: &host
+  image: kaiku-router
+  build: router
+  profiles: [nat]
+  cap_add: [NET_ADMIN]
+  stop_signal: SIGKILL
+  command:
+    - bash
+    - -euc
+    - |
+      read -r router _ < <(getent hosts router)
+      ip route replace default via "$$router"
+      exec sleep infinity
+
+x-router: &router
+  <<: *host
+  sysctls: {net.ipv4.ip_forward: 1}
+  command:
+    - bash
+    - -euc
+    - |
+      nft "table ip router {
+        chain out { type nat hook postrouting priority srcnat; ip daddr ${NAT_INTERNET}.0/24 masquerade $${PORTS:-}; }
+        chain in { type filter hook input priority 0; ip saddr ${NAT_INTERNET}.0/24 ct state new drop; }
+        chain through { type filter hook forward priority 0; ip daddr != ${NAT_INTERNET}.0/24 ct state new drop; }
+      }"
+      exec sleep infinity
+
 services:
   eu-1:
     <<: *node
@@ -64,6 +106,35 @@ services:
     networks: [ap, wan-eu-ap, wan-us-ap]
     ports: ["127.0.0.1:${AP_2_PORT}:9464"]
 
+  relay:
+    <<: *nat-node
+    command: [relay, --unlimited]
+    environment: {<<: *environment, KAIKU_SEED: "", KAIKU_TOPIC: "", KAIKU_NAME: relay}
+    networks: {internet: {ipv4_address: "${NAT_INTERNET}.200"}}
+    ports: ["127.0.0.1:${RELAY_PORT}:9464"]
+
+  # eu and us punch a hole to each other. The NAT of ap is symmetric, so ap stays on the relay.
+  nat-eu:
+    <<: *behind-nat
+    environment: {<<: *nat-environment, KAIKU_DATA_CENTRE: eu, KAIKU_NAME: nat-eu}
+    network_mode: service:host-eu
+  host-eu: {<<: *host, networks: [lan-eu], depends_on: [router-eu]}
+  router-eu: {<<: *router, networks: {lan-eu: {aliases: [router]}, internet: {}}}
+
+  nat-us:
+    <<: *behind-nat
+    environment: {<<: *nat-environment, KAIKU_DATA_CENTRE: us, KAIKU_NAME: nat-us}
+    network_mode: service:host-us
+  host-us: {<<: *host, networks: [lan-us], depends_on: [router-us]}
+  router-us: {<<: *router, networks: {lan-us: {aliases: [router]}, internet: {}}}
+
+  nat-ap:
+    <<: *behind-nat
+    environment: {<<: *nat-environment, KAIKU_DATA_CENTRE: ap, KAIKU_NAME: nat-ap}
+    network_mode: service:host-ap
+  host-ap: {<<: *host, networks: [lan-ap], depends_on: [router-ap]}
+  router-ap: {<<: *router, networks: {lan-ap: {aliases: [router]}, internet: {}}, environment: {PORTS: fully-random}}
+
   prometheus:
     image: prom/prometheus:${PROMETHEUS_VERSION}
     profiles: [observability]
@@ -103,6 +174,10 @@ networks:
   wan-eu-us: {internal: true}
   wan-eu-ap: {internal: true}
   wan-us-ap: {internal: true}
+  internet: {ipam: {config: [{subnet: "${NAT_INTERNET}.0/24"}]}}
+  lan-eu: &lan {driver_opts: {com.docker.network.bridge.enable_ip_masquerade: "false"}}
+  lan-us: *lan
+  lan-ap: *lan
 
 volumes:
   secrets:
