@@ -49,13 +49,15 @@ public final class AutonatV1 {
 
   /** Asks to be dialed at one address. */
   public static Bytes question(PeerId self, Multiaddr address) {
-    MessageV1.Builder message = MessageV1.newBuilder().setType(0);
-    message
-        .getDialBuilder()
-        .getPeerBuilder()
-        .setId(ProtoBytes.toByteString(self.bytes()))
-        .addAddrs(ProtoBytes.toByteString(address.bytes()));
-    return ProtoBytes.encode(message.build());
+    var peer =
+        MessageV1.Peer.newBuilder()
+            .setId(ProtoBytes.toByteString(self.bytes()))
+            .addAddrs(ProtoBytes.toByteString(address.bytes()));
+    return ProtoBytes.encode(
+        MessageV1.newBuilder()
+            .setType(0)
+            .setDial(MessageV1.Dial.newBuilder().setPeer(peer))
+            .build());
   }
 
   /** Reads a question. As in go and rust, the host that it came from replaces those it names. */
@@ -79,14 +81,14 @@ public final class AutonatV1 {
 
   /** Writes an answer. */
   public static Bytes answer(AutonatMessage answer) {
-    MessageV1.Builder message = MessageV1.newBuilder().setType(1);
+    var response = MessageV1.Response.newBuilder();
     if (answer instanceof AutonatMessage.ReachedAt(Multiaddr address)) {
-      message.getResponseBuilder().setStatus(OK).setAddr(ProtoBytes.toByteString(address.bytes()));
+      response.setStatus(OK).setAddr(ProtoBytes.toByteString(address.bytes()));
     } else {
       boolean dialed = answer instanceof Response said && said.outcome() == Outcome.NOT_REACHED;
-      message.getResponseBuilder().setStatus(dialed ? DIAL_ERROR : DIAL_REFUSED);
+      response.setStatus(dialed ? DIAL_ERROR : DIAL_REFUSED);
     }
-    return ProtoBytes.encode(message.build());
+    return ProtoBytes.encode(MessageV1.newBuilder().setType(1).setResponse(response).build());
   }
 
   /** Reads the answer for an address; that another one was reached says nothing of it. */
