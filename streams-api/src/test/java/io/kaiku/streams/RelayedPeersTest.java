@@ -26,6 +26,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Peers that do not listen anywhere are reached through one that does. */
 class RelayedPeersTest {
@@ -78,10 +80,11 @@ class RelayedPeersTest {
     }
   }
 
-  /** Case RE3: twenty times what a circuit carries. */
-  @Test
-  void eventsOutlastTheLimitOfCircuits() {
-    try (Peer relay = peer("127.0.0.1:0").relay(true).startBlocking();
+  /** Case RE3: twenty times what a circuit carries, or twice what it lasts. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", "kaiku.relay.serve { max-duration = 1s, max-bytes = 0 }"})
+  void eventsOutlastTheLimitOfCircuits(String limit) {
+    try (Peer relay = peer("127.0.0.1:0").relay(true).config(limit).startBlocking();
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       connect(alice, bob);

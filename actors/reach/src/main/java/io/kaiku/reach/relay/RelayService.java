@@ -29,7 +29,7 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
    * @param circuits that one peer may be part of
    * @param ttlSeconds after which a reservation has to be renewed
    * @param limit of each circuit
-   * @param trusted peers whose circuits have no limit
+   * @param trusted peers for which none of these limits holds
    */
   public record Grants(
       int reservations,
@@ -122,8 +122,8 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
 
   private RelayMessage reserve(PeerId peer, long nowMs) {
     reservations.values().removeIf(endsAt -> endsAt - nowMs <= 0);
-    boolean renewed = reservations.containsKey(peer);
-    if (!renewed && (reservations.size() >= grants.reservations() || isCrowded(peer))) {
+    boolean hasPlace = reservations.containsKey(peer) || grants.trusted().contains(peer);
+    if (!hasPlace && (reservations.size() >= grants.reservations() || isCrowded(peer))) {
       return new Refused(Status.RESERVATION_REFUSED);
     }
     reservations.put(peer, nowMs + 1_000 * grants.ttlSeconds());
@@ -155,8 +155,9 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
   }
 
   private boolean isBusy(PeerId peer) {
-    return circuits.values().stream().filter(circuit -> circuit.has(peer)).count()
-        >= grants.circuits();
+    return !grants.trusted().contains(peer)
+        && circuits.values().stream().filter(circuit -> circuit.has(peer)).count()
+            >= grants.circuits();
   }
 
   /** The circuit is over, or who was called has said whether it takes the call. */

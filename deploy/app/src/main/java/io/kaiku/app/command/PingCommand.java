@@ -58,7 +58,7 @@ public final class PingCommand implements Callable<Integer> {
     }
     var target = LivePeer.target(address);
     var output = console.output();
-    try (var live = LivePeer.start(options.peer())) {
+    try (var live = LivePeer.start(options.peerFor(address))) {
       if (output.isJson()) {
         live.announce(output, true);
       }

@@ -35,7 +35,7 @@ public final class StreamCommand implements Callable<Integer>, Errors.BytesOnStd
     var target = LivePeer.target(address);
     Pipe.checkProtocol(protocol);
     var output = console.output();
-    try (var live = LivePeer.start(options.peer())) {
+    try (var live = LivePeer.start(options.peerFor(address))) {
       if (output.isJson()) {
         live.announce(output, false);
       }

@@ -160,6 +160,11 @@ public final class PeerOptions {
     return listen.isEmpty() ? builder.listen(otherwise) : builder;
   }
 
+  /** The same for who only dials this address: behind a relay that takes a port to punch from. */
+  public PeerBuilder peerFor(String address) {
+    return address.contains("/p2p-circuit") ? peer(LivePeer.ANYWHERE) : peer();
+  }
+
   /** A port on all interfaces: of TCP, and of QUIC unless a network key rules that out. */
   public String[] everywhere(int port) {
     String tcp = "/ip4/0.0.0.0/tcp/" + port;
