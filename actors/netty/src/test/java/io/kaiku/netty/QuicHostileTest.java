@@ -219,9 +219,12 @@ class QuicHostileTest {
     assertThat(gate.admitted()).isBetween(100, 200); // a repeated packet may count for two
   }
 
-  /** Who sends little from an address that is not its own must not have us send much there. */
+  /**
+   * Who sends little from an address that is not its own must not have us send much there. A token
+   * may be that of another server, so it gets one small Retry (RFC 9000, 8.1.3).
+   */
   @Test
-  void aForgedTokenIsNotAnswered() throws IOException {
+  void aForeignTokenGetsARetryAndNoState() throws IOException {
     CountingGate gate = new CountingGate();
     Listener at =
         listener.listen(ANYWHERE, gate, connection -> connection.accept(listener.answering()));
@@ -236,6 +239,11 @@ class QuicHostileTest {
       byte[] initial = new byte[1_200];
       header.copyTo(initial, 0);
       forger.send(new DatagramPacket(initial, initial.length, link.listener()));
+      DatagramPacket retry = new DatagramPacket(new byte[1_200], 1_200);
+      forger.setSoTimeout(30_000);
+      forger.receive(retry);
+      assertThat(retry.getData()[0] & 0xf0).isEqualTo(0xf0);
+      assertThat(retry.getLength()).isLessThan(100);
       assertEchoes(dial(link));
       assertHeardNothing(forger);
       assertThat(gate.admitted()).isEqualTo(1);

@@ -476,6 +476,8 @@ final class QuicSocket extends ChannelDuplexHandler implements Executor, QuicCon
                 context().fireChannelRead(packet.retain()); // the codec sends a token
               } else if (!token.isReadable() || tokens.validateToken(token, sender) >= 0) {
                 admit(packet, from, to);
+              } else {
+                retry(packet, 7 + from.readableBytes() + to.readableBytes());
               }
             }
           });
@@ -484,6 +486,17 @@ final class QuicSocket extends ChannelDuplexHandler implements Executor, QuicCon
     } finally {
       packet.release();
     }
+  }
+
+  /**
+   * A token that is not ours proves nothing, and is no fault (RFC 9000, 8.1.3): rust-libp2p brings
+   * that of the last peer which it has dialed. The codec would drop the packet, so it is shown one
+   * without a token, and sends one of its own.
+   */
+  private void retry(DatagramPacket packet, int tokenLengthAt) {
+    packet.content().setByte(tokenLengthAt, 0);
+    tokens.demand(true);
+    context().fireChannelRead(packet.retain());
   }
 
   private boolean isCrowded() {
