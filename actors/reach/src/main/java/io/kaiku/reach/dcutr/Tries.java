@@ -21,17 +21,13 @@ final class Tries {
 
   private static final int ALTOGETHER = 1_024;
 
-  /**
-   * Silence after the first and the second failure. A NAT that was hit too early gives our port
-   * away for as long as it remembers that: Linux does for 30 s over UDP, and 120 s over TCP.
-   */
-  private static final long[] SILENCE_MS = {31_000, 121_000};
-
   private static final class Try {
     final PeerId peer;
     final List<InetAddress> hosts;
     long atMs;
-    boolean failed;
+
+    /** That has to follow it; 0 unless it has failed. */
+    long silenceMs;
 
     Try(PeerId peer, List<InetAddress> hosts, long atMs) {
       this.peer = peer;
@@ -63,10 +59,10 @@ final class Tries {
   }
 
   /** The newest try with a peer has come to nothing. */
-  void failed(PeerId peer, long nowMs) {
+  void failed(PeerId peer, long silenceMs, long nowMs) {
     List<Try> its = of(peer, nowMs);
     if (!its.isEmpty()) {
-      its.getLast().failed = true;
+      its.getLast().silenceMs = silenceMs;
       its.getLast().atMs = nowMs;
     }
   }
@@ -75,13 +71,13 @@ final class Tries {
   void proved(PeerId peer, InetAddress host, long nowMs) {
     for (Try one : of(peer, nowMs)) {
       one.hosts.removeIf(host::equals);
-      one.failed = false;
+      one.silenceMs = 0;
     }
   }
 
   /** Which try the next one is, from 1. */
   int number(PeerId peer, long nowMs) {
-    return 1 + (int) of(peer, nowMs).stream().filter(one -> one.failed).count();
+    return 1 + (int) of(peer, nowMs).stream().filter(one -> one.silenceMs > 0).count();
   }
 
   /** How long it is until we may begin the next try. */
@@ -90,8 +86,7 @@ final class Tries {
     if (its.size() >= PER_PEER) {
       return its.getLast().atMs + WINDOW_MS - nowMs;
     }
-    int failures = number(peer, nowMs) - 1;
-    return failures == 0 ? 0 : Math.max(0, its.getLast().atMs + SILENCE_MS[failures - 1] - nowMs);
+    return its.isEmpty() ? 0 : Math.max(0, its.getLast().atMs + its.getLast().silenceMs - nowMs);
   }
 
   private List<Try> of(PeerId peer, long nowMs) {

@@ -48,6 +48,14 @@ public final class Upgrades
 
   private static final long PUNCH_MS = 6_000;
 
+  /**
+   * After a failure. A NAT that was hit too early gives our port away for as long as it remembers
+   * that: Linux does for 30 s over UDP, and 120 s over TCP.
+   */
+  private static final long SILENCE_MS = 31_000;
+
+  private static final long LONG_SILENCE_MS = 121_000;
+
   /** go-libp2p dials for up to 10 s before it sends CONNECT. */
   private static final long EXPECT_MS = 12_000;
 
@@ -489,7 +497,9 @@ public final class Upgrades
           .distinct()
           .forEach(question -> beliefs.failed(question, 1, nowMs));
     }
-    tries.failed(remote.peer, nowMs);
+    // The third try with a foreign peer has to come before its circuit ends.
+    boolean patient = remote.number > 1 && remote.theirs.isKaiku();
+    tries.failed(remote.peer, patient ? LONG_SILENCE_MS : SILENCE_MS, nowMs);
     rest(remote);
   }
 

@@ -108,14 +108,15 @@ class UpgradesTest {
     machine.pass(10_000);
     machine.tell(new Upgrades.Gone(bob));
     called(bob);
-    machine.pass(400_000);
+    machine.pass(300_000);
 
     assertThat(plans()).extracting(Punch.Plan::hops).containsExactly(3, 0, 3);
     assertThat(plans())
         .extracting(Punch.Plan::role)
         .containsExactly(Role.RESPONDER, Role.RESPONDER, Role.INITIATOR);
     assertThat(begunMs.get(1) - begunMs.get(0)).isGreaterThan(6_000 + 31_000);
-    assertThat(begunMs.get(2) - begunMs.get(1)).isGreaterThan(6_000 + 121_000);
+    assertThat(begunMs.get(2) - begunMs.get(1)).isGreaterThan(6_000 + 31_000);
+    assertThat(begunMs.get(2) - begunMs.get(0)).as("within one circuit").isLessThan(110_000);
   }
 
   @Test

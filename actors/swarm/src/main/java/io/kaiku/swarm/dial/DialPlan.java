@@ -68,7 +68,9 @@ public final class DialPlan {
     for (Step step : steps) {
       noneInTime *= step.delayMs < RELAY_DELAY_MS ? 1 - odds.apply(step.address).mean() : 1;
     }
-    long relaysMs = noneInTime < 0.25 ? RELAY_DELAY_MS : 0;
+    // Local addresses answer sooner, and those of a relayed peer are mostly of another network.
+    boolean onlyLocal = steps.stream().map(Step::address).allMatch(DialPlan::isLocal);
+    long relaysMs = noneInTime >= 0.25 ? 0 : onlyLocal ? RELAY_DELAY_MS / 2 : RELAY_DELAY_MS;
     steps.addAll(
         staggered(
             ranked.stream().filter(at -> at.scope() == AddressScope.RELAYED), odds, relaysMs));
