@@ -109,11 +109,15 @@ public final class Nats {
     return punched.split(";")[0];
   }
 
-  /** Each has the other dial it. */
+  /**
+   * Each has the other dial it. go wants two servers; rust serves only those who have dialed it.
+   */
   private String autonat(boolean first) {
-    PeerProcess us = ours(1, "public");
+    PeerProcess seed = ours(1, "public");
     PeerProcess them =
-        theirs(2, "public", "--nat", first ? "v1" : "on", "--seed", addressOf(1, us));
+        theirs(2, "public", "--nat", first ? "v1" : "on", "--seed", addressOf(1, seed));
+    PeerProcess us = ours(3, "public", "--seed", addressOf(2, them));
+
     var unused = us.awaitLog("others reach");
     them.await(
         "its verdict",
