@@ -21,7 +21,7 @@ import java.util.Map;
  */
 public final class Beliefs {
   private static final int MAX_SUBJECTS = 32_768;
-  private static final int MAX_PEERS = 1_024;
+  private static final int MAX_PEERS = 256;
   private static final int DECISIONS_A_PEER = 24;
 
   /** About so many tries are remembered of a subject, however fast they come. */

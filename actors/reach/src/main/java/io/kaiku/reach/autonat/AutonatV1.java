@@ -71,7 +71,7 @@ public final class AutonatV1 {
     for (var each : peer.getAddrsList()) {
       Multiaddr named = AutonatMessage.known(ProtoBytes.fromByteString(each)).withoutPeerId();
       List<Component> parts = new ArrayList<>(named.components());
-      if (named.ip().isPresent() && at.ip().isPresent()) {
+      if (each.size() < Multiaddr.MAX_SIZE / 2 && named.ip().isPresent() && at.ip().isPresent()) {
         parts.set(0, at.components().getFirst());
         addresses.add(Multiaddr.of(parts));
       }

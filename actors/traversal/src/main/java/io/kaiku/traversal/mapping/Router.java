@@ -81,7 +81,7 @@ final class Router {
           Lease lease = ask(dialect, port, PortMappings.LEASE_SECONDS);
           leases.put(port, lease);
           held.put(port, Port.numberOf(lease.outside()));
-        } catch (MalformedException refused) {
+        } catch (MalformedException | IllegalArgumentException refused) {
           failures.add(dialect + ": " + refused.getMessage());
         } catch (IOException silent) {
           failures.add(dialect + ": " + silent.getMessage());
