@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -92,13 +93,13 @@ final class Matrix implements Callable<Integer> {
   }
 
   private void table(int transport, String relay, List<Site> dialers, List<Site> called) {
-    System.out.printf("%n%-18s", TRANSPORTS.get(transport));
-    called.forEach(site -> System.out.printf("%7.6s", site.kind));
+    System.out.printf(Locale.ROOT, "%n%-18s", TRANSPORTS.get(transport));
+    called.forEach(site -> System.out.printf(Locale.ROOT, "%7.6s", site.kind));
     List<Long> times = new ArrayList<>();
     int punchable = 0;
     int wasted = 0;
     for (Site from : dialers) {
-      System.out.printf("%n%-18s", from.kind);
+      System.out.printf(Locale.ROOT, "%n%-18s", from.kind);
       for (Site to : called) {
         String address = relay + "/p2p-circuit/p2p/" + to.id(transport);
         var unused = from.id(transport);
@@ -116,6 +117,7 @@ final class Matrix implements Callable<Integer> {
           wrong.add(from.kind + " to " + to.kind + " is not direct: " + result.path("attempts"));
         }
         System.out.printf(
+            Locale.ROOT,
             "%7s",
             direct
                 ? result.path("ms")
@@ -125,6 +127,7 @@ final class Matrix implements Callable<Integer> {
     int hopeless = dialers.size() * called.size() - punchable;
     Collections.sort(times);
     System.out.printf(
+        Locale.ROOT,
         "%n%d of %d pairs that can be punched are direct at the first try, the median %d ms after"
             + " CONNECT came;%n%d others talk by relay, after %d wasted tries%n",
         times.size(),

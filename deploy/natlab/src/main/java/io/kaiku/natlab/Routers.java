@@ -2,6 +2,7 @@ package io.kaiku.natlab;
 
 import io.kaiku.interop.PeerProcess;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import picocli.CommandLine.Command;
@@ -64,7 +65,7 @@ final class Routers {
                 .await("a diagnosis", event -> event.path("check").asText().equals("stun"))
                 .path("finding")
                 .asText();
-        System.out.printf("%-18s %s%n", kind, finding);
+        System.out.printf(Locale.ROOT, "%-18s %s%n", kind, finding);
         Lab.require(finding.matches(FINDINGS.get(kind)), "expected " + FINDINGS.get(kind));
       }
     }
