@@ -33,7 +33,7 @@ public final class Puncher {
     List<Peer> peers = Arrays.stream(arguments).map(Puncher::start).toList();
     Set<Object> told = new HashSet<>();
     Lab.every(
-        100, () -> IntStream.range(0, peers.size()).forEach(i -> tellNews(i, peers.get(i), told)));
+        500, () -> IntStream.range(0, peers.size()).forEach(i -> tellNews(i, peers.get(i), told)));
     Lab.obey(words -> dial(peers.get(Integer.parseInt(words[0])), words[1]));
   }
 
