@@ -3,6 +3,7 @@ package io.kaiku.node.protocol;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Observer;
@@ -312,7 +313,10 @@ public final class MachineActor<X, C, M, T, E>
       return;
     }
     if (leftMs > 0) {
-      var unused = context.swarm().dial(peer);
+      // Who was dialed lets the other go first, or each would take a circuit of the relay.
+      if (known.link.direction() == Direction.OUTBOUND || leftMs <= RESUME_MS - 2 * REDIAL_MS) {
+        var unused = context.swarm().dial(peer);
+      }
       after(REDIAL_MS, () -> redial(peer, known, epoch, leftMs - REDIAL_MS));
     } else {
       known.away = false;
