@@ -72,7 +72,11 @@ final class Matrix implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    List<PeerProcess> servers = IntStream.rangeClosed(1, 3).mapToObj(Lab::relay).toList();
+    // A peer has more hopeless partners here, for longer, than a relay for strangers allows.
+    List<PeerProcess> servers =
+        IntStream.rangeClosed(1, 3)
+            .mapToObj(site -> Lab.kaiku(Lab.site(site, "public"), "relay", "--json", "--unlimited"))
+            .toList();
     List<String> seeds =
         IntStream.range(0, 3).mapToObj(i -> Lab.tcp(i + 1, servers.get(i))).toList();
     String overTcp = String.join(",", seeds);
