@@ -39,12 +39,14 @@ final class Browser implements AutoCloseable {
   private int lastCall;
 
   /** Starts it, or skips the test where none is installed, but not in CI. */
-  static Browser start(Path profile) throws IOException, InterruptedException {
+  static Browser start() throws IOException, InterruptedException {
     var chromium = installed();
     assertThat(chromium.isPresent() || System.getenv("CI") == null)
         .as("CI needs a browser: install the package chromium")
         .isTrue();
     assumeTrue(chromium.isPresent(), "the page is not tested: install the package chromium");
+    // Nobody deletes the profile: Chromium's helpers still write to it after Chromium has ended.
+    Path profile = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "chromium");
     return new Browser(chromium.orElseThrow(), profile);
   }
 

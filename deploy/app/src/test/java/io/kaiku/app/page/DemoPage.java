@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.app.testing.KaikuProcess;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Path;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
@@ -14,8 +13,8 @@ final class DemoPage implements AutoCloseable {
   final Browser browser;
   final KaikuProcess demo;
 
-  DemoPage(Path profile, String... options) throws IOException, InterruptedException {
-    browser = Browser.start(profile);
+  DemoPage(String... options) throws IOException, InterruptedException {
+    browser = Browser.start();
     demo = KaikuProcess.start(options);
     var says = demo.awaitLine(line -> line.contains("#token="));
     browser.open(URI.create(says.replaceFirst(".*(http\\S+).*", "$1")));

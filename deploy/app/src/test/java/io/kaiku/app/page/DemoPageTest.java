@@ -3,12 +3,10 @@ package io.kaiku.app.page;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 
 /** People break a real demo by its page, and see it heal. */
 class DemoPageTest {
@@ -17,8 +15,8 @@ class DemoPageTest {
 
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // processes start, and start again
-  void everyButtonDoesWhatItSays(@TempDir Path profile) throws Exception {
-    try (var page = new DemoPage(profile, "demo", "--input", "-")) {
+  void everyButtonDoesWhatItSays() throws Exception {
+    try (var page = new DemoPage("demo", "--input", "-")) {
       var enough = new AtomicBoolean();
       var writer =
           Thread.ofVirtual()

@@ -8,7 +8,6 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Takes the pictures of the page that are in {@code docs/images}, of a real demo in which a peer
@@ -21,8 +20,8 @@ class Pictures {
 
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // processes start, and start again
-  void take(@TempDir Path profile) throws Exception {
-    try (var page = new DemoPage(profile, "demo", "--seconds", "600")) {
+  void take() throws Exception {
+    try (var page = new DemoPage("demo", "--seconds", "600")) {
       page.browser.call(
           "Emulation.setDeviceMetricsOverride",
           Map.of("width", 1280, "height", 860, "deviceScaleFactor", 2, "mobile", false));

@@ -5,17 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.Peer;
 import java.net.URI;
-import java.nio.file.Path;
 import java.util.Locale;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** A browser at the port of a peer, not of its page. */
 class WebSocketPageTest {
   @Test
-  void aPageReachesAPeerByWebSocket(@TempDir Path profile) throws Exception {
+  void aPageReachesAPeerByWebSocket() throws Exception {
     try (var peer = Peer.builder().listen("/ip4/127.0.0.1/tcp/0/ws").startBlocking();
-        var browser = Browser.start(profile)) {
+        var browser = Browser.start()) {
       int port = peer.addresses().getFirst().port(Protocol.TCP).orElseThrow();
 
       var heard =
