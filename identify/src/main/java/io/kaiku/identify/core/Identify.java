@@ -152,6 +152,7 @@ public final class Identify
   /** What is under way answers this, too: js resets a second question on the same connection. */
   private void ask(PeerId peer, Remote remote, Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
     if (remote.question == NONE) {
+      remote.overtaken = false;
       remote.question = ++exchanges;
       asked.put(remote.question, peer);
       out.ask(peer, remote.question, new IdentifyExchange.Who(null));
@@ -173,7 +174,9 @@ public final class Identify
       remote.telling = NONE;
     } else {
       remote.question = NONE;
-      if (answer instanceof IdentifyExchange.Said said) {
+      if (remote.overtaken && answer != null) {
+        ask(peer, remote, out);
+      } else if (answer instanceof IdentifyExchange.Said said) {
         learn(peer, remote, said, out);
       } else {
         out.emit(new IdentifyEvent.Unanswered(peer, failure));
@@ -230,6 +233,7 @@ public final class Identify
       }
       case IdentifyExchange.Said said -> {
         if (remote != null && remote.pushes.take(nowMs) && pushes.take(nowMs)) {
+          remote.overtaken = true;
           learn(from, remote, said, out);
         } else {
           out.emit(new IdentifyEvent.Ignored(from, IdentifyEvent.Cause.PUSH_RATE));
@@ -336,6 +340,9 @@ public final class Identify
     long question;
 
     long telling;
+
+    /** Whether a push has come since we asked: the answer may be older than it, or newer. */
+    boolean overtaken;
 
     Remote(int toldVersion) {
       this.toldVersion = toldVersion;

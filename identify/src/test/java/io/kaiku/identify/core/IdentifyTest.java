@@ -442,6 +442,16 @@ class IdentifyTest {
   }
 
   @Test
+  void asksAgainWhenAPushHasOvertakenTheAnswer() {
+    up(friend);
+    push(friend, friend.own("/old", "/new"));
+
+    assertThat(report(friend.own("/old"))).isEmpty();
+    assertThat(asked).containsKey(friend.id());
+    assertThat(report(friend.own("/old", "/new"))).hasAtLeastOneElementOfType(Identified.class);
+  }
+
+  @Test
   void pushesNothingToWhoHasAskedSince() {
     up(friend);
     report(friend.message(1));
