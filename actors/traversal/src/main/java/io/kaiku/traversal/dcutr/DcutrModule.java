@@ -234,9 +234,9 @@ public final class DcutrModule implements ProtocolModule<Command> {
         measure(best, known ? 0 : RTT_SAMPLES);
       } else {
         driver.command(new Upgrades.Direct(peer, best.remoteAddress()));
-        if (retiring.add(peer)) {
-          host.stepLater(RETIRE_MS, () -> retire(peer));
-        }
+      }
+      if (state.connections().size() > 1 && retiring.add(peer)) {
+        host.stepLater(RETIRE_MS, () -> retire(peer));
       }
     }
 
@@ -251,21 +251,29 @@ public final class DcutrModule implements ProtocolModule<Command> {
       }
     }
 
-    /** A relayed connection goes when nothing is open on it, and the direct one answers a ping. */
+    /**
+     * A relayed connection goes when nothing is open on it, and a better one answers a ping. Of two
+     * circuits, which each side may rank in its own way, the peer with the lower id chooses.
+     */
     private void retire(PeerId peer) {
       List<Connection> ways = swarm.peer(peer).map(PeerState::connections).orElse(List.of());
-      if (ways.isEmpty() || ways.getFirst().relayed() || !ways.getLast().relayed()) {
+      if (ways.size() < 2
+          || !ways.getLast().relayed()
+          || (ways.getFirst().relayed() && context.localPeer().compareTo(peer) > 0)) {
         retiring.remove(peer);
         return;
       }
+      boolean punching = machine.isUnderWay(peer);
       ways.getFirst()
           .ping()
           .thenRun(
               () ->
                   ways.stream()
-                      .filter(way -> way.relayed() && way.stats().substreamsOpen() == 0)
+                      .skip(1)
+                      .filter(
+                          way -> !punching && way.relayed() && way.stats().substreamsOpen() == 0)
                       .forEach(
-                          way -> way.close(ErrorCode.SUPPLANTED, "a direct connection took over")));
+                          way -> way.close(ErrorCode.SUPPLANTED, "a better connection took over")));
       host.stepLater(RETIRE_MS, () -> retire(peer));
     }
 
