@@ -233,6 +233,11 @@ public final class PeerBuilder {
     return say("kaiku.dht.mode", serves ? "server" : "client");
   }
 
+  /** Takes part in the DHT, and answers while others are known to reach it. */
+  public PeerBuilder dht() {
+    return say("kaiku.dht.mode", "auto");
+  }
+
   /** In the DHT, anybody may store anything under keys such as {@code /name/…}, of these names. */
   public PeerBuilder openNamespaces(List<String> names) {
     return say("kaiku.dht.open-namespaces", names);

@@ -135,8 +135,8 @@ public final class PeerOptions {
       names = "--dht",
       paramLabel = "MODE",
       description =
-          "Take part in the DHT: as client, which asks, or as server, which also answers (default:"
-              + " off).")
+          "Take part in the DHT: client asks, server also answers, auto answers while others reach"
+              + " it (default: off).")
   private @Nullable String dht;
 
   @Option(
@@ -226,7 +226,14 @@ public final class PeerOptions {
       builder.stun(stun.toArray(String[]::new));
     }
     if (dht != null) {
-      builder.dht(dhtMode(dht));
+      switch (dht) {
+        case "server" -> builder.dht(true);
+        case "client" -> builder.dht(false);
+        case "auto" -> builder.dht();
+        default ->
+            throw new CommandException(
+                ExitCode.USAGE, "--dht is client, server or auto, not " + dht);
+      }
     }
     if (!openNamespaces.isEmpty()) {
       builder.openNamespaces(openNamespaces);
@@ -235,15 +242,6 @@ public final class PeerOptions {
       builder.name(name);
     }
     return key == null ? builder : builder.identity(password.keys(key).load());
-  }
-
-  private static boolean dhtMode(String mode) {
-    return switch (mode) {
-      case "server" -> true;
-      case "client" -> false;
-      default ->
-          throw new CommandException(ExitCode.USAGE, "--dht is client or server, not " + mode);
-    };
   }
 
   /** Whom it is told of. */
