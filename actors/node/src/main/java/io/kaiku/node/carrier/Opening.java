@@ -16,14 +16,20 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A substream that begins with messages, each behind its length, and goes on as plain bytes, of
  * which none is lost: to whoever takes it over it is a {@link Substream} like any other.
  */
 public final class Opening implements Substream {
+  private static final Logger LOG = LoggerFactory.getLogger(Opening.class);
+
   private final Substream substream;
   private final Reading reading;
   private final Writing writing = new Writing();
@@ -128,9 +134,38 @@ public final class Opening implements Substream {
     return substream.toString();
   }
 
+  /**
+   * Runs steps in their order and one at a time, and lets no thread wait. Locks would not do: a
+   * relay joins openings of two event loops, and each calls into the other.
+   */
+  private final class Turns {
+    private final Queue<Runnable> steps = new ConcurrentLinkedQueue<>();
+    private final AtomicInteger waiting = new AtomicInteger();
+
+    void take(Runnable step) {
+      steps.add(step);
+      if (waiting.getAndIncrement() == 0) {
+        runAll();
+      }
+    }
+
+    /** What is thrown costs the substream, of whose end the later steps tell. */
+    private void runAll() {
+      do {
+        try {
+          steps.remove().run();
+        } catch (RuntimeException | Error thrown) {
+          LOG.warn("{} is reset, for who uses it has failed", substream, thrown);
+          reset(ErrorCode.NO_ERROR);
+        }
+      } while (waiting.decrementAndGet() > 0);
+    }
+  }
+
   /** Takes messages off, and hands over the rest. */
-  private static final class Reading
+  private final class Reading
       implements Flow.Subscriber<Bytes>, Flow.Publisher<Bytes>, Flow.Subscription {
+    private final Turns turns = new Turns();
     private final FrameDecoder decoder;
     private Flow.@Nullable Subscription source;
     private @Nullable CompletableFuture<Bytes> wanted;
@@ -143,10 +178,13 @@ public final class Opening implements Substream {
       this.decoder = new FrameDecoder(maxMessage);
     }
 
-    synchronized CompletionStage<Bytes> hear() {
+    CompletionStage<Bytes> hear() {
       CompletableFuture<Bytes> next = new CompletableFuture<>();
-      wanted = next;
-      poll();
+      turns.take(
+          () -> {
+            wanted = next;
+            poll();
+          });
       return next;
     }
 
@@ -173,30 +211,42 @@ public final class Opening implements Substream {
     }
 
     @Override
-    public synchronized void onSubscribe(Flow.Subscription subscription) {
-      source = subscription;
-      poll();
+    public void onSubscribe(Flow.Subscription subscription) {
+      turns.take(
+          () -> {
+            source = subscription;
+            poll();
+          });
     }
 
     @Override
-    public synchronized void onNext(Bytes chunk) {
-      if (successor != null) {
-        successor.onNext(chunk);
-      } else {
-        decoder.feed(chunk);
-        poll();
-      }
+    public void onNext(Bytes chunk) {
+      turns.take(
+          () -> {
+            if (successor != null) {
+              successor.onNext(chunk);
+            } else {
+              decoder.feed(chunk);
+              poll();
+            }
+          });
     }
 
     @Override
-    public synchronized void onError(Throwable cause) {
-      failure = cause;
-      end();
+    public void onError(Throwable cause) {
+      turns.take(
+          () -> {
+            failure = cause;
+            end();
+          });
     }
 
     @Override
-    public synchronized void onComplete() {
-      end();
+    public void onComplete() {
+      turns.take(
+          () -> {
+            end();
+          });
     }
 
     private void end() {
@@ -217,52 +267,65 @@ public final class Opening implements Substream {
     }
 
     @Override
-    public synchronized void subscribe(Flow.Subscriber<? super Bytes> subscriber) {
-      rest = decoder.takeRest();
-      successor = subscriber;
-      subscriber.onSubscribe(this);
-      if (ended && rest.isEmpty()) {
-        tellEnd(subscriber);
-      }
+    public void subscribe(Flow.Subscriber<? super Bytes> subscriber) {
+      turns.take(
+          () -> {
+            rest = decoder.takeRest();
+            successor = subscriber;
+            subscriber.onSubscribe(this);
+            if (ended && rest.isEmpty()) {
+              tellEnd(subscriber);
+            }
+          });
     }
 
     @Override
-    public synchronized void request(long n) {
-      Flow.Subscriber<? super Bytes> to = successor;
-      long more = n;
-      if (to != null && !rest.isEmpty()) {
-        Bytes first = rest;
-        rest = Bytes.EMPTY;
-        to.onNext(first);
-        if (ended) {
-          tellEnd(to);
-        }
-        more = n == Long.MAX_VALUE ? n : n - 1;
-      }
-      if (more > 0 && source != null) {
-        source.request(more);
-      }
+    public void request(long n) {
+      turns.take(
+          () -> {
+            Flow.Subscriber<? super Bytes> to = successor;
+            long more = n;
+            if (to != null && !rest.isEmpty()) {
+              Bytes first = rest;
+              rest = Bytes.EMPTY;
+              to.onNext(first);
+              if (ended) {
+                tellEnd(to);
+              }
+              more = n == Long.MAX_VALUE ? n : n - 1;
+            }
+            if (more > 0 && source != null) {
+              source.request(more);
+            }
+          });
     }
 
     @Override
-    public synchronized void cancel() {
-      if (source != null) {
-        source.cancel();
-      }
+    public void cancel() {
+      turns.take(
+          () -> {
+            if (source != null) {
+              source.cancel();
+            }
+          });
     }
   }
 
   /** Sends messages, and then what its successor has. */
   private final class Writing implements Flow.Subscription, Flow.Subscriber<Bytes> {
+    private final Turns turns = new Turns();
     private final Queue<Bytes> messages = new ArrayDeque<>(2);
     private Flow.@Nullable Subscription successor;
     private long demand;
     private boolean cancelled;
     private boolean finishing;
 
-    synchronized void say(Bytes message) {
-      messages.add(message);
-      write();
+    void say(Bytes message) {
+      turns.take(
+          () -> {
+            messages.add(message);
+            write();
+          });
     }
 
     private void write() {
@@ -282,26 +345,35 @@ public final class Opening implements Substream {
     }
 
     @Override
-    public synchronized void request(long n) {
-      demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
-      write();
+    public void request(long n) {
+      turns.take(
+          () -> {
+            demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
+            write();
+          });
     }
 
     @Override
-    public synchronized void cancel() {
-      cancelled = true;
-      if (successor != null) {
-        successor.cancel();
-      }
+    public void cancel() {
+      turns.take(
+          () -> {
+            cancelled = true;
+            if (successor != null) {
+              successor.cancel();
+            }
+          });
     }
 
     @Override
-    public synchronized void onSubscribe(Flow.Subscription subscription) {
-      successor = subscription;
-      if (cancelled) {
-        subscription.cancel();
-      }
-      write();
+    public void onSubscribe(Flow.Subscription subscription) {
+      turns.take(
+          () -> {
+            successor = subscription;
+            if (cancelled) {
+              subscription.cancel();
+            }
+            write();
+          });
     }
 
     @Override
@@ -315,9 +387,12 @@ public final class Opening implements Substream {
     }
 
     @Override
-    public synchronized void onComplete() {
-      finishing = true;
-      write();
+    public void onComplete() {
+      turns.take(
+          () -> {
+            finishing = true;
+            write();
+          });
     }
   }
 }
