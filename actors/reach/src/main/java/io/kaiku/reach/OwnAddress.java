@@ -43,6 +43,9 @@ public final class OwnAddress
   /** Observers that are sought for each port: two show the mapping, the third outvotes a liar. */
   private static final int OBSERVERS = 3;
 
+  /** More than a NAT counts up between two probes. */
+  private static final int FAR_PORTS = 64;
+
   private static final long TICK_MS = 15_000;
   private static final long PROBE_AGAIN_MS = 25_000;
   private static final long PACE_AGAIN_MS = 600_000;
@@ -128,6 +131,9 @@ public final class OwnAddress
     final List<Integer> pace = new ArrayList<>();
     int newest;
 
+    /** Whether a third port is awaited: two that are drawn at random may be close by chance. */
+    boolean doubted;
+
     boolean countsUp() {
       return pace.size() == 2 && Nat.countsUp(Collections.min(pace), Collections.max(pace));
     }
@@ -178,7 +184,7 @@ public final class OwnAddress
       case In.Do<Command, Void, Timer>(Own changed) -> become(changed, out);
       case In.Do<Command, Void, Timer>(Observer(var peer, var addresses)) ->
           observers.compute(peer, (same, before) -> addresses.isEmpty() ? null : addresses);
-      case In.Do<Command, Void, Timer>(Probed probed) -> probed(probed);
+      case In.Do<Command, Void, Timer>(Probed probed) -> probed(probed, nowMs, out);
       case In.Do<Command, Void, Timer>(Look look) -> look(nowMs, out);
       case In.Fired<Command, Void, Timer>(Timer timer) -> {
         if (timer == Timer.TICK) {
@@ -292,7 +298,7 @@ public final class OwnAddress
     }
   }
 
-  private void probed(Probed probed) {
+  private void probed(Probed probed, long nowMs, Outbox<Void, Timer, Event> out) {
     Kind kind = Kind.of(probed.probe.dial.address()).orElseThrow();
     Probing state = probing(kind);
     state.underWay.remove(probed.probe);
@@ -305,6 +311,15 @@ public final class OwnAddress
       if (state.pace.size() < 2) {
         state.pace.add(state.newest);
         state.newest = Collections.max(state.pace);
+        state.doubted = state.countsUp() && state.newest - Collections.min(state.pace) > 1;
+        if (state.doubted) {
+          probe(kind, probed.probe.dial, nowMs, out);
+        }
+      } else if (state.doubted) {
+        state.doubted = false;
+        if (Math.abs(state.newest - state.pace.getFirst()) > FAR_PORTS) {
+          state.pace.set(1, state.newest);
+        }
       }
     } else if (state.pace.size() < 2) {
       state.pacedMs = OptionalLong.of(probed.probe.beganMs - PACE_AGAIN_MS + PROBE_AGAIN_MS);

@@ -15,6 +15,8 @@ import java.util.Optional;
 import java.util.function.IntSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A peer behind a NAT, whose probes are answered at once. */
 class OwnAddressTest {
@@ -67,6 +69,18 @@ class OwnAddressTest {
     behind(() -> 2_000 + 997 * flows++, 3);
     assertThat(port().nat().mapping()).isEqualTo(Mapping.ENDPOINT_DEPENDENT);
     assertThat(known().guessed()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 4, 5})
+  void twoRandomPortsThatAreCloseByChanceAreNoCounter(int lucky) {
+    behind(
+        () -> {
+          int flow = flows++;
+          return 2_000 + 997 * flow - (flow == lucky ? 992 : 0);
+        },
+        3);
+    assertThat(port().nat().mapping()).isEqualTo(Mapping.ENDPOINT_DEPENDENT);
   }
 
   @Test
