@@ -36,6 +36,11 @@ public final class PeerDirectory {
     return card(peer).map(PeerCard::dataCentre).orElse("");
   }
 
+  /** The cards of all known peers. */
+  public synchronized List<PeerCard> cards() {
+    return peers.values().stream().map(KnownPeer::card).toList();
+  }
+
   /** How many are known, ourselves not counted. */
   public synchronized int size() {
     return peers.size();

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -124,10 +125,13 @@ final class KnownPeers {
    * returned has its back-off begun. Whoever was connected and is not named by anybody since then
    * is dialed even if nobody is wanted: the network may be in two parts, each of which has enough
    * peers.
+   *
+   * @param least the connections that a data centre should have, whatever is wanted in all
    */
   List<PeerId> toDial(
       int wanted,
       Map<String, Integer> connections,
+      ToIntFunction<String> least,
       DialBudgets budgets,
       long nowMs,
       RandomGenerator random) {
@@ -142,11 +146,14 @@ final class KnownPeers {
         Comparator.comparingInt(slot -> connections.getOrDefault(slot.dataCentre(), 0)));
     var chosen = new ArrayList<PeerId>();
     for (var slot : candidates) {
+      boolean lacks =
+          connections.getOrDefault(slot.dataCentre(), 0) < least.applyAsInt(slot.dataCentre());
       boolean isWanted =
           chosen.size() < wanted
-              || (slot.lost && chosen.size() < PeerExchangeConfig.DIALS_PER_TICK);
+              || ((slot.lost || lacks) && chosen.size() < PeerExchangeConfig.DIALS_PER_TICK);
       if (isWanted && slot.mayBeDialed(budgets, nowMs)) {
         chosen.add(slot.id());
+        connections.merge(slot.dataCentre(), 1, Integer::sum);
         slot.nextDialMs = nowMs + slot.backoffMs();
         slot.failures++;
       }

@@ -251,7 +251,21 @@ public final class PeerExchange
   private void dial(long nowMs, Outbox<Exchange, Timer, Event> out) {
     int wanted =
         Math.min(config.targetDegree() - members(nowMs), PeerExchangeConfig.DIALS_PER_TICK);
-    known.toDial(wanted, connectionsByDataCentre(), budgets, nowMs, random).forEach(out::dial);
+    known
+        .toDial(wanted, connectionsByDataCentre(), this::least, budgets, nowMs, random)
+        .forEach(out::dial);
+  }
+
+  /** Events spread within a data centre, and enter each other by one connection. */
+  private int least(String dataCentre) {
+    int half = config.targetDegree() / 2;
+    if (self.dataCentre().isEmpty()
+        || dataCentre.isEmpty()
+        || half < 2
+        || neighbours.size() >= 4 * config.targetDegree()) {
+      return 0;
+    }
+    return dataCentre.equals(self.dataCentre()) ? half : 1;
   }
 
   /**
