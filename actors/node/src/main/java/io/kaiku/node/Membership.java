@@ -81,7 +81,7 @@ public final class Membership {
   }
 
   /** Whether anybody may join. */
-  boolean isOpen() {
+  public boolean isOpen() {
     return keys.isEmpty() && members.isEmpty();
   }
 

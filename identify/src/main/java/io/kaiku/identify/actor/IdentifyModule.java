@@ -216,6 +216,10 @@ public final class IdentifyModule
                 peerstore.accept(record, new RecordSource.Volunteered(peer), nowMs);
               }
             });
+    Bytes envelope = who.message().signedPeerRecord();
+    if (record != null && envelope != null) {
+      context.swarm().recordKnown(peer, envelope);
+    }
     context.swarm().protocolsKnown(peer, who.message().protocols());
   }
 }

@@ -49,6 +49,12 @@ public final class FrameWriter {
     outbound.onSubscribe(new Demand());
   }
 
+  /** Begins to write, with these bytes before those of the source. */
+  public void start(Bytes preamble) {
+    rest = preamble;
+    start();
+  }
+
   /** Says that the source has something. */
   public void wake() {
     drain();

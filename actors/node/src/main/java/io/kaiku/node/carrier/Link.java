@@ -1,5 +1,6 @@
 package io.kaiku.node.carrier;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
@@ -48,6 +49,7 @@ final class Link {
   private int failures;
   private long openedAtMs;
   private boolean idle = true;
+  private boolean pinged;
   private @Nullable Substream substream;
   private volatile @Nullable FrameWriter writer;
 
@@ -67,11 +69,11 @@ final class Link {
     return anAttempt == attempt;
   }
 
-  void opened(Substream opened, FrameWriter.Source source, long nowMs) {
+  void opened(Substream opened, Bytes preamble, FrameWriter.Source source, long nowMs) {
     openedAtMs = nowMs;
     substream = opened;
     writer = new FrameWriter(opened.outbound(), source);
-    writer.start();
+    writer.start(preamble);
   }
 
   /** Whether it writes through a relay now. */
@@ -98,6 +100,26 @@ final class Link {
     long silentMs = open == null ? 0 : open.silentMs(nowMs);
     boolean waits = !queue.isEmpty() || taking || (open != null && open.isWaiting());
     return !idle && waits && silentMs < SILENT_MS && queue.pace(nowMs) != Pace.STUCK;
+  }
+
+  /** Whether the peer stands still or loses messages; one that works off a burst does neither. */
+  boolean isSlow(long nowMs) {
+    Receipts open = receipts;
+    return queue.overflows(nowMs)
+        || (open == null ? queue.waitedMs(nowMs) : open.silentMs(nowMs)) > SILENT_MS;
+  }
+
+  /** That of its connection, or 0 while it is being measured. */
+  long roundTripMs() {
+    if (substream == null) {
+      return 0;
+    }
+    long nanos = substream.connection().stats().rttNanos();
+    if (nanos < 0 && !pinged) {
+      pinged = true;
+      var unused = substream.connection().ping();
+    }
+    return nanos < 0 ? 0 : 1 + nanos / 1_000_000;
   }
 
   /** How the peer takes what is sent to it. */

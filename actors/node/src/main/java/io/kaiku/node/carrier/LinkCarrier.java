@@ -173,6 +173,32 @@ public final class LinkCarrier<M> implements Carrier<M> {
     link.wake();
   }
 
+  /** Drops what waits for a peer under a key. */
+  public void cancel(PeerId peer, Object key) {
+    Link link = links.get(peer);
+    if (link != null) {
+      link.queue.cancel(key);
+    }
+  }
+
+  /** Whether a peer has stood still for a second, or its queue overflows. */
+  public boolean isSlow(PeerId peer) {
+    Link link = links.get(peer);
+    return link != null && link.isSlow(nowMs());
+  }
+
+  /** Whether a peer is full, and will have room in a moment. */
+  public boolean isBusy(PeerId peer) {
+    Link link = links.get(peer);
+    return link != null && link.pace(nowMs()) == Pace.BUSY;
+  }
+
+  /** The round trip to a peer; 0 while it is being measured. */
+  public long roundTripMs(PeerId peer) {
+    Link link = links.get(peer);
+    return link != null ? link.roundTripMs() : 0;
+  }
+
   /** How long the receipt of what is sent to a peer now may take; see {@link Link#patienceMs}. */
   public long patienceMs(PeerId peer) {
     Link link = links.get(peer);
@@ -311,7 +337,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
       link.queue.again(List.of(), nowMs());
       host.rerouted(link.peer);
     }
-    link.opened(substream, () -> next(link), nowMs());
+    link.opened(substream, codec.preamble(substream.protocol()), () -> next(link), nowMs());
     moveIfDirect(link);
   }
 

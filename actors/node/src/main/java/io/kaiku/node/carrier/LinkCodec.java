@@ -14,12 +14,13 @@ import org.jspecify.annotations.Nullable;
 public interface LinkCodec<M> {
 
   /**
-   * Decodes one message. Called on the thread of the connection, so it is stateless and checks
+   * Decodes one message. Called on the thread of the connection, so it is thread-safe and checks
    * sizes before it allocates.
    *
    * @param protocol the negotiated id of the substream
+   * @return null if the machine need not hear of it
    */
-  M decode(PeerId from, String protocol, Bytes message) throws MalformedException;
+  @Nullable M decode(PeerId from, String protocol, Bytes message) throws MalformedException;
 
   /**
    * What to do with the queue of a peer to carry this message. Called in the actor, once for
@@ -30,6 +31,11 @@ public interface LinkCodec<M> {
    *     more wanted one
    */
   List<LinkOp> encode(M message, String protocol);
+
+  /** What each substream of this protocol begins with, behind its length; empty: nothing. */
+  default Bytes preamble(String protocol) {
+    return Bytes.EMPTY;
+  }
 
   /** One step on the queue of a peer. */
   sealed interface LinkOp {

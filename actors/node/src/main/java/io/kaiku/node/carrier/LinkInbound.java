@@ -175,7 +175,11 @@ final class LinkInbound<M> implements Consumer<Substream> {
       }
       try {
         M decoded = codec.decode(peer, substream.protocol(), message);
-        host.received(peer, decoded, () -> reader.taken(size));
+        if (decoded == null) {
+          reader.taken(size);
+        } else {
+          host.received(peer, decoded, () -> reader.taken(size));
+        }
       } catch (MalformedException malformed) {
         reader.taken(size);
         violated(malformed);

@@ -8,6 +8,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,7 @@ final class LinkQueue {
   private int frames;
   private int dead;
   private long takenMs;
+  private OptionalLong overflowedMs = OptionalLong.empty();
 
   /**
    * Creates an empty queue.
@@ -65,6 +67,7 @@ final class LinkQueue {
       return;
     }
     while (bytes + size > maxBytes || frames >= maxFrames) {
+      overflowedMs = OptionalLong.of(nowMs);
       Entry victim = leastImportant(what.priority());
       if (victim == null) {
         lost.accept(what, Cause.OVERFLOW);
@@ -139,6 +142,11 @@ final class LinkQueue {
     bytes = 0;
     frames = 0;
     dead = 0;
+  }
+
+  /** Whether something had to give way within the last second. */
+  synchronized boolean overflows(long nowMs) {
+    return overflowedMs.isPresent() && nowMs - overflowedMs.getAsLong() <= LATE_MS;
   }
 
   synchronized boolean isEmpty() {

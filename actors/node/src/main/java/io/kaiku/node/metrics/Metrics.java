@@ -59,6 +59,11 @@ public final class Metrics {
     return KAMON ? InKamon.bytesBy(tag, name, tags) : Counters.none();
   }
 
+  /** The same for plain counts. */
+  public static Counters countsBy(String tag, String name, Map<String, String> tags) {
+    return KAMON ? InKamon.countsBy(tag, name, tags) : Counters.none();
+  }
+
   /** Takes times in nanoseconds, for a histogram. */
   public static LongConsumer timer(String name, Map<String, String> tags) {
     return KAMON ? InKamon.timer(name, tags) : nanos -> {};
@@ -152,6 +157,10 @@ public final class Metrics {
     static Counters bytesBy(String tag, String name, Map<String, String> tags) {
       var metric = Kamon.counter(name, MeasurementUnit.information().bytes());
       return new InKamon(metric, tags, tag, MAX_VALUES);
+    }
+
+    static Counters countsBy(String tag, String name, Map<String, String> tags) {
+      return new InKamon(Kamon.counter(name), tags, tag, MAX_VALUES);
     }
 
     @Override

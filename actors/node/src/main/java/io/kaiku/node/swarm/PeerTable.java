@@ -1,5 +1,6 @@
 package io.kaiku.node.swarm;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
@@ -34,6 +35,8 @@ public final class PeerTable {
   /** Protocols kept per peer, as many as identify takes. */
   private static final int MAX_PROTOCOLS = 1_024;
 
+  private static final int MAX_RECORD_BYTES = 1_024;
+
   /** What a peer is worth to who protects it. */
   private static final long PROTECTED = Long.MAX_VALUE;
 
@@ -57,6 +60,7 @@ public final class PeerTable {
     Set<String> identified = Set.of();
     final Set<String> seen = new LinkedHashSet<>();
     boolean told;
+    Bytes record = Bytes.EMPTY;
 
     Remote(long epoch) {
       this.epoch = epoch;
@@ -163,6 +167,19 @@ public final class PeerTable {
       changed(peer);
     }
     wake();
+  }
+
+  /** Keeps the verified record of a connected peer, unless it is too large to be passed on. */
+  synchronized void record(PeerId peer, Bytes envelope) {
+    Remote remote = remotes.get(peer);
+    if (remote != null) {
+      remote.record = envelope.size() <= MAX_RECORD_BYTES ? envelope.compact() : Bytes.EMPTY;
+    }
+  }
+
+  synchronized Bytes record(PeerId peer) {
+    Remote remote = remotes.get(peer);
+    return remote != null ? remote.record : Bytes.EMPTY;
   }
 
   /** What is known of a connected peer. */

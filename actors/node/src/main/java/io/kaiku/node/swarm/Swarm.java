@@ -3,6 +3,7 @@ package io.kaiku.node.swarm;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.belief.Beliefs;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Circuits;
@@ -292,6 +293,16 @@ public final class Swarm {
    */
   public void protocolsKnown(PeerId peer, List<String> protocols) {
     hub.table().identified(peer, protocols);
+  }
+
+  /** Keeps the envelope of a verified peer record while its peer is connected. */
+  public void recordKnown(PeerId peer, Bytes envelope) {
+    hub.table().record(peer, envelope);
+  }
+
+  /** That envelope; empty if there is none. */
+  public Bytes signedRecord(PeerId peer) {
+    return hub.table().record(peer);
   }
 
   /**
