@@ -5,9 +5,11 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.peers.actor.PeerDirectory;
 import io.kaiku.peers.actor.PeersModule;
+import io.kaiku.peers.core.PeerCard;
 import io.kaiku.peers.core.PeerExchange;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -79,6 +81,18 @@ final class Labels {
           listening.close();
           alarm.close();
         });
+  }
+
+  /** The other data centres of the network, and whether there is a connection to each. */
+  Map<String, Boolean> others() {
+    Map<String, Boolean> others = new HashMap<>();
+    for (PeerCard card : directory.cards()) {
+      String label = card.dataCentre();
+      if (!label.isEmpty() && !label.equals(own) && !others.getOrDefault(label, false)) {
+        others.put(label, peer.swarm().peer(card.peerId()).isPresent());
+      }
+    }
+    return others;
   }
 
   /** Nothing more becomes known. */

@@ -32,6 +32,8 @@ import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.flow.Blocking;
 import io.kaiku.streams.flow.Failures;
 import io.kaiku.streams.overlay.OverlayMonitor;
+import io.kaiku.streams.topic.Handed;
+import io.kaiku.streams.topic.Router;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Topics;
@@ -47,6 +49,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -92,6 +95,10 @@ public final class Peer implements AutoCloseable {
   private final Protocols protocols;
   private final Settings settings;
   private final Seeds seeds;
+
+  /** The direct peers of gossipsub, which are kept connected as seeds are. */
+  private final Seeds direct;
+
   private final Peers peers;
   private final Topics topics;
   private final Labels labels;
@@ -143,6 +150,7 @@ public final class Peer implements AutoCloseable {
     this.peers = new Peers(handle);
     this.labels = new Labels(handle, protocols.peers(), config.labelsMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
+    pubSub.dataCentres(labels::others);
     this.topics = new Topics(pubSub, Metrics.nameOf(id()), config);
     protocols.dhts().forEach((named, module) -> dhts.put(named, new Dht(module, handle)));
     this.datagrams = new DatagramProtocols(handle.swarm(), counters("datagrams"));
@@ -160,6 +168,8 @@ public final class Peer implements AutoCloseable {
                 name, protocols.peers().dataCentre(), protocols.identify().agentVersion()),
             protocols.peers().directory()::size,
             config.overlay());
+    this.direct =
+        Seeds.start(handle, config, pubSub.settings().direct().stream().map(List::of).toList());
     this.closeMs = config.closeMs();
     this.dataCentres = new DataCentres(handle, labels);
     gauges.addAll(reach().gauges());
@@ -498,6 +508,11 @@ public final class Peer implements AutoCloseable {
     return topics.get(name, rules);
   }
 
+  /** What gossipsub thinks of other peers. */
+  public Router router() {
+    return topics.router();
+  }
+
   /** The topics that were used here, by name. */
   public List<Topic> topics() {
     return topics.all();
@@ -614,6 +629,18 @@ public final class Peer implements AutoCloseable {
     return labels.of(peers);
   }
 
+  /** The data centres that a message has reached, directly or through others. */
+  public CompletionStage<SortedSet<String>> dataCentres(Handed message) {
+    return labels
+        .of(message.received())
+        .thenApply(
+            direct -> {
+              SortedSet<String> all = new TreeSet<>(direct);
+              all.addAll(message.beyond());
+              return all;
+            });
+  }
+
   /**
    * Tells of peers that connect and disconnect, those connected now first; one call at a time, on a
    * virtual thread.
@@ -636,6 +663,7 @@ public final class Peer implements AutoCloseable {
               .thenCompose(
                   drained -> {
                     seeds.stop();
+                    direct.stop();
                     datagrams.stop();
                     return handle.stop();
                   })

@@ -330,12 +330,21 @@ public final class PeerBuilder {
     RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
     IdentifyModule identify =
         new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
+    GossipsubSettings gossipsub =
+        GossipsubSettings.parse(
+            kaiku.getConfig("gossipsub"),
+            Objects.requireNonNullElse(dataCentre, kaiku.getString("peers.data-centre")),
+            !node.swarm().access().membership().isOpen());
+    streams
+        .topics()
+        .values()
+        .forEach(profile -> profile.over(gossipsub.router().topicDefaults(), gossipsub));
     Peer.Protocols protocols =
         new Peer.Protocols(
             identify,
             new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
             new PeersModule(dataCentre == null ? peers : peers.in(dataCentre)),
-            new GossipsubModule(GossipsubSettings.parse(kaiku.getConfig("gossipsub"))),
+            new GossipsubModule(gossipsub),
             dhts,
             lan.on() ? Optional.of(new MdnsModule(lan)) : Optional.empty(),
             rendezvous.isUsed() ? Optional.of(new RendezvousModule(rendezvous)) : Optional.empty(),

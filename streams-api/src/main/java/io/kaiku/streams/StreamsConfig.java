@@ -2,7 +2,9 @@ package io.kaiku.streams;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
@@ -24,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param longestPauseMs the longest of these pauses
  * @param checkMs how often it is seen to that each seed is connected
  * @param closeMs how long handlers have when a peer is closed
- * @param access who takes part in which topic, where it is configured
+ * @param topics what operators have said of single topics
  * @param overlay whether the peer tells other members of itself, and may ask them
  */
 public record StreamsConfig(
@@ -37,7 +39,7 @@ public record StreamsConfig(
     long longestPauseMs,
     long checkMs,
     long closeMs,
-    Map<String, TopicAccess> access,
+    Map<String, Profile> topics,
     boolean overlay) {
 
   /** Checks the values. */
@@ -55,7 +57,16 @@ public record StreamsConfig(
         longestPauseMs);
     require(checkMs >= 1, "seed.check", "must be positive", checkMs);
     require(closeMs >= 0, "close.handlers", "must not be negative", closeMs);
-    access = Map.copyOf(access);
+    topics = Map.copyOf(topics);
+  }
+
+  /** Who takes part in a topic, and its settings with the keys of {@code kaiku.gossipsub.topic}. */
+  public record Profile(TopicAccess access, Config settings) {
+    /** What holds where the code has given these rules. */
+    public TopicConfig over(TopicConfig rules, GossipsubSettings gossipsub) {
+      TopicConfig changed = gossipsub.profile(rules, settings);
+      return access.equals(TopicAccess.OPEN) ? changed : changed.withAccess(access);
+    }
   }
 
   /** Reads the settings below {@code kaiku.streams}. */
@@ -70,19 +81,21 @@ public record StreamsConfig(
         ms(streams, "seed.longest-pause"),
         ms(streams, "seed.check"),
         ms(streams, "close.handlers"),
-        access(streams.getConfig("topics")),
+        profiles(streams.getConfig("topics")),
         streams.getBoolean("overlay"));
   }
 
-  private static Map<String, TopicAccess> access(Config topics) {
-    Map<String, TopicAccess> access = new HashMap<>();
+  private static Map<String, Profile> profiles(Config topics) {
+    Map<String, Profile> profiles = new HashMap<>();
     for (String name : topics.root().keySet()) {
       Config topic = topics.getConfig(ConfigUtil.joinPath(name));
-      access.put(
+      profiles.put(
           name,
-          new TopicAccess(peers(name, topic, "publishers"), peers(name, topic, "subscribers")));
+          new Profile(
+              new TopicAccess(peers(name, topic, "publishers"), peers(name, topic, "subscribers")),
+              topic.withoutPath("publishers").withoutPath("subscribers")));
     }
-    return access;
+    return profiles;
   }
 
   private static @Nullable Set<PeerId> peers(String name, Config topic, String key) {

@@ -33,9 +33,8 @@ final class UnknownSettings {
   /** System properties give lists item by item, such as {@code listen.0}. */
   private static final Pattern ITEM = Pattern.compile("\\.\\d+$");
 
-  /** Users name topics. */
-  private static final Pattern TOPIC =
-      Pattern.compile("streams\\.topics\\..+\\.(publishers|subscribers)");
+  /** Users name topics, whose settings are checked where they are read. */
+  private static final Pattern TOPIC = Pattern.compile("streams\\.topics\\..+");
 
   /** Users name further DHTs, which have the settings of the first. */
   private static final Pattern FURTHER_DHT = Pattern.compile("^dht\\.more\\.[^.]+\\.");

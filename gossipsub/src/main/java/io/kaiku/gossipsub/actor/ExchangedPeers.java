@@ -1,9 +1,9 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.gossipsub.core.ExchangeBudget;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.limit.TokenBucket;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.swarm.peers.RecordSource;
@@ -12,39 +12,38 @@ import java.util.concurrent.Executor;
 
 /**
  * Connects to peers that others name when they prune us (gossipsub v1.1, "Peer Exchange"): only to
- * those with a signed record, and to few a minute, so that nobody has us dial addresses of its
- * choice for long. Thread-safe.
+ * those with a signed record, and within an {@link ExchangeBudget}. Thread-safe.
  */
 final class ExchangedPeers {
-  private static final int DIALS_PER_MINUTE = 8;
-
-  /** A peer with more of them counts for several dials. */
-  private static final int ADDRESSES_PER_DIAL = 8;
 
   private final ProtocolContext context;
   private final Executor cpu;
-  private final TokenBucket dials;
+  private final ExchangeBudget budget;
 
   ExchangedPeers(ProtocolContext context, Executor cpu) {
     this.context = context;
     this.cpu = cpu;
-    this.dials =
-        new TokenBucket(DIALS_PER_MINUTE, DIALS_PER_MINUTE / 60.0, context.tools().clock().nowMs());
+    this.budget = new ExchangeBudget(context.tools().clock().nowMs());
   }
 
   void named(PeerId from, List<PeerInfo> peers) {
     for (PeerInfo info : peers) {
-      if (!info.signedRecord().isEmpty() && mayDial(1)) {
+      if (isStranger(info) && counted(budget.mayOpen(context.tools().clock().nowMs()))) {
         cpu.execute(() -> verify(from, info));
       }
     }
   }
 
-  private boolean mayDial(int cost) {
-    boolean may;
-    synchronized (dials) {
-      may = dials.take(cost, context.tools().clock().nowMs());
+  private boolean isStranger(PeerInfo info) {
+    try {
+      PeerId peer = PeerId.fromBytes(info.peerId());
+      return !peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty();
+    } catch (MalformedException nobody) {
+      return false;
     }
+  }
+
+  private boolean counted(boolean may) {
     if (!may) {
       context.tools().counters().count("exchange.too_many");
     }
@@ -57,8 +56,7 @@ final class ExchangedPeers {
       if (!record.peer().bytes().equals(info.peerId())) {
         throw new MalformedException("the record is not that of the peer that is named");
       }
-      int more = (record.record().addresses().size() - 1) / ADDRESSES_PER_DIAL;
-      if (mayDial(Math.min(more, DIALS_PER_MINUTE - 1))) {
+      if (counted(budget.mayDial(record.record().addresses(), context.tools().clock().nowMs()))) {
         connect(from, record);
       }
     } catch (MalformedException malformed) {
@@ -69,14 +67,13 @@ final class ExchangedPeers {
 
   private void connect(PeerId from, SignedRecord record) {
     PeerId peer = record.peer();
-    if (!peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty()) {
-      var unused =
-          context
-              .peerstore()
-              .ask(
-                  (peerstore, nowMs) ->
-                      peerstore.accept(record, new RecordSource.Requested(from), nowMs))
-              .thenCompose(outcome -> context.swarm().dial(peer));
-    }
+
+    var unused =
+        context
+            .peerstore()
+            .ask(
+                (peerstore, nowMs) ->
+                    peerstore.accept(record, new RecordSource.Requested(from), nowMs))
+            .thenCompose(outcome -> context.swarm().dial(peer));
   }
 }

@@ -6,6 +6,7 @@ import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.MachineActor;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -39,6 +40,9 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
   /** A verdict on a message of one incarnation. */
   record Judged(long incarnation, long ticket, Verdict verdict) implements Request {}
 
+  /** A command of a user that no later router needs. */
+  record Pass(GossipsubCommand command, Runnable taken) implements Request {}
+
   /** The peer stops. */
   record Farewell(Runnable flushed) implements Request {}
 
@@ -51,7 +55,7 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
 
   /** The topics of the peer that was started with this module. */
   public PubSub pubSub(PeerHandle peer) {
-    return pubSub(peer.tools());
+    return pubSub(peer.tools(), peer.self().identity());
   }
 
   @Override
@@ -66,7 +70,7 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
 
   @Override
   public Behavior<Request> behavior(ProtocolContext context) {
-    PubSub locals = pubSub(context.tools());
+    PubSub locals = pubSub(context.tools(), context.self().identity());
     return MachineActor.<Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>create(
         Request.class,
         context,
@@ -78,10 +82,10 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
     return Optional.of(new Farewell(flushed));
   }
 
-  private synchronized PubSub pubSub(Tools tools) {
+  private synchronized PubSub pubSub(Tools tools, Identity identity) {
     if (pubSub == null) {
       Executor users = task -> Thread.ofVirtual().name("kaiku-gossipsub").start(task);
-      pubSub = new PubSub(settings, tools, users);
+      pubSub = new PubSub(settings, identity, tools, users);
     }
     if (!pubSub.areOf(tools)) {
       throw new IllegalStateException(

@@ -9,8 +9,15 @@ import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
+import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.addr.IpPrefix;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.carrier.LinkConfig;
+import java.util.List;
+import java.util.Locale;
 
 /**
  * How gossipsub behaves; every value is explained in {@code reference.conf} under {@code
@@ -22,6 +29,9 @@ import io.kaiku.node.carrier.LinkConfig;
  * @param maxWaitingBytes what their payload may take, in bytes
  * @param verifiers how many signatures are verified at a time
  * @param maxConcurrentVerdicts how many messages of one topic its validator judges at a time
+ * @param direct the addresses of direct peers
+ * @param closed whether only members can connect
+ * @param topic what {@link #profile} falls back on
  */
 public record GossipsubSettings(
     GossipsubConfig router,
@@ -29,17 +39,21 @@ public record GossipsubSettings(
     int maxWaiting,
     long maxWaitingBytes,
     int verifiers,
-    int maxConcurrentVerdicts) {
+    int maxConcurrentVerdicts,
+    List<Multiaddr> direct,
+    boolean closed,
+    Config topic) {
   /** What the fields of a message beside its payload may take, in bytes. */
   static final int ROOM_BYTES = 4_096;
 
   private static final long LEAST_SHARE_BYTES = 4L << 20;
 
   /** What an id that is remembered takes, about. */
-  private static final int SEEN_BYTES = 150;
+  private static final int SEEN_BYTES = 40;
 
   /** Refuses values that cannot work. */
   public GossipsubSettings {
+    requireFit(router.topicDefaults(), closed);
     int maxDataBytes = router.topicDefaults().maxDataBytes();
     require(
         maxDataBytes <= maxRpcBytes - ROOM_BYTES,
@@ -75,13 +89,18 @@ public record GossipsubSettings(
     return parse(ConfigFactory.load().getConfig("kaiku.gossipsub"));
   }
 
+  /** For a peer without a data centre, in an open network. */
+  public static GossipsubSettings parse(Config config) {
+    return parse(config, "", false);
+  }
+
   /**
    * Reads the settings below {@code kaiku.gossipsub}.
    *
    * @throws IllegalArgumentException if a value cannot work; {@link
    *     com.typesafe.config.ConfigException} if one is missing
    */
-  public static GossipsubSettings parse(Config config) {
+  public static GossipsubSettings parse(Config config, String dataCentre, boolean closed) {
     var mesh =
         new MeshParams(
             config.getInt("mesh.d"),
@@ -95,7 +114,10 @@ public record GossipsubSettings(
             config.getInt("gossip.d-lazy"),
             config.getDouble("gossip.factor"),
             config.getInt("gossip.history-length"),
-            config.getInt("gossip.history-gossip"));
+            config.getInt("gossip.history-gossip"),
+            bytes(config, "gossip.large-message"),
+            config.getInt("mesh.d-eager"),
+            config.getBoolean("mesh.peer-exchange"));
     var timing =
         new Timing(
             config.getDuration("timing.heartbeat").toMillis(),
@@ -118,15 +140,31 @@ public record GossipsubSettings(
             share(config.getBytes("limits.max-cache-bytes")),
             (int) Math.min(config.getInt("limits.max-seen"), share(Long.MAX_VALUE) / SEEN_BYTES),
             share(config.getBytes("limits.max-other-topics-bytes")));
+    List<Multiaddr> direct = config.getStringList("direct").stream().map(Multiaddr::of).toList();
+    require(
+        direct.stream().allMatch(address -> address.peerId().isPresent()),
+        "direct takes addresses that end in /p2p/…, not " + direct);
+    Config topic = config.getConfig("topic");
     return new GossipsubSettings(
-        new GossipsubConfig(mesh, gossip, timing, limits, topic(config)),
+        new GossipsubConfig(
+            mesh,
+            gossip,
+            timing,
+            limits,
+            profile(TopicConfig.signed(), topic, topic),
+            score(config.getConfig("score"), topic, closed),
+            dataCentre,
+            direct.stream().flatMap(address -> address.peerId().stream()).toList()),
         bytes(config, "limits.max-rpc-bytes"),
         config.getInt("publish.max-waiting"),
         share(config.getBytes("publish.max-waiting-bytes")),
         config.getString("validation.verifiers").equals("auto")
             ? Math.clamp(Runtime.getRuntime().availableProcessors(), 1, 8)
             : config.getInt("validation.verifiers"),
-        config.getInt("validation.max-concurrent"));
+        config.getInt("validation.max-concurrent"),
+        direct,
+        closed,
+        topic);
   }
 
   /** What was configured, but no more than an eighth of the heap: small heaps stay whole. */
@@ -135,14 +173,103 @@ public record GossipsubSettings(
         configuredBytes, Math.max(LEAST_SHARE_BYTES, Runtime.getRuntime().maxMemory() / 8));
   }
 
-  private static TopicConfig topic(Config config) {
-    String policy = config.getString("topic.signature-policy");
-    boolean signed = policy.equals("strict-sign");
+  /**
+   * The rules of a topic, changed by settings with the keys of {@code kaiku.gossipsub.topic}.
+   *
+   * @throws IllegalArgumentException if they cannot work
+   */
+  public TopicConfig profile(TopicConfig rules, Config said) {
+    for (var setting : said.entrySet()) {
+      require(
+          topic.hasPath(setting.getKey()),
+          "topic has no " + setting.getKey() + ": see reference.conf");
+    }
+    TopicConfig changed = profile(rules, said, topic);
+    requireFit(changed, closed);
+    return changed;
+  }
+
+  private static TopicConfig profile(TopicConfig given, Config said, Config defaults) {
+    TopicConfig rules = given;
+    if (said.hasPath("signature-policy")) {
+      String policy = said.getString("signature-policy");
+      require(
+          List.of("strict-sign", "strict-no-sign", "hop-by-hop").contains(policy),
+          "topic.signature-policy is strict-sign, strict-no-sign or hop-by-hop, not " + policy);
+      rules =
+          rules.withPolicy(
+              SignaturePolicy.valueOf(policy.replace('-', '_').toUpperCase(Locale.ROOT)));
+    }
+    if (rules.policy() != given.policy() || said.hasPath("message-id")) {
+      String id = said.withFallback(defaults).getString("message-id");
+      boolean anonymous = rules.policy() == SignaturePolicy.STRICT_NO_SIGN;
+      require(
+          id.equals("auto") || id.equals("content") || (id.equals("origin") && !anonymous),
+          "topic.message-id is auto, content, or origin where authors are named, not " + id);
+      rules =
+          rules.withMessageId(
+              anonymous || id.equals("content")
+                  ? MessageIdFunction.CONTENT
+                  : MessageIdFunction.ORIGIN);
+    }
+    if (said.hasPath("max-data-bytes")) {
+      rules = rules.withMaxDataBytes(bytes(said.atKey("topic"), "topic.max-data-bytes"));
+    }
+    if (said.hasPath("max-pending")) {
+      rules = rules.withMaxPending(said.getInt("max-pending"));
+    }
+    return said.hasPath("score")
+        ? rules.withScore(weights(said.withFallback(defaults).getConfig("score")))
+        : rules;
+  }
+
+  static void requireFit(TopicConfig rules, boolean closed) {
     require(
-        signed || policy.equals("strict-no-sign"),
-        "topic.signature-policy is strict-sign or strict-no-sign, not " + policy);
-    return (signed ? TopicConfig.signed() : TopicConfig.unsigned())
-        .withMaxDataBytes(bytes(config, "topic.max-data-bytes"));
+        closed || rules.policy() != SignaturePolicy.HOP_BY_HOP,
+        "topic.signature-policy hop-by-hop believes whoever can connect, and anybody can: set"
+            + " kaiku.node.network-key-file or members-file, or sign messages");
+  }
+
+  private static ScoreParams score(Config score, Config topic, boolean closed) {
+    Config below = score.getConfig("thresholds");
+    List<String> allowed =
+        closed ? List.of("0.0.0.0/0", "::/0") : score.getStringList("colocation.allowed");
+    return new ScoreParams(
+        new ScoreParams.Thresholds(
+            below.getDouble("gossip"),
+            below.getDouble("publish"),
+            below.getDouble("graylist"),
+            below.getDouble("accept-px"),
+            below.getDouble("opportunistic-graft")),
+        weights(topic.getConfig("score")),
+        score.getDouble("topic-cap"),
+        term(score, "colocation"),
+        allowed.stream().map(IpPrefix::of).toList(),
+        term(score, "behaviour"),
+        score.getDuration("retain").toMillis(),
+        score.getDuration("opportunistic-period").toMillis());
+  }
+
+  private static ScoreParams.Topic weights(Config score) {
+    return new ScoreParams.Topic(
+        score.getDouble("weight"),
+        term(score, "time-in-mesh"),
+        term(score, "first-deliveries"),
+        term(score, "mesh-deliveries"),
+        score.getDouble("mesh-deliveries.cap"),
+        score.getDuration("mesh-deliveries.activation").toMillis(),
+        score.getDuration("mesh-deliveries.window").toMillis(),
+        term(score, "mesh-failures"),
+        term(score, "invalid-messages"));
+  }
+
+  private static ScoreParams.Term term(Config score, String name) {
+    Config term = score.getConfig(name);
+    String bound = term.hasPath("threshold") ? "threshold" : "cap";
+    return new ScoreParams.Term(
+        term.getDouble("weight"),
+        term.hasPath(bound) ? term.getDouble(bound) : 0,
+        term.hasPath("decay") ? term.getDouble("decay") : 1);
   }
 
   private static int bytes(Config config, String key) {

@@ -11,16 +11,15 @@ import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubCommand.Company;
 import io.kaiku.gossipsub.core.GossipsubEvent;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.GossipsubTimer;
-import io.kaiku.gossipsub.core.PeerScore;
+import io.kaiku.gossipsub.core.Links;
+import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -35,11 +34,12 @@ import io.kaiku.node.protocol.MachineShell;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
-import java.util.EnumMap;
+import io.kaiku.node.swarm.Swarm;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -54,10 +54,12 @@ import org.jspecify.annotations.Nullable;
 final class GossipsubShell
     implements MachineShell<
         GossipsubModule.Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
-  private static final long NANOS_PER_MILLI = 1_000_000;
 
   /** After so many publishes the router hears others. */
   private static final int PUBLISH_BATCH = 64;
+
+  /** A batch of such fits into a link that has room; after larger ones it is looked at again. */
+  private static final int SMALL_BYTES = 8 << 10;
 
   /** How often peers without room are looked at, in milliseconds. */
   private static final long RETRY_MS = 100;
@@ -68,16 +70,16 @@ final class GossipsubShell
   /** For what no peer has sent. */
   private static final Credit NO_CREDIT = new Credit(() -> {});
 
-  private static final Map<Refusal, String> REFUSED = new EnumMap<>(Refusal.class);
+  /** How often a bridge that was stopped is looked at, and marks are saved, in milliseconds. */
+  private static final long HOLD_MS = 10;
 
-  static {
-    for (Refusal why : Refusal.values()) {
-      REFUSED.put(why, "refused." + why.name().toLowerCase(Locale.ROOT));
-    }
-  }
+  private static final long SAVE_MS = 10_000;
 
   private final ProtocolContext context;
   private final TopicConfig defaults;
+  private final ScoreParams scoring;
+  private final RouterMetrics metrics;
+  private final Sieve sieve;
   private final PubSub locals;
   private final Tools tools;
   private final ActorRef<GossipsubModule.Request> self;
@@ -93,6 +95,13 @@ final class GossipsubShell
   /** Topics that the router has still to join or to leave. */
   private final Set<String> moving = new LinkedHashSet<>();
 
+  /** The credit of RPCs from other data centres, while peers in ours have no room, by topic. */
+  private final Map<String, List<Credit>> held = new HashMap<>();
+
+  @SuppressWarnings("NullAway.Init") // started comes first
+  private Carrier.Host<Rpc> host;
+
+  private long savedAtMs;
   private long movedAtMs;
   private @Nullable Registration moves;
   private Credit credit = NO_CREDIT;
@@ -120,18 +129,20 @@ final class GossipsubShell
     this.incarnation = locals.begin(self);
     this.driver = driver;
     Executor cpu = actor.getExecutionContext();
-    Identity identity = context.self().identity();
-    this.router =
-        new Gossipsub(
-            identity.peerId(),
-            settings.router(),
-            MessageAuthor.of(identity, tools.clock().nowMs() * NANOS_PER_MILLI),
-            PeerScore.neutral(),
-            new SplittableRandom(tools.random().nextLong()));
+    this.scoring = settings.router().score();
+    this.metrics = new RouterMetrics(context.localPeer(), tools, locals.duplicates);
+    this.sieve = new Sieve(metrics::sifted);
     this.carrier =
         new LinkCarrier<>(
             LinkConfig.of(Gossipsub.PROTOCOLS, settings.maxRpcBytes()),
-            new RpcLinkCodec(settings.maxRpcBytes()));
+            new RpcLinkCodec(settings.maxRpcBytes(), settings.router().dataCentre(), sieve));
+    this.router =
+        new Gossipsub(
+            context.localPeer(),
+            settings.router(),
+            new LiveLinks(carrier, context.swarm()),
+            new SplittableRandom(tools.random().nextLong()));
+    ReplayNotes.read(tools.notes(), router.replays());
     this.judging =
         new Judging(
             settings,
@@ -144,6 +155,28 @@ final class GossipsubShell
     this.worth = new MeshWorth(context.swarm()::value);
     this.movedAtMs = tools.clock().nowMs() - GATHER_MS;
     self.tell(new Begin());
+  }
+
+  private record LiveLinks(LinkCarrier<Rpc> carrier, Swarm swarm) implements Links {
+    @Override
+    public long roundTripMs(PeerId peer) {
+      return carrier.roundTripMs(peer);
+    }
+
+    @Override
+    public boolean isSlow(PeerId peer) {
+      return carrier.isSlow(peer);
+    }
+
+    @Override
+    public Bytes signedRecord(PeerId peer) {
+      return swarm.signedRecord(peer);
+    }
+  }
+
+  @Override
+  public void started(Carrier.Host<Rpc> actor) {
+    host = actor;
   }
 
   @Override
@@ -184,6 +217,10 @@ final class GossipsubShell
           driver.command(new GossipsubCommand.Judge(ticket, verdict));
         }
       }
+      case GossipsubModule.Pass(var command, Runnable taken) -> {
+        taken.run();
+        driver.command(command);
+      }
       case Farewell(Runnable flushed) -> sayFarewell(flushed);
     }
   }
@@ -193,12 +230,26 @@ final class GossipsubShell
     switch (event) {
       case GossipsubEvent.Validate validate -> judging.judge(validate, credit);
       case GossipsubEvent.Delivered delivered -> {
+        sieve.delivered(delivered.message().topic(), delivered.id());
+        metrics.delivered(delivered);
         boolean own = delivered.from().equals(context.localPeer());
         long nowMs = tools.clock().nowMs();
         locals.topics.deliver(delivered, incarnation, own, nowMs, tools.counters());
       }
       case GossipsubEvent.Published(long token, var id, var topic, var peers) ->
-          locals.publications.published(token, id, peers, carrier::patienceMs);
+          locals.publications.published(
+              token,
+              id,
+              peers,
+              carrier::patienceMs,
+              locals.beyond.expected(topic, peers, router::dataCentreOf));
+      case GossipsubEvent.Reached(String topic, Bytes id, String dataCentre) -> {
+        if (locals.beyond.reached(topic, dataCentre)) {
+          locals.publications.reached(id, dataCentre);
+        }
+      }
+      case GossipsubEvent.Unwanted(PeerId by, Bytes id) -> carrier.cancel(by, id);
+      case GossipsubEvent.PartReceived(PeerId from, var part) -> locals.partReceived(from, part);
       case GossipsubEvent.PublishRefused(long token, var topic, String remedy) ->
           locals.publications.refused(token, remedy);
       case GossipsubEvent.TopicChanged(String topic, int peers, int meshPeers) -> {
@@ -207,12 +258,7 @@ final class GossipsubShell
       }
       case GossipsubEvent.PeersExchanged(PeerId from, var topic, var peers) ->
           exchanged.named(from, peers);
-      case GossipsubEvent.Refused(var from, Refusal why, int count) -> {
-        tools.counters().count(REFUSED.getOrDefault(why, "refused"), count);
-        if (why == Refusal.TOPIC_LIMIT) {
-          tools.log().warn("gossipsub.topic_limit", from, GossipsubShell::forgets);
-        }
-      }
+      case GossipsubEvent.Refused refused -> metrics.refused(refused);
     }
   }
 
@@ -221,21 +267,21 @@ final class GossipsubShell
         + " network busy";
   }
 
-  private static String forgets() {
-    return "it subscribes to more topics than are remembered of one peer, or of all: of the others"
-        + " it is heard if we have joined them already; raise"
-        + " kaiku.gossipsub.limits.peer.max-topics or max-other-topics-bytes if it is"
-        + " honest";
-  }
-
   /** The router itself tells of the topics that we use; others may be watched, too. */
   @Override
   public Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> observer() {
     Set<String> watched = locals.topics.watched();
     return (in, outs, nowMs) -> {
-      if (in instanceof In.PeerDown<GossipsubCommand, Rpc, GossipsubTimer>) {
+      metrics.saw(in, outs, nowMs);
+      if (in instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT) {
+        heartbeat(nowMs);
+      } else if (in instanceof In.PeerDown<GossipsubCommand, Rpc, GossipsubTimer>) {
         watched.forEach(this::show);
       } else if (in instanceof In.Received<GossipsubCommand, Rpc, GossipsubTimer> received) {
+        GossipMessage message = received.message().onlyMessage();
+        if (message != null && router.isRemote(received.from()) && isCongested(message.topic())) {
+          hold(message.topic());
+        }
         for (Subscription one : received.message().subscriptions()) {
           if (watched.contains(one.topic())) {
             show(one.topic());
@@ -243,6 +289,45 @@ final class GossipsubShell
         }
       }
     };
+  }
+
+  private void heartbeat(long nowMs) {
+    sieve.heartbeat();
+    locals.scores = Collections.unmodifiableMap(router.scores());
+    metrics.scored(locals.scores, scoring.thresholds());
+    if (nowMs - savedAtMs >= SAVE_MS) {
+      savedAtMs = nowMs;
+      ReplayNotes.write(tools.notes(), router.replays());
+    }
+  }
+
+  /**
+   * A bridge waits for the peers of its data centre as a publisher would, so a burst is not lost.
+   */
+  private void hold(String topic) {
+    if (held.isEmpty()) {
+      host.stepLater(HOLD_MS, this::release);
+    }
+    credit.hold();
+    held.computeIfAbsent(topic, first -> new ArrayList<>()).add(credit);
+  }
+
+  private void release() {
+    for (var topics = held.entrySet().iterator(); topics.hasNext(); ) {
+      var topic = topics.next();
+      if (!isCongested(topic.getKey())) {
+        topic.getValue().forEach(Credit::release);
+        topics.remove();
+      }
+    }
+    if (!held.isEmpty()) {
+      host.stepLater(HOLD_MS, this::release);
+    }
+  }
+
+  private boolean isCongested(String topic) {
+    return router.peersOf(topic).stream()
+        .anyMatch(peer -> !router.isRemote(peer) && carrier.isBusy(peer));
   }
 
   @Override
@@ -287,6 +372,7 @@ final class GossipsubShell
       moves.close();
     }
     judging.close();
+    metrics.close();
     worth.close();
     locals.lost(incarnation);
     if (parting) {
@@ -296,6 +382,7 @@ final class GossipsubShell
 
   private void begin() {
     begun = true;
+    locals.rated.forEach((peer, score) -> driver.command(new GossipsubCommand.Rate(peer, score)));
     locals.publications.begin();
     locals.topics.takeChanged();
     locals.topics.names().forEach(this::tell);
@@ -348,12 +435,16 @@ final class GossipsubShell
         return;
       }
       driver.command(next);
+      if (next instanceof GossipsubCommand.Publish one
+          && one.message().data().size() > SMALL_BYTES) {
+        room.clear();
+      }
     }
     self.tell(new Wake());
   }
 
   private boolean hasRoom(String topic) {
-    List<PeerId> peers = router.peersOf(topic);
+    List<PeerId> peers = router.firstHopOf(topic);
     if (peers.isEmpty()) {
       expect();
     }
@@ -390,8 +481,16 @@ final class GossipsubShell
 
   private void tell(String topic, Wanted wanted) {
     Wanted known = told.getOrDefault(topic, Wanted.NOTHING);
+    TopicConfig config = Objects.requireNonNullElse(wanted.config(), defaults);
+    if (wanted.joined()) {
+      sieve.sift(
+          topic,
+          config,
+          Objects.requireNonNullElse(config.score(), scoring.topic()).expectsDeliveries());
+    } else {
+      sieve.leave(topic);
+    }
     if (!Objects.equals(wanted.config(), known.config())) {
-      TopicConfig config = Objects.requireNonNullElse(wanted.config(), defaults);
       driver.command(new GossipsubCommand.Configure(topic, config));
       if (!config.validated()) {
         judging.leave(topic);
@@ -420,8 +519,14 @@ final class GossipsubShell
 
   private void show(String topic) {
     boolean joined = told.getOrDefault(topic, Wanted.NOTHING).joined();
-    List<PeerId> mesh = List.copyOf(router.meshOf(topic));
-    locals.topics.told(new TopicState(topic, joined, router.peersOf(topic), mesh));
+
+    locals.topics.told(
+        new TopicState(
+            topic,
+            joined,
+            router.peersOf(topic),
+            router.meshOf(topic),
+            router.partialPeersOf(topic)));
   }
 
   /** No more messages come; those that wait for subscribers are still theirs. */
@@ -450,6 +555,7 @@ final class GossipsubShell
       driver.command(next);
     }
     leaveTopics();
+    ReplayNotes.write(tools.notes(), router.replays());
     carrier.flush(flushed);
   }
 }

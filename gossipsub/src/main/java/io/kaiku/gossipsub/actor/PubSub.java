@@ -2,24 +2,38 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.actor.publish.Publications;
 import io.kaiku.gossipsub.actor.publish.Published;
+import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,11 +59,27 @@ public final class PubSub {
 
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
+  private static final long NANOS_PER_MILLI = 1_000_000;
+
+  /** Partial messages that wait for the router. */
+  private static final int MAX_PARTS = 1_024;
+
   private final GossipsubSettings settings;
+  private final MessageAuthor author;
   private final Tools tools;
   final Executor executor;
   final TopicTable topics;
   final Publications publications;
+  final Beyond beyond;
+  final LongAdder duplicates = new LongAdder();
+
+  /** What the application thinks of peers, and what the router did at its last heartbeat. */
+  final Map<PeerId, Double> rated = new ConcurrentHashMap<>();
+
+  volatile Map<PeerId, Score> scores = Map.of();
+  private final Map<String, BiConsumer<PeerId, Extension.Partial>> partTakers =
+      new ConcurrentHashMap<>();
+  private volatile Semaphore partRoom = new Semaphore(MAX_PARTS);
 
   /** Whether publishes that nobody hears wait for peers. */
   volatile boolean expecting;
@@ -101,7 +131,8 @@ public final class PubSub {
    */
   public interface Witness {
     /**
-     * Whether whoever gets the next message of ours in a topic is asked to note its way.
+     * Whether whoever gets the next message of ours in a topic is asked to note its way; called by
+     * who publishes.
      *
      * @param wished whether its publisher wishes it
      */
@@ -116,19 +147,16 @@ public final class PubSub {
     void saw(GossipsubEvent.Delivered message, boolean own, long missed);
   }
 
-  PubSub(GossipsubSettings settings, Tools tools, Executor executor) {
+  PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
+    this.author = MessageAuthor.of(identity, tools.clock().nowMs() * NANOS_PER_MILLI);
+    this.beyond = new Beyond(tools.clock());
     this.settings = settings;
     this.tools = tools;
     this.executor = executor;
     this.topics = new TopicTable(settings, executor, this::wake);
     this.publications =
         new Publications(
-            settings.maxWaiting(),
-            settings.maxWaitingBytes(),
-            tools,
-            executor,
-            this::wake,
-            topics::traces);
+            settings.maxWaiting(), settings.maxWaitingBytes(), tools, executor, this::wake);
   }
 
   /**
@@ -146,7 +174,79 @@ public final class PubSub {
               + " bytes do not fit: lower maxDataBytes, or raise"
               + " kaiku.gossipsub.limits.max-rpc-bytes");
     }
+    GossipsubSettings.requireFit(config, settings.closed());
+    if (config.policy() == SignaturePolicy.HOP_BY_HOP) {
+      LOG.info(
+          "events of {} are not signed: any member can publish in the name of any other", topic);
+    }
     topics.configure(named(topic), config);
+  }
+
+  /** How it is configured. */
+  public GossipsubSettings settings() {
+    return settings;
+  }
+
+  /** The rules that hold for a topic. */
+  public TopicConfig rules(String topic) {
+    return Objects.requireNonNullElse(topics.wanted(topic).config(), defaults());
+  }
+
+  /** The connected peers whose score was not zero at the last heartbeat. */
+  public Map<PeerId, Score> scores() {
+    return scores;
+  }
+
+  /** How many copies have come of messages that were here already. */
+  public long duplicates() {
+    return duplicates.sum();
+  }
+
+  /** Adds to the score of a peer, connected or not, until it is rated anew (P5). */
+  public synchronized void rate(PeerId peer, double score) {
+    if (!Double.isFinite(score)) {
+      throw new IllegalArgumentException("a score is a finite number, not " + score);
+    }
+    rated.compute(peer, (same, before) -> score == 0 ? null : score);
+    var now = router;
+    if (now != null) {
+      now.tell(new GossipsubModule.Pass(new GossipsubCommand.Rate(peer, score), () -> {}));
+    }
+  }
+
+  /** Says how to find the other data centres of the network, and whether each is connected. */
+  public void dataCentres(Supplier<Map<String, Boolean>> known) {
+    beyond.known = known;
+  }
+
+  /**
+   * Joins a topic and exchanges partial messages in it, until the registration is closed.
+   *
+   * @param taker called in the actor of the router: it must neither block nor throw
+   */
+  public Registration exchangeParts(String topic, BiConsumer<PeerId, Extension.Partial> taker) {
+    configure(topic, rules(topic).withPartial(true));
+    if (partTakers.putIfAbsent(topic, taker) != null) {
+      throw new IllegalStateException("its parts are taken already: close that exchange first");
+    }
+    Registration joined = join(topic, null);
+    return () -> {
+      if (partTakers.remove(topic, taker)) {
+        joined.close();
+        configure(topic, rules(topic).withPartial(false));
+      }
+    };
+  }
+
+  /** Sends a partial message; false if too many wait for the router, or there is none. */
+  public boolean sendPart(PeerId to, Extension.Partial part) {
+    var now = router;
+    Semaphore room = partRoom;
+    if (now == null || !room.tryAcquire()) {
+      return false;
+    }
+    now.tell(new GossipsubModule.Pass(new GossipsubCommand.SendPart(to, part), room::release));
+    return true;
   }
 
   /** The rules of topics that are not configured. */
@@ -182,12 +282,17 @@ public final class PubSub {
    *     {@link io.kaiku.gossipsub.actor.publish.PublishException}
    */
   public CompletionStage<Published> publish(String topic, Bytes data, long maxBlockMs) {
-    return publications.publish(named(topic), data, maxBlockMs, false);
+    return publications.publish(write(topic, data, false), maxBlockMs);
+  }
+
+  /** {@link #publish} that does not block, of messages that the router is handed together. */
+  public List<CompletionStage<Published>> publishAll(String topic, List<Bytes> all) {
+    return publications.publishAll(all.stream().map(data -> write(topic, data, false)).toList());
   }
 
   /** {@link #publish} that does not block, of a message that the {@link Witness} is to trace. */
   public CompletionStage<Published> publishTraced(String topic, Bytes data) {
-    return publications.publish(named(topic), data, -1, true);
+    return publications.publish(write(topic, data, true), -1);
   }
 
   /**
@@ -279,7 +384,8 @@ public final class PubSub {
 
   /** The router may not have heard yet that we join the topic. */
   private boolean isReady(TopicState state, int peers) {
-    int mesh = Math.min(peers, settings.router().mesh().dLow());
+    long direct = settings.router().direct().stream().filter(state.peers()::contains).count();
+    long mesh = Math.min(peers - direct, settings.router().mesh().dLow());
     boolean joined = state.joined() || topics.wanted(state.topic()).joined();
     return state.peers().size() >= peers && (!joined || state.meshPeers().size() >= mesh);
   }
@@ -300,6 +406,7 @@ public final class PubSub {
 
   /** A router begins, of several that follow one another; which one it is. */
   long begin(ActorRef<GossipsubModule.Request> self) {
+    partRoom = new Semaphore(MAX_PARTS);
     router = self;
     return incarnations.incrementAndGet();
   }
@@ -331,6 +438,15 @@ public final class PubSub {
       LOG.warn("the peer has stopped before {} published events were sent", unsent);
     }
     complete();
+  }
+
+  void partReceived(PeerId from, Extension.Partial part) {
+    partTakers.getOrDefault(part.topic(), (peer, late) -> {}).accept(from, part);
+  }
+
+  /** Who publishes signs, beside the router. */
+  private GossipMessage write(String topic, Bytes data, boolean wished) {
+    return author.write(named(topic), data, rules(topic).policy(), topics.traces(topic, wished));
   }
 
   private void wake() {

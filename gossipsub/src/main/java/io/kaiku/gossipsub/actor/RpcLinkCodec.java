@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.gossipsub.core.Gossipsub;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
@@ -8,36 +10,43 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.LinkCodec;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/**
- * RPCs on links. How long one may wait for a slow peer follows from what it is worth then: gossip
- * ages within three heartbeats, and of what is published the publisher is told the fate.
- */
+/** RPCs on links; of what is published the publisher is told the fate. */
 final class RpcLinkCodec implements LinkCodec<Rpc> {
   private final RpcCodec codec;
 
-  RpcLinkCodec(int maxRpcBytes) {
+  private final String dataCentre;
+  private final Sieve sieve;
+
+  RpcLinkCodec(int maxRpcBytes, String dataCentre, Sieve sieve) {
+    this.dataCentre = dataCentre;
+    this.sieve = sieve;
     this.codec = new RpcCodec(maxRpcBytes);
   }
 
   @Override
-  public Rpc decode(PeerId from, String protocol, Bytes message) throws MalformedException {
-    return codec.decode(message);
+  public @Nullable Rpc decode(PeerId from, String protocol, Bytes message)
+      throws MalformedException {
+    Rpc rpc = codec.decode(message);
+    GossipMessage only = rpc.onlyMessage();
+    return only != null && sieve.holdsBack(only) ? null : rpc;
+  }
+
+  @Override
+  public Bytes preamble(String protocol) {
+    return Gossipsub.hello(protocol, dataCentre).map(Rpc::framed).orElse(Bytes.EMPTY);
   }
 
   @Override
   public List<LinkOp> encode(Rpc rpc, String protocol) {
+    Priority priority = rpc.priority();
     return List.of(
-        switch (rpc.priority()) {
-          case CONTROL -> queued(rpc, 0, 60_000);
-          case PUBLISH -> queued(rpc, 1, 10_000);
-          case FORWARD -> queued(rpc, 2, 5_000);
-          case GOSSIP -> queued(rpc, 3, 3_000);
-        });
-  }
-
-  private static LinkOp queued(Rpc rpc, int level, long ttlMs) {
-    boolean confirmed = rpc.priority() == Priority.PUBLISH;
-    return new LinkOp.Queue(rpc.framed(), level, ttlMs, rpc.messageId(), confirmed);
+        new LinkOp.Queue(
+            rpc.framed(),
+            priority.level,
+            priority.ttlMs,
+            rpc.messageId(),
+            priority == Priority.PUBLISH));
   }
 }

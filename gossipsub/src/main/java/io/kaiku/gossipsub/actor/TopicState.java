@@ -9,8 +9,14 @@ import java.util.List;
  * @param joined whether we take part in it
  * @param peers connected peers that subscribe to it
  * @param meshPeers those of them with whom we exchange its messages in full
+ * @param partialPeers those of them with whom we exchange partial messages
  */
-public record TopicState(String topic, boolean joined, List<PeerId> peers, List<PeerId> meshPeers) {
+public record TopicState(
+    String topic,
+    boolean joined,
+    List<PeerId> peers,
+    List<PeerId> meshPeers,
+    List<PeerId> partialPeers) {
   public TopicState {
     peers = List.copyOf(peers);
     meshPeers = List.copyOf(meshPeers);
@@ -18,6 +24,6 @@ public record TopicState(String topic, boolean joined, List<PeerId> peers, List<
 
   /** A topic that we have not joined and without peers. */
   static TopicState alone(String topic) {
-    return new TopicState(topic, false, List.of(), List.of());
+    return new TopicState(topic, false, List.of(), List.of(), List.of());
   }
 }

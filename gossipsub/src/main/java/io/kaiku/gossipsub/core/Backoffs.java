@@ -16,7 +16,14 @@ final class Backoffs {
   static final int MAX_ENTRIES = 20_000;
 
   private final long slackMs;
-  private final LinkedHashMap<Key, Long> untilMs = new LinkedHashMap<>();
+  private final LinkedHashMap<Key, Backoff> all = new LinkedHashMap<>();
+
+  /** One back-off: when it was last begun, and how often the peer has broken it. */
+  static final class Backoff {
+    long beganMs;
+    int broken;
+    private long untilMs;
+  }
 
   private record Key(String topic, PeerId peer) implements Comparable<Key> {
     @Override
@@ -40,12 +47,18 @@ final class Backoffs {
   void begin(String topic, PeerId peer, long durationMs, long nowMs) {
     var key = new Key(topic, peer);
     long wanted = nowMs + Math.clamp(durationMs, 0, MAX_MS);
-    Long known = untilMs.get(key);
-    if (known == null && untilMs.size() >= MAX_ENTRIES) {
-      untilMs.pollFirstEntry();
+    Backoff known = all.get(key);
+    if (known == null) {
+      if (all.size() >= MAX_ENTRIES) {
+        all.pollFirstEntry();
+      }
+      known = new Backoff();
+      known.untilMs = wanted;
+      all.put(key, known);
     }
-    if (known == null || wanted - known > 0) {
-      untilMs.put(key, wanted);
+    known.beganMs = nowMs;
+    if (wanted - known.untilMs > 0) {
+      known.untilMs = wanted;
     }
   }
 
@@ -56,9 +69,9 @@ final class Backoffs {
         : unsignedSeconds * 1000;
   }
 
-  /** Whether a GRAFT from the peer comes too early. */
-  boolean forbidsTheirGraft(String topic, PeerId peer, long nowMs) {
-    return remainingMs(topic, peer, nowMs) > 0;
+  /** The back-off that a GRAFT from the peer would break now. */
+  @Nullable Backoff running(String topic, PeerId peer, long nowMs) {
+    return remainingMs(topic, peer, nowMs) > 0 ? all.get(new Key(topic, peer)) : null;
   }
 
   /** Whether a GRAFT of ours would come too early. */
@@ -68,15 +81,15 @@ final class Backoffs {
 
   /** Forgets those that have ended. */
   void expire(long nowMs) {
-    untilMs.values().removeIf(until -> until - nowMs <= -slackMs);
+    all.values().removeIf(backoff -> backoff.untilMs - nowMs <= -slackMs);
   }
 
   int size() {
-    return untilMs.size();
+    return all.size();
   }
 
   private long remainingMs(String topic, PeerId peer, long nowMs) {
-    @Nullable Long until = untilMs.isEmpty() ? null : untilMs.get(new Key(topic, peer));
-    return until == null ? Long.MIN_VALUE : until - nowMs;
+    Backoff known = all.isEmpty() ? null : all.get(new Key(topic, peer));
+    return known == null ? Long.MIN_VALUE : known.untilMs - nowMs;
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
+import io.kaiku.gossipsub.core.PeerTable.Neighbour;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
 import java.util.List;
@@ -12,48 +13,73 @@ import java.util.random.RandomGenerator;
 final class Context {
   final PeerId self;
   final GossipsubConfig config;
-  final PeerScore score;
+  final ScoreParams.Thresholds thresholds;
+  final Links links;
   final RandomGenerator random;
+
+  /** A secret of our hash tables. */
+  final long salt;
+
   final PeerTable peers = new PeerTable();
+  final Scores scores;
   final OtherTopics otherTopics;
   final LocalTopics topics;
   final MessageCache cache;
   final Validation validation;
   final Outflow outflow = new Outflow();
 
-  Context(PeerId self, GossipsubConfig config, PeerScore score, RandomGenerator random) {
+  /** The time of the step that is being taken. */
+  long nowMs;
+
+  /** Whether {@link GossipsubTimer#REPAIR} is set. */
+  boolean repairing;
+
+  Context(PeerId self, GossipsubConfig config, Links links, RandomGenerator random) {
     this.self = self;
     this.config = config;
-    this.score = score;
+    this.thresholds = config.score().thresholds();
+    this.links = links;
     this.random = random;
+    this.salt = random.nextLong();
     var limits = config.limits();
+    this.scores = new Scores(config.score());
     this.otherTopics =
-        new OtherTopics(limits.peer().maxTopics(), limits.maxOtherTopicsBytes(), random.nextLong());
-    this.topics = new LocalTopics(config, peers, otherTopics);
-    this.cache =
-        new MessageCache(
-            config.gossip().historyLength(),
-            limits.maxCacheBytes(),
-            limits.peer().maxRetransmissions());
+        new OtherTopics(limits.peer().maxTopics(), limits.maxOtherTopicsBytes(), salt);
+    this.topics = new LocalTopics(config, peers, otherTopics, salt);
+    this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
     this.validation = new Validation(limits.maxPending(), limits.maxPendingBytes());
   }
 
   /** Does not take something of a peer, and says so to whoever may want to know. */
-  void refuse(PeerId from, Refusal why, int count, String topic, long nowMs) {
+  void refuse(PeerId from, Refusal why, int count, String topic) {
     if (count > 0) {
-      score.refused(from, why, topic, nowMs);
-      outflow.emit(new GossipsubEvent.Refused(from, why, count));
+      outflow.emit(new GossipsubEvent.Refused(from, why, count, topic));
+    }
+  }
+
+  /** The period of announcements and of the requests that follow them. */
+  long repairMs() {
+    return Math.ceilDiv(config.timing().heartbeatMs(), 5);
+  }
+
+  void repairSoon() {
+    if (!repairing) {
+      repairing = true;
+      outflow.after(repairMs(), GossipsubTimer.REPAIR);
     }
   }
 
   /** Up to so many peers of a topic that match, chosen at random, in random order. */
-  List<PeerId> choose(LocalTopic topic, int count, Predicate<PeerId> matching) {
-    if (count <= 0) {
-      return List.of();
+  List<Neighbour> choose(LocalTopic topic, int count, Predicate<Neighbour> matching) {
+    return count <= 0 ? List.of() : draw(peers.of(topic.peers, matching), count);
+  }
+
+  /** Draws up to so many to the front of the list, and returns them. */
+  <T> List<T> draw(List<T> all, int count) {
+    int drawn = Math.min(count, all.size());
+    for (int i = 0; i < drawn; i++) {
+      Collections.swap(all, i, i + random.nextInt(all.size() - i));
     }
-    List<PeerId> chosen = peers.ids(topic.peers);
-    chosen.removeIf(matching.negate());
-    Collections.shuffle(chosen, random);
-    return chosen.size() <= count ? chosen : chosen.subList(0, count);
+    return all.subList(0, drawn);
   }
 }

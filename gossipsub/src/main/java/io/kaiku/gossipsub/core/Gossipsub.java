@@ -2,78 +2,89 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
-import io.kaiku.gossipsub.core.PeerScore.Conduct;
+import io.kaiku.gossipsub.core.Mesh.Member;
 import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.Rpc;
-import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
-import java.util.ArrayList;
-import java.util.Collections;
+import java.util.BitSet;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
-import java.util.function.Predicate;
+import java.util.Map;
+import java.util.Optional;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The gossipsub router of one peer, {@code /meshsub/1.1.0} and {@code /meshsub/1.0.0}: hands each
- * thing that happens to the part that knows what to do.
+ * The gossipsub router of one peer, v1.0 to v1.3: hands each thing that happens to the part that
+ * knows what to do.
+ *
+ * <p>{@link Subscriptions} knows who takes part in a topic, {@link Mesh} and {@link Feeds} choose
+ * among them by {@link Scores}. A message comes through {@link Intake} or {@link Publisher} and
+ * leaves by {@link Routes}. {@link Gossip} and {@link Repair} bring what that has missed.
  */
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
   /**
-   * The protocol ids that it speaks, preferred first. The first is 1.1.0 with receipts, which Kaiku
-   * peers speak among themselves ({@code actors/node/docs/receipts.md}).
+   * The protocol ids that it speaks, preferred first. Ours are the same with receipts ({@code
+   * actors/node/docs/receipts.md}).
    */
   public static final List<String> PROTOCOLS =
-      List.of("/kaiku/meshsub/1.1.0", "/meshsub/1.1.0", "/meshsub/1.0.0");
-
-  /** How often a peer may change its mind between two heartbeats, for each of our topics. */
-  private static final int CHURN = 16;
-
-  private static final int MIN_TOPICS = 25;
-
-  /** How long a new peer may take to name its topics before we name ours, if they are many. */
-  private static final long LISTEN_MS = 300;
-
-  private static final int MAX_SHARED = 1_000;
+      List.of(
+          "/kaiku/meshsub/1.3.0",
+          "/kaiku/meshsub/1.1.0",
+          "/meshsub/1.3.0",
+          "/meshsub/1.2.0",
+          "/meshsub/1.1.0",
+          "/meshsub/1.0.0");
 
   final Context context;
   final Mesh mesh;
-  final Gossip gossip;
+  final Repair repair;
+  private final Partials partials;
+  private final Gossip gossip;
+  private final Feeds feeds;
+  private final Routes routes;
+  private final Subscriptions subscriptions;
   private final Publisher publisher;
   private final Intake intake;
-
-  /** What a new peer is told; null when we have joined or left a topic since. */
-  private @Nullable List<Rpc> greeting;
-
   private boolean beating;
+  private long agedMs;
+  private long improvedMs;
 
-  /**
-   * A router without peers and topics.
-   *
-   * @param author writes and signs what the local user publishes
-   * @param random chooses among peers
-   */
-  public Gossipsub(
-      PeerId self,
-      GossipsubConfig config,
-      MessageAuthor author,
-      PeerScore score,
-      RandomGenerator random) {
-    this.context = new Context(self, config, score, random);
-    this.gossip = new Gossip(context);
+  /** A router without peers and topics. */
+  public Gossipsub(PeerId self, GossipsubConfig config, Links links, RandomGenerator random) {
+    this.context = new Context(self, config, links, random);
+    this.partials = new Partials(context);
+    this.gossip = new Gossip(context, partials);
+    this.repair = new Repair(context);
     this.mesh = new Mesh(context, gossip);
-    this.publisher = new Publisher(context, author);
-    this.intake = new Intake(context, gossip, publisher);
+    this.feeds = new Feeds(context, mesh);
+    this.routes = new Routes(context, gossip, partials);
+    this.subscriptions = new Subscriptions(context, mesh, partials);
+    this.publisher = new Publisher(context, routes);
+    this.intake = new Intake(context, repair, routes, feeds);
+  }
+
+  /** What must be the first RPC on each substream of a protocol (v1.3), so its carrier sends it. */
+  public static Optional<Rpc> hello(String protocol, String dataCentre) {
+    boolean ours = protocol.equals(PROTOCOLS.getFirst());
+    var hello = new Extension.Hello(true, !ours, ours ? dataCentre : null);
+    return versionOf(protocol) < 3
+        ? Optional.empty()
+        : Optional.of(Rpc.extended(Priority.CONTROL, List.of(hello)));
+  }
+
+  /** The x of a protocol id that ends in 1.x.0. */
+  static int versionOf(String protocol) {
+    return protocol.charAt(protocol.length() - 3) - '0';
   }
 
   @Override
@@ -81,308 +92,232 @@ public final class Gossipsub
       In<GossipsubCommand, Rpc, GossipsubTimer> in,
       long nowMs,
       Outbox<Rpc, GossipsubTimer, GossipsubEvent> out) {
+    context.nowMs = nowMs;
     context.outflow.begin(out);
     beginToBeat();
     switch (in) {
-      case In.Do(var command) -> asked(command, nowMs);
-      case In.Received(var from, var rpc) -> received(from, rpc, nowMs);
-      case In.Fired(var timer) -> fired(timer, nowMs);
-      case In.PeerUp(var peer, var link) -> up(peer, link, nowMs);
-      case In.PeerDown(var peer) -> down(peer, nowMs);
+      case In.Received(var from, var rpc) -> received(from, rpc);
+      case In.Do(var command) -> asked(command);
+      case In.Fired(var timer) -> fired(timer);
+      case In.PeerUp(var peer, var link) -> up(peer, link);
+      case In.PeerDown(var peer) -> down(peer);
       default -> throw in.unexpected();
     }
-    context.topics.changed().forEach(publisher::changed);
-    context.topics.tellChanges(context.outflow);
+    if (!context.topics.changed().isEmpty()) {
+      for (LocalTopic topic : context.topics.changed()) {
+        publisher.changed(topic);
+        feeds.review(topic);
+      }
+      gossip.welcome();
+      context.topics.tellChanges(context.outflow);
+    }
     context.outflow.flush();
   }
 
   /** The peers in our mesh of a topic, in the order in which they entered it. */
-  public Set<PeerId> meshOf(String topic) {
+  public List<PeerId> meshOf(String topic) {
     LocalTopic local = context.topics.get(topic);
-    return local == null ? Collections.emptySet() : Collections.unmodifiableSet(local.mesh);
+    return local == null ? List.of() : local.mesh.stream().map(member -> member.peer.id).toList();
   }
 
   /** The connected peers that subscribe to a topic. */
   public List<PeerId> peersOf(String topic) {
     LocalTopic local = context.topics.get(topic);
-    return context.peers.ids(
+    BitSet numbers =
         local == null
             ? context.otherTopics.of(
                 topic, context.peers.all(context.topics.configOf(topic).access()::maySubscribe))
-            : local.peers);
+            : local.peers;
+    return PeerTable.ids(context.peers.of(numbers, peer -> true));
   }
 
-  private void asked(GossipsubCommand command, long nowMs) {
+  /** Those of them to whom a message of ours would be pushed now. */
+  public List<PeerId> firstHopOf(String topic) {
+    LocalTopic local = context.topics.get(topic);
+    return local == null ? peersOf(topic) : PeerTable.ids(routes.firstHop(local));
+  }
+
+  /** Those of them that exchange partial messages with us. */
+  public List<PeerId> partialPeersOf(String topic) {
+    LocalTopic local = context.topics.get(topic);
+    return local == null || !local.config.partial()
+        ? List.of()
+        : PeerTable.ids(
+            context.peers.of(local.peers, peer -> partials.exchangesParts(local, peer)));
+  }
+
+  /** Whether a connected peer is in another data centre. */
+  public boolean isRemote(PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    return neighbour != null && neighbour.remote;
+  }
+
+  /** The data centre of a connected peer; empty if it has named none. */
+  public String dataCentreOf(PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    return neighbour != null ? neighbour.dataCentre : "";
+  }
+
+  /** The scores of the connected peers that have any. */
+  public Map<PeerId, Score> scores() {
+    Map<PeerId, Score> scores = new LinkedHashMap<>();
+    for (Neighbour peer : context.peers.all()) {
+      if (peer.score() != 0 || peer.slow) {
+        scores.put(peer.id, context.scores.explain(peer));
+      }
+    }
+    return scores;
+  }
+
+  /** What should outlive the router. */
+  public Replays replays() {
+    return intake.replays;
+  }
+
+  private void asked(GossipsubCommand command) {
     switch (command) {
-      case GossipsubCommand.Configure(var topic, var config) -> configure(topic, config, nowMs);
-      case GossipsubCommand.Subscribe(var topics) -> subscribe(topics, nowMs);
-      case GossipsubCommand.Unsubscribe(var topics) -> unsubscribe(topics, nowMs);
-      case GossipsubCommand.Greet(var peer) -> greetAgain(peer);
-      case GossipsubCommand.Retire() -> retire(nowMs);
-      case GossipsubCommand.Publish publish -> publisher.publish(publish, nowMs);
-      case GossipsubCommand.Resend resend -> publisher.resend(resend, nowMs);
-      case GossipsubCommand.Expect(var company) -> publisher.expect(company, nowMs);
-      case GossipsubCommand.Judge(var ticket, var verdict) -> intake.judged(ticket, verdict, nowMs);
-    }
-  }
-
-  /** Rules that come late close the door behind those who should never have come in. */
-  private void configure(String name, TopicConfig config, long nowMs) {
-    LocalTopic topic = context.topics.get(name);
-    TopicAccess before = topic == null ? config.access() : topic.config.access();
-    TopicAccess now = config.access();
-    context.topics.configure(name, config);
-    if (topic == null || before.equals(now)) {
-      return;
-    }
-    greeting = null;
-    context
-        .peers
-        .all(peer -> !now.maySubscribe(peer))
-        .forEach(peer -> changed(topic, peer, false, nowMs));
-    if (topic.joined) {
-      context.outflow.announce(
-          context.peers.all(peer -> before.mayKnow(peer) && !now.mayKnow(peer)),
-          List.of(new Subscription(name, false)));
-    }
-  }
-
-  private void subscribe(List<String> names, long nowMs) {
-    List<LocalTopic> joined = new ArrayList<>(names.size());
-    for (String name : names) {
-      LocalTopic topic = context.topics.use(name, nowMs);
-      if (!topic.joined) {
-        topic.joined = true;
-        mesh.join(topic, nowMs);
-        joined.add(topic);
-      }
-    }
-    announce(joined);
-  }
-
-  private void unsubscribe(List<String> names, long nowMs) {
-    List<LocalTopic> left = new ArrayList<>(names.size());
-    for (String name : names) {
-      LocalTopic topic = context.topics.joined(name);
-      if (topic != null) {
-        mesh.leave(topic, nowMs);
-        topic.joined = false;
-        topic.usedMs = nowMs;
-        left.add(topic);
-      }
-    }
-    announce(left);
-  }
-
-  private void retire(long nowMs) {
-    List<LocalTopic> joined = context.topics.all().stream().filter(topic -> topic.joined).toList();
-    for (LocalTopic topic : joined) {
-      List.copyOf(topic.mesh).forEach(peer -> mesh.disappeared(topic, peer, nowMs));
-      topic.joined = false;
-      topic.usedMs = nowMs;
-    }
-    announce(joined);
-  }
-
-  /** Tells all peers at once of topics that all may know of, and each of the others it may. */
-  private void announce(List<LocalTopic> changed) {
-    if (changed.isEmpty()) {
-      return;
-    }
-    greeting = null;
-    context.outflow.announce(
-        context.peers.all(), subscriptions(changed.stream().filter(Gossipsub::isOpen)));
-    List<LocalTopic> others = changed.stream().filter(topic -> !isOpen(topic)).toList();
-    if (!others.isEmpty()) {
-      for (Neighbour peer : context.peers.all()) {
-        context.outflow.announce(
-            List.of(peer),
-            subscriptions(others.stream().filter(topic -> topic.config.access().mayKnow(peer.id))));
+      case GossipsubCommand.Judge(var ticket, var verdict) -> intake.judged(ticket, verdict);
+      case GossipsubCommand.Publish publish -> publisher.publish(publish, context.nowMs);
+      case GossipsubCommand.Resend resend -> publisher.resend(resend, context.nowMs);
+      case GossipsubCommand.Expect(var company) -> publisher.expect(company, context.nowMs);
+      case GossipsubCommand.SendPart(var to, var part) -> partials.send(to, part);
+      case GossipsubCommand.Configure(var topic, var config) ->
+          subscriptions.configure(topic, config);
+      case GossipsubCommand.Subscribe(var topics) -> subscriptions.subscribe(topics);
+      case GossipsubCommand.Unsubscribe(var topics) -> subscriptions.unsubscribe(topics);
+      case GossipsubCommand.Greet(var peer) -> subscriptions.greetAgain(peer);
+      case GossipsubCommand.Retire() -> subscriptions.retire();
+      case GossipsubCommand.Rate(var peer, double score) -> {
+        context.scores.rate(peer, score);
+        Neighbour neighbour = context.peers.get(peer);
+        if (neighbour != null) {
+          context.scores.addUp(neighbour);
+        }
       }
     }
   }
 
-  private static boolean isOpen(LocalTopic topic) {
-    return topic.config.access().subscribers() == null;
-  }
-
-  private static List<Subscription> subscriptions(Stream<LocalTopic> topics) {
-    return topics.map(topic -> new Subscription(topic.name, topic.joined)).toList();
-  }
-
-  private void received(PeerId from, Rpc rpc, long nowMs) {
-    Neighbour neighbour = context.peers.get(from);
-    if (neighbour == null) {
-      context.refuse(from, Refusal.UNKNOWN_PEER, 1, "", nowMs);
+  /** What a peer says only once is heard even while it is graylisted, for it may recover. */
+  private void received(PeerId sender, Rpc rpc) {
+    Neighbour from = context.peers.get(sender);
+    if (from == null) {
+      context.refuse(sender, Refusal.UNKNOWN_PEER, 1, "");
       return;
     }
-    if (context.score.of(from) < context.score.thresholds().graylist()) {
-      context.refuse(from, Refusal.GRAYLISTED, 1, "", nowMs);
-      return;
+    for (Extension extension : rpc.extensions()) {
+      if (extension instanceof Extension.Hello hello && from.hello == null) {
+        met(from, hello);
+      }
     }
-    changes(neighbour, rpc, nowMs);
-    for (Prune prune : rpc.control().prune()) {
-      mesh.onPrune(neighbour, prune, nowMs);
+    Rpc.Control control = rpc.control();
+    if (!rpc.subscriptions().isEmpty() || !control.graft().isEmpty()) {
+      subscriptions.changes(from, rpc);
+    }
+    if (!from.reaches(context.thresholds.graylist())) {
+      context.refuse(sender, Refusal.GRAYLISTED, 1, "");
+      return;
     }
     for (GossipMessage message : rpc.messages()) {
-      intake.received(from, message, nowMs);
+      intake.received(from, message, from.kaiku ? rpc.served() : Served.NOBODY);
     }
-    gossip.onIHave(neighbour, rpc.control().ihave(), nowMs);
-    gossip.onIWant(neighbour, rpc.control().iwant(), nowMs);
+    if (!control.isEmpty()) {
+      control.prune().forEach(prune -> mesh.onPrune(from, prune));
+      routes.onDeclined(from, control.idontwant());
+      repair.onIHave(from, control.ihave());
+      gossip.onIWant(from, control.iwant());
+    }
+    for (Extension extension : rpc.extensions()) {
+      extended(from, extension);
+    }
   }
 
-  /**
-   * Subscriptions and GRAFTs. Those of topics that we use are work, of which a peer may make so
-   * much between two heartbeats: more than one of ours does that joins and leaves as many all the
-   * time.
-   */
-  private void changes(Neighbour from, Rpc rpc, long nowMs) {
-    int most = CHURN * Math.max(MIN_TOPICS, context.topics.all().size());
-    int churn = 0;
-    int unnamed = 0;
-    int forgotten = 0;
-    for (Subscription subscription : rpc.subscriptions()) {
-      String name = subscription.topic();
-      LocalTopic topic = context.topics.get(name);
-      if (topic != null) {
-        if (++from.changes <= most) {
-          boolean subscribes =
-              subscription.subscribe() && topic.config.access().maySubscribe(from.id);
-          changed(topic, from, subscribes, nowMs);
-        } else {
-          churn++;
-        }
-      } else if (!subscription.subscribe()) {
-        context.otherTopics.remove(from, name);
-      } else if (!context.config.limits().peer().isTopicName(name)) {
-        unnamed++;
-      } else if (!context.otherTopics.add(from, name)) {
-        forgotten++;
-      }
+  private void met(Neighbour peer, Extension.Hello hello) {
+    peer.hello = hello;
+    String theirs = hello.dataCentre();
+    String ours = context.config.dataCentre();
+    if (theirs != null) {
+      peer.kaiku = true;
+      peer.dataCentre = theirs;
+      peer.dataCentreMark = Served.markOf(theirs);
+      peer.remote = !ours.isEmpty() && !theirs.isEmpty() && !ours.equals(theirs);
     }
-    if (!rpc.subscriptions().isEmpty()) {
-      greet(from);
+    if (hello.test()) {
+      context.outflow.send(peer.id, Rpc.extended(Priority.CONTROL, List.of(new Extension.Probe())));
     }
-    for (String name : rpc.control().graft()) {
-      LocalTopic topic = context.topics.joined(name);
-      if (topic != null && topic.config.access().maySubscribe(from.id)) {
-        if (++from.changes <= most) {
-          mesh.onGraft(from, topic, nowMs);
-        } else {
-          churn++;
+  }
+
+  private void extended(Neighbour from, Extension extension) {
+    switch (extension) {
+      case Served served -> {}
+      case Extension.Hello hello -> {}
+      case Extension.Probe probe -> {}
+      case Extension.Partial part -> partials.received(from, part);
+      case Extension.Reached reached -> routes.onReached(reached);
+      case Extension.Feed(String name, Push push) -> {
+        LocalTopic topic = context.topics.joined(name);
+        Member member = topic == null ? null : topic.member(from);
+        if (member != null) {
+          member.wants = push;
         }
       }
     }
-    context.refuse(from.id, Refusal.CHURN, churn, "", nowMs);
-    context.refuse(from.id, Refusal.TOPIC_NAME, unnamed, "", nowMs);
-    context.refuse(from.id, Refusal.TOPIC_LIMIT, forgotten, "", nowMs);
   }
 
-  private void changed(LocalTopic topic, Neighbour from, boolean subscribes, long nowMs) {
-    topic.peers.set(from.number, subscribes);
-    context.topics.touch(topic);
-    if (!subscribes) {
-      mesh.disappeared(topic, from.id, nowMs);
-    } else if (topic.joined) {
-      mesh.appeared(topic, from.id, nowMs);
-    }
+  private void up(PeerId peer, PeerLink link) {
+    down(peer);
+    Scores.Account account = context.scores.open(peer, link.address(), context.nowMs);
+    subscriptions.up(
+        context.peers.up(peer, link, context.config.direct().contains(peer), account),
+        link.protocol());
   }
 
-  private void up(PeerId peer, PeerLink link, long nowMs) {
-    down(peer, nowMs);
-    context.score.saw(peer, Conduct.CONNECTED, "", nowMs);
-    Neighbour neighbour = context.peers.up(peer, link);
-    if (greeting().size() <= 1 || link.protocol().equals(PROTOCOLS.getFirst())) {
-      greet(neighbour);
-    } else {
-      context.outflow.after(LISTEN_MS, GossipsubTimer.GREETING);
-    }
-  }
-
-  /**
-   * Tells a new peer which topics we have joined. If they are many, those that it has named itself
-   * come first: of one peer js-libp2p remembers about 1,000 topics, and rust-libp2p 100. For Kaiku
-   * peers, which remember all, we need not wait until they have named theirs.
-   */
-  private void greet(Neighbour neighbour) {
-    if (neighbour.greeted) {
-      return;
-    }
-    neighbour.greeted = true;
-    PeerId peer = neighbour.id;
-    if (greeting().size() > 1) {
-      context
-          .outflow
-          .announcement(
-              subscriptions(joined(topic -> topic.peers.get(neighbour.number)).limit(MAX_SHARED)))
-          .forEach(rpc -> context.outflow.send(peer, rpc));
-    }
-    greeting().forEach(rpc -> context.outflow.send(peer, rpc));
-    context
-        .outflow
-        .announcement(
-            subscriptions(joined(topic -> !isOpen(topic) && topic.config.access().mayKnow(peer))))
-        .forEach(rpc -> context.outflow.send(peer, rpc));
-  }
-
-  private void greetAgain(PeerId peer) {
-    Neighbour neighbour = context.peers.get(peer);
-    if (neighbour != null) {
-      neighbour.greeted = false;
-      greet(neighbour);
-    }
-  }
-
-  private List<Rpc> greeting() {
-    if (greeting == null) {
-      greeting = context.outflow.announcement(subscriptions(joined(Gossipsub::isOpen)));
-    }
-    return greeting;
-  }
-
-  private Stream<LocalTopic> joined(Predicate<LocalTopic> which) {
-    return context.topics.all().stream().filter(topic -> topic.joined && which.test(topic));
-  }
-
-  private void down(PeerId peer, long nowMs) {
+  private void down(PeerId peer) {
     Neighbour gone = context.peers.down(peer);
-    if (gone == null) {
-      return;
+    if (gone != null) {
+      subscriptions.down(gone);
+      repair.forget(gone);
+      context.scores.close(gone);
     }
-    context.otherTopics.forget(gone);
-    for (LocalTopic topic : context.topics.all()) {
-      if (topic.peers.get(gone.number)) {
-        topic.peers.clear(gone.number);
-        mesh.disappeared(topic, peer, nowMs);
-        context.topics.touch(topic);
-      }
-    }
-    context.score.saw(peer, Conduct.DISCONNECTED, "", nowMs);
   }
 
-  private void fired(GossipsubTimer timer, long nowMs) {
+  private void fired(GossipsubTimer timer) {
     switch (timer) {
-      case HEARTBEAT -> heartbeat(nowMs);
-      case GREETING -> context.peers.all().forEach(this::greet);
+      case HEARTBEAT -> heartbeat(context.nowMs);
+      case GREETING -> context.peers.all().forEach(subscriptions::greet);
+      case REPAIR -> {
+        context.repairing = false;
+        gossip.flush();
+        repair.askForOverdue();
+      }
     }
   }
 
   private void heartbeat(long nowMs) {
-    context.peers.heartbeat();
-    context.score.decay(nowMs);
+    GossipsubConfig.Timing timing = context.config.timing();
+    context.peers.heartbeat(context.links, nowMs);
+    repair.heartbeat();
+    context.scores.heartbeat(context.peers.all(), nowMs);
     mesh.backoffs.expire(nowMs);
-    intake.heartbeat(nowMs);
+    intake.heartbeat();
+    if (nowMs - agedMs >= timing.seenTtlMs() / 2 - timing.heartbeatMs()) {
+      agedMs = nowMs;
+      intake.replays.age();
+    }
+    boolean opportunistic = nowMs - improvedMs >= context.config.score().opportunisticMs();
+    improvedMs = opportunistic ? nowMs : improvedMs;
     for (LocalTopic topic : context.topics.all()) {
+      topic.bridgesStale = true;
       if (topic.joined) {
-        mesh.maintain(topic, nowMs);
+        mesh.maintain(topic, opportunistic);
+        feeds.heartbeat(topic);
       } else if (!topic.fanout.isEmpty()) {
-        publisher.maintainFanout(topic);
+        routes.maintainFanout(topic);
       }
     }
     publisher.heartbeat(nowMs);
-    gossip.heartbeat(nowMs);
+    gossip.heartbeat();
     context.topics.expire(nowMs);
-    context.outflow.after(context.config.timing().heartbeatMs(), GossipsubTimer.HEARTBEAT);
+    context.outflow.after(timing.heartbeatMs(), GossipsubTimer.HEARTBEAT);
   }
 
   /**
@@ -391,8 +326,11 @@ public final class Gossipsub
   private void beginToBeat() {
     if (!beating) {
       beating = true;
-      long firstMs = 1 + context.random.nextLong(context.config.timing().heartbeatMs());
-      context.outflow.after(firstMs, GossipsubTimer.HEARTBEAT);
+      agedMs = context.nowMs;
+      improvedMs = context.nowMs;
+      context.outflow.after(
+          1 + context.random.nextLong(context.config.timing().heartbeatMs()),
+          GossipsubTimer.HEARTBEAT);
     }
   }
 }

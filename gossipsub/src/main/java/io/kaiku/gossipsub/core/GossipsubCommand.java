@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
@@ -31,10 +33,8 @@ public sealed interface GossipsubCommand {
    *
    * @param token handed back in the answer
    * @param again whether a former router has delivered it here already
-   * @param traced whether those who get it are asked to note its way
    */
-  record Publish(long token, String topic, Bytes data, boolean again, boolean traced)
-      implements GossipsubCommand {}
+  record Publish(long token, GossipMessage message, boolean again) implements GossipsubCommand {}
 
   /**
    * Sends a message of ours again, whose peers have all gone before they had it; answered as {@link
@@ -61,6 +61,12 @@ public sealed interface GossipsubCommand {
    * @param ticket that of the event; one that is not waiting any more is ignored
    */
   record Judge(long ticket, Verdict verdict) implements GossipsubCommand {}
+
+  /** What the application thinks of a peer, P5; it holds until it is set to zero. */
+  record Rate(PeerId peer, double score) implements GossipsubCommand {}
+
+  /** Sends a partial message to a peer that takes such. */
+  record SendPart(PeerId to, Extension.Partial part) implements GossipsubCommand {}
 
   /** Tell a peer once more which topics we have joined. */
   record Greet(PeerId peer) implements GossipsubCommand {}

@@ -1,16 +1,34 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.kernel.id.PeerId;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * Parameters of the router, named as in the specs (gossipsub v1.0 "Parameters", v1.1 "Overview of
  * New Parameters"). What the specs forbid cannot be constructed.
  *
  * @param topicDefaults for topics that are not configured on their own
+ * @param dataCentre our label; empty if we have none
+ * @param direct peers that get every message, outside of meshes and scores (v1.1, "Explicit Peering
+ *     Agreements")
  */
 public record GossipsubConfig(
-    MeshParams mesh, GossipParams gossip, Timing timing, Limits limits, TopicConfig topicDefaults) {
+    MeshParams mesh,
+    GossipParams gossip,
+    Timing timing,
+    Limits limits,
+    TopicConfig topicDefaults,
+    ScoreParams score,
+    String dataCentre,
+    List<PeerId> direct) {
+
+  /** The same for a peer of this data centre. */
+  public GossipsubConfig in(String label) {
+    return new GossipsubConfig(mesh, gossip, timing, limits, topicDefaults, score, label, direct);
+  }
+
   /**
    * The mesh of a topic.
    *
@@ -42,10 +60,21 @@ public record GossipsubConfig(
    * @param factor to which share of those peers we gossip, if that is more
    * @param historyLength for how many heartbeats messages are kept to be asked for
    * @param historyGossip for how many heartbeats we gossip about a message
+   * @param largeBytes from which size of payload copies are avoided, by IDONTWANT and by choking
+   * @param dEager how many Kaiku peers of the mesh push large messages to us
+   * @param peerExchange whether a peer that finds our mesh full is told of others
    */
   public record GossipParams(
-      boolean floodPublish, int dLazy, double factor, int historyLength, int historyGossip) {
+      boolean floodPublish,
+      int dLazy,
+      double factor,
+      int historyLength,
+      int historyGossip,
+      int largeBytes,
+      int dEager,
+      boolean peerExchange) {
     public GossipParams {
+      require(dEager >= 1, "1 <= dEager", dEager);
       require(dLazy >= 0, "0 <= dLazy", dLazy);
       require(factor >= 0 && factor <= 1, "0 <= factor <= 1", factor);
       require(

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.kernel.bytes.Bytes;
@@ -62,8 +63,17 @@ public sealed interface GossipsubEvent {
   record PeersExchanged(PeerId from, String topic, List<Rpc.PeerInfo> peers)
       implements GossipsubEvent {}
 
-  /** Something of a peer was not taken: for metrics, and later for its score. */
-  record Refused(PeerId from, Refusal why, int count) implements GossipsubEvent {}
+  /** A peer has a message: what is queued of it for that peer need not be written. */
+  record Unwanted(PeerId by, Bytes id) implements GossipsubEvent {}
+
+  /** A message of ours has entered a data centre through others. */
+  record Reached(String topic, Bytes id, String dataCentre) implements GossipsubEvent {}
+
+  /** A partial message, of a topic that takes such. */
+  record PartReceived(PeerId from, Extension.Partial part) implements GossipsubEvent {}
+
+  /** Something of a peer was not taken; {@code topic} is empty unless it is one of ours. */
+  record Refused(PeerId from, Refusal why, int count, String topic) implements GossipsubEvent {}
 
   /** Why something of a peer was not taken. */
   enum Refusal {
@@ -79,6 +89,12 @@ public sealed interface GossipsubEvent {
     NO_PUBLISHER,
     /** A message with more payload than its topic carries. */
     TOO_LARGE,
+    /** A message that its author has numbered below what we took long ago. */
+    REPLAYED,
+    /** A message that was left out by lot, while too many wait for a verdict. */
+    THROTTLED,
+    /** More IDONTWANT than a peer may send between two heartbeats, in ids. */
+    IDONTWANT_FLOOD,
     /** A message without an id. */
     NO_ID,
     /** A message for which there was no place to wait for its verdict. */

@@ -3,14 +3,16 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
-import io.kaiku.gossipsub.core.PeerScore.Conduct;
+import io.kaiku.gossipsub.core.MessageCache.Entry;
+import io.kaiku.gossipsub.core.PeerTable.Neighbour;
 import io.kaiku.gossipsub.core.Validation.Pending;
+import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.Collections;
-import java.util.Set;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Takes messages in (gossipsub v1.0 "Message Processing", v1.1 "Extended Validators"): first what
@@ -23,108 +25,172 @@ final class Intake {
   /** How long a verdict may take. */
   private static final long VERDICT_DEADLINE_MS = 30_000;
 
+  /** Validators of honest peers may disagree; about a signature nobody does. */
+  private static final int INVALID_A_FORGERY = 20;
+
+  final Replays replays = new Replays();
   private final Context context;
-  private final Gossip gossip;
-  private final Publisher publisher;
+  private final Repair repair;
+  private final Routes routes;
+  private final Feeds feeds;
+  private final PeerGater gater;
 
-  Intake(Context context, Gossip gossip, Publisher publisher) {
+  Intake(Context context, Repair repair, Routes routes, Feeds feeds) {
     this.context = context;
-    this.gossip = gossip;
-    this.publisher = publisher;
+    this.repair = repair;
+    this.routes = routes;
+    this.feeds = feeds;
+    this.gater = new PeerGater(context);
   }
 
-  void received(PeerId from, GossipMessage message, long nowMs) {
-    String name = message.topic();
-    LocalTopic topic = context.topics.joined(name);
+  void received(Neighbour from, GossipMessage message, Served served) {
+    LocalTopic topic = context.topics.joined(message.topic());
     if (topic == null) {
-      context.refuse(from, Refusal.NOT_JOINED, 1, name, nowMs);
-    } else if (!topic.config.policy().allows(message)) {
-      context.refuse(from, Refusal.POLICY, 1, name, nowMs);
-    } else if (context.self.bytes().equals(message.from())) {
-      context.refuse(from, Refusal.OUR_OWN, 1, name, nowMs);
-    } else if (!topic.config.access().mayPublish(message.from())) {
-      context.refuse(from, Refusal.NO_PUBLISHER, 1, name, nowMs);
-    } else if (message.data().size() > topic.config.maxDataBytes()) {
-      context.refuse(from, Refusal.TOO_LARGE, 1, name, nowMs);
-    } else {
-      Bytes id = topic.config.idOf(message);
-      if (id == null) {
-        context.refuse(from, Refusal.NO_ID, 1, name, nowMs);
-      } else {
-        identified(from, topic, id, message, nowMs);
-      }
+      context.refuse(from.id, Refusal.NOT_JOINED, 1, "");
+      return;
+    }
+    Refusal why = flawOf(topic.config, message);
+    if (why == null) {
+      why = take(from, topic, message, served);
+    }
+    if (why != Refusal.DUPLICATE) {
+      from.news++;
+    }
+    if (why != null) {
+      context.refuse(from.id, why, 1, topic.name);
     }
   }
 
-  private void identified(
-      PeerId from, LocalTopic topic, Bytes id, GossipMessage message, long nowMs) {
-    gossip.promises.fulfilled(id);
-    if (topic.seen.contains(id)) {
-      context.refuse(from, Refusal.DUPLICATE, 1, topic.name, nowMs);
-    } else if (!topic.config.needsVerdict()) {
-      topic.seen.add(id, nowMs);
-      accept(topic, id, message.detached(), Collections.singleton(from), nowMs);
-    } else if (context.validation.knows(from, id, message)) {
-      context.refuse(from, Refusal.DUPLICATE, 1, topic.name, nowMs);
-    } else {
-      Pending pending = context.validation.add(from, id, message, nowMs);
-      if (pending == null) {
-        context.refuse(from, Refusal.QUEUE_FULL, 1, topic.name, nowMs);
-      } else {
-        boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
-        context.outflow.emit(
-            new GossipsubEvent.Validate(
-                pending.ticket(), id, pending.message(), from, signed, topic.config.validated()));
-      }
+  private @Nullable Refusal flawOf(TopicConfig rules, GossipMessage message) {
+    if (!rules.policy().allows(message)) {
+      return Refusal.POLICY;
     }
+    if (context.self.bytes().equals(message.from())) {
+      return Refusal.OUR_OWN;
+    }
+    if (!rules.access().mayPublish(message.from())) {
+      return Refusal.NO_PUBLISHER;
+    }
+    return message.data().size() > rules.maxDataBytes() ? Refusal.TOO_LARGE : null;
+  }
+
+  /** Returns why not, if not. */
+  private @Nullable Refusal take(
+      Neighbour from, LocalTopic topic, GossipMessage message, Served served) {
+    Bytes id = topic.config.idOf(message);
+    if (id == null) {
+      return Refusal.NO_ID;
+    }
+    if (topic.seen.contains(id)) {
+      credit(from, topic, id);
+      return Refusal.DUPLICATE;
+    }
+    if (context.validation.knows(from.id, id, message)) {
+      return Refusal.DUPLICATE;
+    }
+    if (replays.knows(message)) {
+      return Refusal.REPLAYED;
+    }
+    boolean waits = topic.config.needsVerdict();
+    if (waits && !gater.admits(from)) {
+      return Refusal.THROTTLED;
+    }
+    var entry = new Entry(id, message.detached(), from.id, served, context.nowMs);
+    boolean pulled = repair.came(id, from);
+    if (!waits) {
+      topic.seen.add(id, context.nowMs);
+      routes.decline(topic, entry, from);
+      accept(topic, entry, List.of(from.id), pulled);
+      return null;
+    }
+    Pending pending = context.validation.add(entry, pulled, topic.config.maxPending());
+    if (pending == null) {
+      gater.overflowed();
+      return Refusal.QUEUE_FULL;
+    }
+    boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
+    context.outflow.emit(
+        new GossipsubEvent.Validate(
+            pending.ticket(), id, entry.message, from.id, signed, topic.config.validated()));
+    routes.decline(topic, entry, from);
+    return null;
   }
 
   /** A verdict; one for a message that does not wait any more says nothing. */
-  void judged(long ticket, Verdict verdict, long nowMs) {
+  void judged(long ticket, Verdict verdict) {
     Pending pending = context.validation.take(ticket);
     LocalTopic topic = pending == null ? null : context.topics.joined(pending.message().topic());
     if (pending == null || topic == null) {
       return;
     }
+    PeerId first = pending.firstSource();
+    Neighbour peer = context.peers.get(first);
+    if (peer != null) {
+      gater.judged(peer, verdict);
+    }
+    boolean isNew = verdict != Verdict.FORGED && topic.seen.add(pending.id(), context.nowMs);
     switch (verdict) {
       case ACCEPT -> {
-        if (topic.seen.add(pending.id(), nowMs)) {
-          accept(topic, pending.id(), pending.message(), pending.sources(), nowMs);
+        if (isNew) {
+          accept(
+              topic,
+              new Entry(pending.id(), pending.message(), first, pending.served(), context.nowMs),
+              pending.sources(),
+              pending.pulled());
         } else {
-          context.refuse(pending.firstSource(), Refusal.DUPLICATE, 1, topic.name, nowMs);
+          context.refuse(first, Refusal.DUPLICATE, 1, topic.name);
         }
       }
-      case REJECT -> {
-        topic.seen.add(pending.id(), nowMs);
-        refuseAll(pending, Refusal.REJECTED, nowMs);
-      }
-      case IGNORE -> {
-        topic.seen.add(pending.id(), nowMs);
-        context.refuse(pending.firstSource(), Refusal.IGNORED, 1, topic.name, nowMs);
-      }
-      case FORGED -> refuseAll(pending, Refusal.FORGED, nowMs);
-    }
-  }
-
-  private void refuseAll(Pending pending, Refusal why, long nowMs) {
-    for (PeerId peer : pending.sources()) {
-      context.refuse(peer, why, 1, pending.message().topic(), nowMs);
+      case IGNORE -> context.refuse(first, Refusal.IGNORED, 1, topic.name);
+      case REJECT -> blame(topic, pending, Refusal.REJECTED, 1);
+      case FORGED -> blame(topic, pending, Refusal.FORGED, INVALID_A_FORGERY);
     }
   }
 
   /** Gives up messages whose verdict does not come. */
-  void heartbeat(long nowMs) {
-    for (Pending late : context.validation.expire(nowMs - VERDICT_DEADLINE_MS)) {
-      String topic = late.message().topic();
-      context.refuse(late.firstSource(), Refusal.VERDICT_LATE, 1, topic, nowMs);
+  void heartbeat() {
+    gater.heartbeat();
+    for (Pending late : context.validation.expire(context.nowMs - VERDICT_DEADLINE_MS)) {
+      context.refuse(late.firstSource(), Refusal.VERDICT_LATE, 1, late.message().topic());
     }
   }
 
-  private void accept(
-      LocalTopic topic, Bytes id, GossipMessage message, Set<PeerId> sources, long nowMs) {
-    PeerId first = sources.iterator().next();
-    context.score.saw(first, Conduct.FIRST_DELIVERY, topic.name, nowMs);
-    context.outflow.emit(new GossipsubEvent.Delivered(id, message, first));
-    publisher.forward(topic, id, message, sources);
+  private void blame(LocalTopic topic, Pending pending, Refusal why, int weight) {
+    for (PeerId source : pending.sources()) {
+      context.refuse(source, why, 1, topic.name);
+      Neighbour peer = context.peers.get(source);
+      if (peer != null) {
+        context.scores.sentInvalid(peer, topic, weight);
+      }
+    }
+  }
+
+  private void accept(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
+    Neighbour first = context.peers.get(entry.from);
+    context.outflow.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
+    context.cache.put(entry);
+    replays.took(topic.name, entry.message);
+    routes.forward(topic, entry, first, sources);
+    if (first != null) {
+      context.scores.deliveredFirst(first, topic);
+      feeds.brought(topic, first, entry.message.data().size(), pulled);
+    }
+    for (PeerId source : sources) {
+      Neighbour peer = context.peers.get(source);
+      if (peer != null) {
+        credit(peer, topic, entry.id);
+      }
+    }
+  }
+
+  /** A copy counts for P3 if it comes in time, once. */
+  private void credit(Neighbour peer, LocalTopic topic, Bytes id) {
+    ScoreParams.Topic weights = context.scores.weightsOf(topic);
+    Entry entry = weights.expectsDeliveries() ? context.cache.get(topic.name, id) : null;
+    if (entry != null
+        && context.nowMs - entry.atMs <= weights.windowMs()
+        && entry.count(peer) == 1) {
+      context.scores.deliveredInTime(peer, topic);
+    }
   }
 }

@@ -1,8 +1,8 @@
 package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.PeerTable.Neighbour;
-import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Deque;
@@ -19,6 +19,7 @@ final class LocalTopics {
   private final GossipsubConfig config;
   private final PeerTable peers;
   private final OtherTopics others;
+  private final long salt;
   private final Map<String, TopicConfig> configured = new LinkedHashMap<>();
   private final Map<String, LocalTopic> topics = new LinkedHashMap<>();
   private final Set<LocalTopic> changed = new LinkedHashSet<>();
@@ -31,8 +32,18 @@ final class LocalTopics {
     /** The numbers of connected peers that subscribe to it. */
     final BitSet peers;
 
-    final Set<PeerId> mesh = new LinkedHashSet<>();
-    final Set<PeerId> fanout = new LinkedHashSet<>();
+    final List<Mesh.Member> mesh = new ArrayList<>(0);
+    final List<Neighbour> fanout = new ArrayList<>(0);
+
+    /**
+     * One for each other data centre, and whether they are to be chosen anew; of {@link Routes}.
+     */
+    List<Routes.Bridge> bridges = List.of();
+
+    boolean bridgesStale = true;
+
+    /** Null until a message has come. */
+    Feeds.@Nullable Traffic traffic;
 
     /** Messages of ours that nobody was there for, the oldest first; kept by {@link Publisher}. */
     final Deque<Publisher.Unheard> unheard = new ArrayDeque<>(0);
@@ -42,7 +53,7 @@ final class LocalTopics {
     boolean joined;
     long usedMs;
     private int toldPeers;
-    private List<PeerId> toldMesh = List.of();
+    private List<Mesh.Member> toldMesh = List.of();
 
     LocalTopic(String name, long sinceMs, TopicConfig config, SeenCache seen, BitSet peers) {
       this.name = name;
@@ -51,9 +62,19 @@ final class LocalTopics {
       this.seen = seen;
       this.peers = peers;
     }
+
+    Mesh.@Nullable Member member(Neighbour peer) {
+      for (Mesh.Member member : mesh) {
+        if (member.peer == peer) {
+          return member;
+        }
+      }
+      return null;
+    }
   }
 
-  LocalTopics(GossipsubConfig config, PeerTable peers, OtherTopics others) {
+  LocalTopics(GossipsubConfig config, PeerTable peers, OtherTopics others, long salt) {
+    this.salt = salt;
     this.config = config;
     this.peers = peers;
     this.others = others;
@@ -85,7 +106,7 @@ final class LocalTopics {
               name,
               nowMs,
               configOf(name),
-              new SeenCache(config.timing().seenTtlMs(), config.limits().maxSeen()),
+              new SeenCache(config.timing().seenTtlMs(), config.limits().maxSeen(), salt),
               others.take(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
     }
@@ -126,6 +147,7 @@ final class LocalTopics {
 
   /** Notes that the peers of the topic, or those in its mesh, may have changed. */
   void touch(LocalTopic topic) {
+    topic.bridgesStale = true;
     changed.add(topic);
   }
 
@@ -134,12 +156,17 @@ final class LocalTopics {
     return changed;
   }
 
+  /** The same for a change that numbers do not show. */
+  void retell(LocalTopic topic) {
+    topic.toldPeers = -1;
+    touch(topic);
+  }
+
   /** Tells of the topics of which not the same is true as was told last. */
   void tellChanges(Outflow outflow) {
     for (LocalTopic topic : changed) {
       int count = topic.peers.cardinality();
-      boolean meshChanged =
-          topic.mesh.size() != topic.toldMesh.size() || !topic.mesh.containsAll(topic.toldMesh);
+      boolean meshChanged = !topic.mesh.equals(topic.toldMesh);
       if (count != topic.toldPeers || meshChanged) {
         topic.toldPeers = count;
         topic.toldMesh = List.copyOf(topic.mesh);

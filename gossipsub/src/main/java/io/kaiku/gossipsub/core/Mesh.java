@@ -1,31 +1,72 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
-import io.kaiku.gossipsub.core.PeerScore.Conduct;
 import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.rpc.Extension.Push;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
-import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
- * With whom messages of a joined topic are exchanged in full (gossipsub v1.0 "Topic Membership",
- * "Mesh Maintenance"; v1.1 "PRUNE Backoff and Peer Exchange", "Outbound Mesh Quotas").
+ * With whom messages of a joined topic are exchanged (gossipsub v1.0 "Topic Membership", "Mesh
+ * Maintenance"; v1.1 "PRUNE Backoff and Peer Exchange", "Outbound Mesh Quotas", "Opportunistic
+ * Grafting").
  *
  * <p>Departs from the spec: a peer that subscribes is grafted at once while the mesh wants peers,
- * not at the next heartbeat, so that the first message after a subscription arrives.
+ * so that the first message after a subscription arrives. Peers of other data centres are grafted
+ * only for want of others.
  */
 final class Mesh {
+  /** A GRAFT so soon after a PRUNE counts twice. */
+  private static final long GRAFT_FLOOD_MS = 10_000;
+
+  /** For a peer that has done nothing wrong, and may need us. */
+  private static final long SHORT_BACKOFF_MS = 1_000;
+
+  private static final int OPPORTUNISTIC_PEERS = 2;
+
+  /** Sixteen of them fit into what rust-libp2p reads. */
+  private static final int MAX_RECORD_BYTES = 900;
+
+  final Backoffs backoffs;
   private final Context context;
   private final Gossip gossip;
-  final Backoffs backoffs;
-  private final MeshParams params;
+  private final GossipsubConfig.MeshParams params;
+
+  /** A peer in the mesh of a topic. */
+  static final class Member {
+    final Neighbour peer;
+
+    /** Whether we have grafted it, not it us. */
+    final boolean invited;
+
+    /** What it wants pushed, and what we do; the rest belongs to {@link Feeds}. */
+    Push wants = Push.USUAL;
+
+    Push gives = Push.USUAL;
+
+    /** Messages that it was the first to bring; decays. */
+    double firsts;
+
+    /** Whether it is one of the few that push large messages. */
+    boolean chosen;
+
+    /** For how many more heartbeats it is to push all, and for how many it was last asked to. */
+    int lease;
+
+    int lastLease;
+
+    Member(Neighbour peer, boolean invited) {
+      this.peer = peer;
+      this.invited = invited;
+    }
+  }
 
   Mesh(Context context, Gossip gossip) {
     this.context = context;
@@ -35,108 +76,152 @@ final class Mesh {
   }
 
   /** JOIN: those we published to first, then others of the topic. */
-  void join(LocalTopic topic, long nowMs) {
-    for (PeerId peer : List.copyOf(topic.fanout)) {
-      if (topic.mesh.size() < params.d() && mayGraft(topic, peer, nowMs)) {
-        graft(topic, peer, nowMs);
-      }
-    }
+  void join(LocalTopic topic) {
+    graftSome(topic, Math.min(params.d(), topic.fanout.size()), topic.fanout::contains);
     topic.fanout.clear();
-    fill(topic, nowMs);
+    fill(topic);
     context.topics.touch(topic);
   }
 
   /** LEAVE. */
-  void leave(LocalTopic topic, long nowMs) {
-    long backoffMs = context.config.timing().unsubscribeBackoffMs();
-    for (PeerId peer : List.copyOf(topic.mesh)) {
-      remove(topic, peer, nowMs);
-      prune(topic.name, peer, backoffMs, nowMs);
+  void leave(LocalTopic topic) {
+    for (Member member : List.copyOf(topic.mesh)) {
+      prune(topic, member.peer, context.config.timing().unsubscribeBackoffMs(), false);
     }
     context.topics.touch(topic);
   }
 
   /** A peer of the topic appeared. */
-  void appeared(LocalTopic topic, PeerId peer, long nowMs) {
-    if (topic.mesh.size() < params.dLow() && mayGraft(topic, peer, nowMs)) {
-      graft(topic, peer, nowMs);
+  void appeared(LocalTopic topic, Neighbour peer) {
+    if (count(topic, other -> peer.remote || !other.remote) < params.dLow()) {
+      invite(topic, peer);
     }
   }
 
   /** A peer of the topic left it, or is gone. */
-  void disappeared(LocalTopic topic, PeerId peer, long nowMs) {
+  void disappeared(LocalTopic topic, Neighbour peer) {
     topic.fanout.remove(peer);
-    if (topic.mesh.contains(peer)) {
-      remove(topic, peer, nowMs);
+    if (topic.mesh.remove(topic.member(peer))) {
+      context.topics.touch(topic);
+      context.scores.pruned(peer, topic, context.nowMs);
+    }
+  }
+
+  /** Grafts a peer, if nothing forbids it. */
+  void invite(LocalTopic topic, Neighbour peer) {
+    if (params.d() > 0 && topic.peers.get(peer.number) && mayGraft(topic, peer)) {
+      context.outflow.graft(peer.id, topic.name);
+      add(topic, peer, true);
+    }
+  }
+
+  /** A full mesh turns honest peers away, so one that should push and brings nothing goes. */
+  void makeRoom(LocalTopic topic, Member failed) {
+    if (topic.mesh.size() >= params.dHigh() && failed.firsts < 1) {
+      expel(topic, failed.peer, false);
     }
   }
 
   /** GRAFT of a topic that we have joined. */
-  void onGraft(Neighbour from, LocalTopic topic, long nowMs) {
-    String name = topic.name;
-    PeerId peer = from.id;
-    if (topic.mesh.contains(peer)) {
+  void onGraft(Neighbour from, LocalTopic topic) {
+    if (topic.member(from) != null) {
       return;
     }
     topic.peers.set(from.number);
     context.topics.touch(topic);
-    long backoffMs = context.config.timing().pruneBackoffMs();
-    if (backoffs.forbidsTheirGraft(name, peer, nowMs)) {
-      context.refuse(peer, Refusal.EARLY_GRAFT, 1, name, nowMs);
-      prune(name, peer, backoffMs, nowMs);
-    } else if (!context.score.mayMesh(peer)
-        || (topic.mesh.size() >= params.dHigh() && !from.outbound)) {
-      prune(name, peer, backoffMs, nowMs);
+    Backoffs.Backoff running = backoffs.running(topic.name, from.id, context.nowMs);
+    if (running != null) {
+      context.refuse(from.id, Refusal.EARLY_GRAFT, 1, topic.name);
+      blame(from, running);
+    }
+    if (running != null || from.direct || from.score() < 0) {
+      expel(topic, from, false);
+    } else if (topic.mesh.size() >= params.dHigh() && !from.outbound) {
+      expel(topic, from, true);
     } else {
-      add(topic, peer, nowMs);
+      add(topic, from, false);
     }
   }
 
-  /** PRUNE; peers that it names are passed on only with a signed record. */
-  void onPrune(Neighbour from, Prune prune, long nowMs) {
+  /**
+   * A peer that was restarted has forgotten the back-offs of all its topics, so first offences
+   * count once a heartbeat. One of v1.0 knows none, and tries again each heartbeat.
+   */
+  private void blame(Neighbour peer, Backoffs.Backoff broken) {
+    long afterMs = context.nowMs - broken.beganMs;
+    boolean excused =
+        (broken.broken++ == 0 && peer.early)
+            || (peer.version == 0 && afterMs > context.config.timing().heartbeatMs() / 2);
+    peer.early = true;
+    if (!excused) {
+      context.scores.misbehaved(peer, afterMs < GRAFT_FLOOD_MS ? 2 : 1);
+    }
+  }
+
+  /** PRUNE; peers that it names are passed on only with a signed record, and if we lack some. */
+  void onPrune(Neighbour from, Prune prune) {
     LocalTopic topic = context.topics.joined(prune.topic());
     if (topic == null) {
       return;
     }
-    PeerId peer = from.id;
-    disappeared(topic, peer, nowMs);
+    disappeared(topic, from);
     long backoffMs =
         prune.backoffSeconds() == 0
             ? context.config.timing().pruneBackoffMs()
             : Backoffs.msOf(prune.backoffSeconds());
-    backoffs.begin(topic.name, peer, backoffMs, nowMs);
+    backoffs.begin(topic.name, from.id, backoffMs, context.nowMs);
+    if (topic.mesh.size() >= params.dLow() || !from.reaches(context.thresholds.acceptPx())) {
+      return;
+    }
     List<PeerInfo> named =
         prune.peers().stream()
             .filter(info -> !info.peerId().isEmpty() && !info.signedRecord().isEmpty())
             .limit(RpcCodec.MAX_EXCHANGED_PEERS)
             .map(info -> new PeerInfo(info.peerId().compact(), info.signedRecord().compact()))
             .toList();
-    if (!named.isEmpty() && context.score.of(peer) >= context.score.thresholds().acceptPx()) {
-      context.outflow.emit(new GossipsubEvent.PeersExchanged(peer, topic.name, named));
+    if (!named.isEmpty()) {
+      context.outflow.emit(new GossipsubEvent.PeersExchanged(from.id, topic.name, named));
     }
   }
 
   /** What the heartbeat does for one topic. */
-  void maintain(LocalTopic topic, long nowMs) {
-    for (PeerId peer : topic.mesh.stream().filter(one -> !context.score.mayMesh(one)).toList()) {
-      expel(topic, peer, nowMs);
-    }
-    boolean hasOthers = topic.mesh.size() < topic.peers.cardinality();
-    if (hasOthers && topic.mesh.size() < params.dLow()) {
-      fill(topic, nowMs);
+  void maintain(LocalTopic topic, boolean opportunistic) {
+    boolean dense = count(topic, peer -> !peer.remote) >= params.dLow();
+    for (int i = topic.mesh.size() - 1; i >= 0; i--) {
+      Member member = topic.mesh.get(i);
+      if (member.peer.score() < 0) {
+        expel(topic, member.peer, false);
+      } else if (dense
+          && member.peer.remote
+          && member.invited
+          && member.firsts == 0
+          && member.lease == 0) {
+        prune(topic, member.peer, SHORT_BACKOFF_MS, false);
+      }
     }
     if (topic.mesh.size() > params.dHigh()) {
-      List<PeerId> ranked = ranked(topic);
-      ranked.subList(params.d(), ranked.size()).forEach(peer -> expel(topic, peer, nowMs));
+      List<Neighbour> ranked = ranked(topic);
+      ranked.subList(params.d(), ranked.size()).forEach(peer -> expel(topic, peer, true));
     }
-    if (hasOthers && topic.mesh.size() >= params.dLow()) {
-      int outbound = (int) topic.mesh.stream().filter(context.peers::isOutbound).count();
-      context
-          .choose(
-              topic,
-              params.dOut() - outbound,
-              peer -> context.peers.isOutbound(peer) && mayGraft(topic, peer, nowMs))
-          .forEach(peer -> graft(topic, peer, nowMs));
+    if (topic.mesh.size() == topic.peers.cardinality()) {
+      return;
+    }
+    if (count(topic, peer -> !peer.remote) < params.dLow()) {
+      fill(topic);
+    }
+    graftSome(
+        topic,
+        params.dOut() - count(topic, peer -> peer.outbound),
+        peer -> peer.outbound && !peer.remote);
+    if (opportunistic && topic.mesh.size() > 1) {
+      double median =
+          topic.mesh.stream()
+              .mapToDouble(member -> member.peer.score())
+              .sorted()
+              .toArray()[topic.mesh.size() / 2];
+      if (median < context.thresholds.opportunisticGraft()) {
+        graftSome(topic, OPPORTUNISTIC_PEERS, peer -> !peer.remote && peer.score() > median);
+      }
     }
   }
 
@@ -144,19 +229,20 @@ final class Mesh {
    * The mesh in the order in which its peers should stay: the best, then others at random, and
    * among the first D of them enough that we have dialed.
    */
-  private List<PeerId> ranked(LocalTopic topic) {
-    List<PeerId> ranked = new ArrayList<>(topic.mesh);
-    Collections.shuffle(ranked, context.random);
-    ranked.sort(Comparator.comparingDouble((PeerId peer) -> context.score.of(peer)).reversed());
-    Collections.shuffle(ranked.subList(params.dScore(), ranked.size()), context.random);
-    int outbound = 0;
-    for (PeerId peer : ranked.subList(0, params.d())) {
-      outbound += context.peers.isOutbound(peer) ? 1 : 0;
-    }
+  private List<Neighbour> ranked(LocalTopic topic) {
+    List<Neighbour> ranked = new ArrayList<>();
+    topic.mesh.forEach(member -> ranked.add(member.peer));
+    context
+        .draw(ranked, ranked.size())
+        .sort(Comparator.comparingDouble(Neighbour::score).reversed());
+    context
+        .draw(ranked.subList(params.dScore(), ranked.size()), ranked.size())
+        .sort(Comparator.comparing(peer -> peer.slow));
+    long outbound = ranked.stream().limit(params.d()).filter(peer -> peer.outbound).count();
     int replaced = params.d() - 1;
     for (int i = params.d(); i < ranked.size() && outbound < params.dOut(); i++) {
-      if (context.peers.isOutbound(ranked.get(i))) {
-        while (context.peers.isOutbound(ranked.get(replaced))) {
+      if (ranked.get(i).outbound) {
+        while (ranked.get(replaced).outbound) {
           replaced--;
         }
         Collections.swap(ranked, i, replaced);
@@ -166,48 +252,71 @@ final class Mesh {
     return ranked;
   }
 
-  private void fill(LocalTopic topic, long nowMs) {
-    int missing = params.d() - topic.mesh.size();
+  private void fill(LocalTopic topic) {
+    graftSome(topic, params.d() - count(topic, peer -> !peer.remote), peer -> !peer.remote);
+    graftSome(topic, params.dLow() - count(topic, peer -> true), peer -> peer.remote);
+  }
+
+  /** A slow peer keeps its place, but does not fill it. */
+  private static int count(LocalTopic topic, Predicate<Neighbour> which) {
+    int count = 0;
+    for (Member member : topic.mesh) {
+      count += !member.peer.slow && which.test(member.peer) ? 1 : 0;
+    }
+    return count;
+  }
+
+  private void graftSome(LocalTopic topic, int count, Predicate<Neighbour> which) {
     context
-        .choose(topic, missing, peer -> mayGraft(topic, peer, nowMs))
-        .forEach(peer -> graft(topic, peer, nowMs));
+        .choose(topic, count, peer -> which.test(peer) && mayGraft(topic, peer))
+        .forEach(peer -> invite(topic, peer));
   }
 
-  private boolean mayGraft(LocalTopic topic, PeerId peer, long nowMs) {
-    return !topic.mesh.contains(peer)
-        && context.score.mayMesh(peer)
-        && !backoffs.forbidsOurGraft(topic.name, peer, nowMs);
+  private boolean mayGraft(LocalTopic topic, Neighbour peer) {
+    return !peer.direct
+        && !peer.slow
+        && peer.score() >= 0
+        && topic.member(peer) == null
+        && !backoffs.forbidsOurGraft(topic.name, peer.id, context.nowMs);
   }
 
-  private void graft(LocalTopic topic, PeerId peer, long nowMs) {
-    context.outflow.graft(peer, topic.name);
-    add(topic, peer, nowMs);
-  }
-
-  private void expel(LocalTopic topic, PeerId peer, long nowMs) {
-    remove(topic, peer, nowMs);
-    prune(topic.name, peer, context.config.timing().pruneBackoffMs(), nowMs);
-  }
-
-  private void add(LocalTopic topic, PeerId peer, long nowMs) {
-    topic.mesh.add(peer);
+  private void add(LocalTopic topic, Neighbour peer, boolean invited) {
+    topic.mesh.add(new Member(peer, invited));
     context.topics.touch(topic);
-    context.score.saw(peer, Conduct.GRAFTED, topic.name, nowMs);
+    context.scores.grafted(peer, topic, context.nowMs);
     gossip.catchUp(topic, peer);
   }
 
-  private void remove(LocalTopic topic, PeerId peer, long nowMs) {
-    topic.mesh.remove(peer);
-    context.topics.touch(topic);
-    context.score.saw(peer, Conduct.PRUNED, topic.name, nowMs);
+  private void expel(LocalTopic topic, Neighbour peer, boolean full) {
+    prune(topic, peer, context.config.timing().pruneBackoffMs(), full);
   }
 
-  private void prune(String topic, PeerId peer, long backoffMs, long nowMs) {
-    backoffs.begin(topic, peer, backoffMs, nowMs);
-    Neighbour neighbour = context.peers.get(peer);
-    if (neighbour != null) {
-      long seconds = neighbour.readsBackoff ? backoffMs / 1_000 : 0;
-      context.outflow.prune(peer, new Prune(topic, seconds, List.of()));
+  private void prune(LocalTopic topic, Neighbour peer, long backoffMs, boolean full) {
+    disappeared(topic, peer);
+    backoffs.begin(topic.name, peer.id, backoffMs, context.nowMs);
+    context.outflow.prune(
+        peer.id,
+        peer.version == 0
+            ? new Prune(topic.name, 0, List.of())
+            : new Prune(topic.name, backoffMs / 1_000, full ? others(topic, peer) : List.of()));
+  }
+
+  /** Once a heartbeat for each peer: the answer is a hundred times the size of a GRAFT. */
+  private List<PeerInfo> others(LocalTopic topic, Neighbour pruned) {
+    if (pruned.exchanged || !context.config.gossip().peerExchange()) {
+      return List.of();
     }
+    pruned.exchanged = true;
+    return context
+        .choose(
+            topic,
+            RpcCodec.MAX_EXCHANGED_PEERS,
+            peer -> peer != pruned && !peer.direct && peer.score() >= 0)
+        .stream()
+        .map(peer -> new PeerInfo(peer.id.bytes(), context.links.signedRecord(peer.id)))
+        .filter(
+            info ->
+                !info.signedRecord().isEmpty() && info.signedRecord().size() <= MAX_RECORD_BYTES)
+        .toList();
   }
 }

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -21,104 +22,129 @@ final class MessageCache {
 
   private final int windows;
   private final long maxBytes;
-  private final int maxRetransmissions;
-  private final ArrayDeque<ArrayDeque<Entry>> history = new ArrayDeque<>(2);
+  private final ArrayDeque<Entry> oldestFirst = new ArrayDeque<>(0);
   private final Map<Bytes, Entry> byId = new HashMap<>();
+  private int window;
   private long bytes;
 
-  /** A message, and how often which peer has asked for it. */
-  private record Entry(Bytes id, GossipMessage message, Map<PeerId, Integer> askedBy) {
-    long cost() {
+  /** A message, and how it came. */
+  static final class Entry {
+    final Bytes id;
+    final GossipMessage message;
+    final PeerId from;
+    final long atMs;
+    Served served;
+
+    /** The next with the same id: payloads of several unsigned topics may be equal. */
+    @Nullable Entry twin;
+
+    private int window;
+    private @Nullable Map<Object, Integer> counts;
+
+    Entry(Bytes id, GossipMessage message, PeerId from, Served served, long atMs) {
+      this.id = id;
+      this.message = message;
+      this.from = from;
+      this.served = served;
+      this.atMs = atMs;
+    }
+
+    /** Counts something that may happen only so often to a message; which time this is. */
+    int count(Object what) {
+      if (counts == null) {
+        counts = new HashMap<>(2);
+      }
+      return counts.merge(what, 1, Integer::sum);
+    }
+
+    private long cost() {
       return (long) message.encodedSize() + ENTRY_BYTES;
     }
   }
 
-  /**
-   * An empty cache.
-   *
-   * @param windows heartbeats for which a message is kept
-   * @param maxBytes bound of all messages together
-   * @param maxRetransmissions how often one peer is given the same message
-   */
-  MessageCache(int windows, long maxBytes, int maxRetransmissions) {
+  /** An empty cache that keeps messages for so many heartbeats. */
+  MessageCache(int windows, long maxBytes) {
     this.windows = windows;
     this.maxBytes = maxBytes;
-    this.maxRetransmissions = maxRetransmissions;
   }
 
-  /** Keeps a message; one whose id is there already is not kept again. */
-  void put(Bytes id, GossipMessage message) {
-    var entry = new Entry(id, message, new HashMap<>(0));
-    if (entry.cost() > maxBytes || byId.putIfAbsent(id, entry) != null) {
+  void put(Entry entry) {
+    if (entry.cost() > maxBytes) {
       return;
     }
-    if (history.isEmpty()) {
-      history.addFirst(new ArrayDeque<>());
+    Entry last = byId.putIfAbsent(entry.id, entry);
+    if (last != null) {
+      while (last.twin != null) {
+        last = last.twin;
+      }
+      last.twin = entry;
     }
-    history.getFirst().addLast(entry);
+    entry.window = window;
+    oldestFirst.add(entry);
     bytes += entry.cost();
     while (bytes > maxBytes) {
-      dropOldest();
+      forgetOldest();
     }
   }
 
-  /** The message, unless it is gone. */
-  @Nullable GossipMessage get(Bytes id) {
+  /** The oldest with this id. */
+  @Nullable Entry get(Bytes id) {
+    return byId.get(id);
+  }
+
+  @Nullable Entry get(String topic, Bytes id) {
     Entry entry = byId.get(id);
-    return entry == null ? null : entry.message;
+    while (entry != null && !entry.message.topic().equals(topic)) {
+      entry = entry.twin;
+    }
+    return entry;
   }
 
   /**
-   * The message, unless it is gone or the peer was given it too often; counts as handing it out.
+   * The ids of one topic, the oldest first, and how many of them each window has, the newest first.
    */
-  @Nullable GossipMessage handTo(PeerId peer, Bytes id) {
-    Entry entry = byId.get(id);
-    if (entry == null) {
-      return null;
+  static final class Recent {
+    final List<Bytes> ids = new ArrayList<>();
+    private final int[] counts;
+
+    private Recent(int windows) {
+      this.counts = new int[windows];
     }
-    int times = entry.askedBy.merge(peer, 1, Integer::sum);
-    return times > maxRetransmissions ? null : entry.message;
+
+    List<Bytes> newest(int windows) {
+      int count = 0;
+      for (int age = 0; age < windows; age++) {
+        count += counts[age];
+      }
+      return ids.subList(ids.size() - count, ids.size());
+    }
   }
 
-  /** The ids of the messages of one topic in the newest windows, newest window first. */
-  List<Bytes> ids(String topic, int newestWindows) {
-    return history.stream()
-        .limit(newestWindows)
-        .flatMap(ArrayDeque::stream)
-        .filter(entry -> entry.message.topic().equals(topic))
-        .map(entry -> entry.id)
-        .toList();
-  }
-
-  /** The ids of the messages in the newest windows by topic, newest window first. */
-  Map<String, List<Bytes>> ids(int newestWindows) {
-    Map<String, List<Bytes>> ids = new LinkedHashMap<>();
-    history.stream()
-        .limit(newestWindows)
-        .flatMap(ArrayDeque::stream)
-        .forEach(
-            entry ->
-                ids.computeIfAbsent(entry.message.topic(), unused -> new ArrayList<>())
-                    .add(entry.id));
-    return ids;
+  /** What has come in the newest windows, by topic. */
+  Map<String, Recent> recent(int newestWindows) {
+    Map<String, Recent> byTopic = new LinkedHashMap<>();
+    for (Entry entry : oldestFirst) {
+      int age = window - entry.window;
+      if (age < newestWindows) {
+        Recent recent =
+            byTopic.computeIfAbsent(entry.message.topic(), first -> new Recent(newestWindows));
+        recent.ids.add(entry.id);
+        recent.counts[age]++;
+      }
+    }
+    return byTopic;
   }
 
   /** Begins a new window and forgets the oldest one. */
   void shift() {
-    if (history.isEmpty()) {
-      return;
-    }
-    history.addFirst(new ArrayDeque<>(2));
-    if (history.size() > windows) {
-      history.removeLast().forEach(this::forget);
-    }
-    if (byId.isEmpty()) {
-      history.clear();
+    window++;
+    while (!oldestFirst.isEmpty() && window - oldestFirst.element().window >= windows) {
+      forgetOldest();
     }
   }
 
   int size() {
-    return byId.size();
+    return oldestFirst.size();
   }
 
   /** What is kept, in bytes. */
@@ -126,15 +152,9 @@ final class MessageCache {
     return bytes;
   }
 
-  private void dropOldest() {
-    while (history.getLast().isEmpty()) {
-      history.removeLast();
-    }
-    forget(history.getLast().removeFirst());
-  }
-
-  private void forget(Entry entry) {
-    byId.remove(entry.id);
-    bytes -= entry.cost();
+  private void forgetOldest() {
+    Entry oldest = oldestFirst.remove();
+    byId.compute(oldest.id, (id, first) -> oldest.twin);
+    bytes -= oldest.cost();
   }
 }

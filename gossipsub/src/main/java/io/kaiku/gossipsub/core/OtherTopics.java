@@ -32,87 +32,35 @@ final class OtherTopics {
     this.salt = salt;
   }
 
-  /** The topics of one peer: an open hash table with linear probing, in which 0 is a free place. */
-  static final class Names {
-    private static final long[] NONE = {};
-    private long[] places = NONE;
-    private int size;
-
-    /** Where the hash stands, or the free place where it would. */
-    private int find(long hash) {
-      int at = (int) hash & (places.length - 1);
-      while (places[at] != 0 && places[at] != hash) {
-        at = (at + 1) & (places.length - 1);
-      }
-      return at;
-    }
-
-    private boolean contains(long hash) {
-      return size > 0 && places[find(hash)] == hash;
-    }
-
-    private void add(long hash) {
-      if (4 * (size + 1) > 3 * places.length) {
-        resize(Math.max(8, 2 * places.length));
-      }
-      places[find(hash)] = hash;
-      size++;
-    }
-
-    /** Closes the gap with what had found its place taken. */
-    private void remove(long hash) {
-      int gap = find(hash);
-      int mask = places.length - 1;
-      for (int next = (gap + 1) & mask; places[next] != 0; next = (next + 1) & mask) {
-        int home = (int) places[next] & mask;
-        if (((next - home) & mask) >= ((next - gap) & mask)) {
-          places[gap] = places[next];
-          gap = next;
-        }
-      }
-      places[gap] = 0;
-      size--;
-      if (8 * size < places.length) {
-        resize(size == 0 ? 0 : places.length / 2);
-      }
-    }
-
-    private void resize(int length) {
-      long[] before = places;
-      places = length == 0 ? NONE : new long[length];
-      for (long hash : before) {
-        if (hash != 0) {
-          places[find(hash)] = hash;
-        }
-      }
-    }
-  }
-
   /** Keeps a topic of a peer; false if there is no place for it. */
   boolean add(Neighbour peer, String topic) {
-    Names names = peer.otherTopics;
+    Fingerprints names = peer.otherTopics;
     long hash = hash(topic);
     if (names.contains(hash)) {
       return true;
     }
-    if (names.size >= maxPerPeer || (names.size >= SURE && bytes >= maxBytes)) {
+    if (names.size() >= maxPerPeer || (names.size() >= SURE && bytes >= maxBytes)) {
       return false;
     }
-    int before = names.places.length;
+    long before = names.bytes();
     names.add(hash);
-    bytes += (long) Long.BYTES * (names.places.length - before);
+    bytes += names.bytes() - before;
     return true;
   }
 
   /** Forgets a topic of a peer. */
   void remove(Neighbour peer, String topic) {
-    Names names = peer.otherTopics;
+    Fingerprints names = peer.otherTopics;
     long hash = hash(topic);
     if (names.contains(hash)) {
-      int before = names.places.length;
+      long before = names.bytes();
       names.remove(hash);
-      bytes += (long) Long.BYTES * (names.places.length - before);
+      bytes += names.bytes() - before;
     }
+  }
+
+  boolean has(Neighbour peer, String topic) {
+    return peer.otherTopics.contains(hash(topic));
   }
 
   /** Which of these peers have a topic, by number. */
@@ -140,8 +88,8 @@ final class OtherTopics {
 
   /** Forgets all topics of a peer. */
   void forget(Neighbour peer) {
-    bytes -= (long) Long.BYTES * peer.otherTopics.places.length;
-    peer.otherTopics = new Names();
+    bytes -= peer.otherTopics.bytes();
+    peer.otherTopics = new Fingerprints();
   }
 
   /** What all of it takes, in bytes. */

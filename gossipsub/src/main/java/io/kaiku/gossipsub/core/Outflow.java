@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
@@ -22,6 +23,11 @@ final class Outflow {
   /** Peers read IHAVE from ten RPCs of a peer between two heartbeats; some are left for others. */
   private static final int IHAVE_RPCS = 8;
 
+  /** How many times as many Kaiku peers read, who announce all that they do not push. */
+  static final int KAIKU_FACTOR = 50;
+
+  private static final int FEEDS_AN_RPC = 100;
+
   private final Map<PeerId, Batch> batches = new LinkedHashMap<>();
   private Outbox<Rpc, GossipsubTimer, GossipsubEvent> out = new Outbox<>();
 
@@ -31,6 +37,7 @@ final class Outflow {
     final List<Prune> prunes = new ArrayList<>(0);
     final List<IHave> ihave = new ArrayList<>(0);
     final List<Bytes> iwant = new ArrayList<>(0);
+    final List<Extension> feeds = new ArrayList<>(0);
     int ihaveBytes;
   }
 
@@ -87,9 +94,12 @@ final class Outflow {
   }
 
   /** Tells of messages, as many of them as the peer will read. */
-  void ihave(PeerId to, String topic, List<Bytes> ids) {
-    Batch batch = batch(to);
-    int most = IHAVE_RPCS * RpcSplitter.PORTABLE.maxControlBytes();
+  void ihave(Neighbour to, String topic, List<Bytes> ids) {
+    if (ids.isEmpty()) {
+      return;
+    }
+    Batch batch = batch(to.id);
+    int most = (to.kaiku ? KAIKU_FACTOR : IHAVE_RPCS) * RpcSplitter.PORTABLE.maxControlBytes();
     int taken = 0;
     while (taken < ids.size() && batch.ihaveBytes + ids.get(taken).size() + 8 <= most) {
       batch.ihaveBytes += ids.get(taken).size() + 8;
@@ -100,8 +110,12 @@ final class Outflow {
     }
   }
 
-  void iwant(PeerId to, List<Bytes> ids) {
-    batch(to).iwant.addAll(ids);
+  void iwant(PeerId to, Bytes id) {
+    batch(to).iwant.add(id);
+  }
+
+  void feed(PeerId to, Extension.Feed feed) {
+    batch(to).feeds.add(feed);
   }
 
   /** Sends what an RPC says, if anything, in as many as peers read. */
@@ -113,12 +127,21 @@ final class Outflow {
 
   /** Sends what was gathered. */
   void flush() {
-    batches.forEach(this::flush);
-    batches.clear();
+    if (!batches.isEmpty()) {
+      batches.forEach(this::flush);
+      batches.clear();
+    }
   }
 
   private void flush(PeerId to, Batch batch) {
     split(to, Rpc.control(batch.subscriptions, batch.grafts, batch.prunes));
+    for (int i = 0; i < batch.feeds.size(); i += FEEDS_AN_RPC) {
+      send(
+          to,
+          Rpc.extended(
+              Rpc.Priority.CONTROL,
+              batch.feeds.subList(i, Math.min(batch.feeds.size(), i + FEEDS_AN_RPC))));
+    }
     split(to, Rpc.gossip(batch.ihave, batch.iwant));
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.PeerLink;
@@ -29,11 +30,42 @@ final class PeerTable {
     /** Whether we dialed it: such peers cannot have been chosen by an attacker. */
     final boolean outbound;
 
-    /** Whether it reads the fields that v1.1 added to PRUNE. */
-    final boolean readsBackoff;
+    /** The x of the v1.x that it speaks. */
+    final int version;
+
+    /** Whether it gets every message, outside of meshes and scores. */
+    final boolean direct;
+
+    /** How {@link Extension.Served} names it. */
+    final int mark;
+
+    final Scores.Account account;
+
+    /** Null until it has named extensions. */
+    Extension.@Nullable Hello hello;
+
+    /** Whether it has our extension. */
+    boolean kaiku;
+
+    /** Its label; empty if it has none. */
+    String dataCentre = "";
+
+    int dataCentreMark;
+
+    /** Whether it and we have labels, and they differ. */
+    boolean remote;
+
+    /** Whether what we send has to wait long for it. */
+    boolean slow;
 
     /** Belongs to {@link OtherTopics}. */
-    OtherTopics.Names otherTopics = new OtherTopics.Names();
+    Fingerprints otherTopics = new Fingerprints();
+
+    /** The ids of its IDONTWANTs; null while there are none. */
+    @Nullable SeenCache unwanted;
+
+    /** Messages that it has sent and we had not. */
+    int news;
 
     /** Whether it was told of our topics. */
     boolean greeted;
@@ -50,22 +82,43 @@ final class PeerTable {
     /** GRAFTs and SUBSCRIBEs of it that were work for us. */
     int changes;
 
-    private Neighbour(PeerId id, int number, PeerLink link) {
+    /** Ids in its IDONTWANTs. */
+    int idsDeclined;
+
+    /** Whether it was told of other peers, and whether it has grafted too early. */
+    boolean exchanged;
+
+    boolean early;
+
+    private Neighbour(
+        PeerId id, int number, PeerLink link, boolean direct, Scores.Account account) {
       this.id = id;
       this.number = number;
       this.outbound = link.direction() == Direction.OUTBOUND;
-      this.readsBackoff = !link.protocol().equals("/meshsub/1.0.0");
+      this.version = Gossipsub.versionOf(link.protocol());
+      this.direct = direct;
+      this.mark = Extension.Served.markOf(id);
+      this.account = account;
+    }
+
+    double score() {
+      return account.total;
+    }
+
+    /** Whether it is trusted with what takes this score. */
+    boolean reaches(double threshold) {
+      return direct || account.total >= threshold;
     }
   }
 
   /** Adds a peer that is not there. */
-  Neighbour up(PeerId peer, PeerLink link) {
+  Neighbour up(PeerId peer, PeerLink link, boolean direct, Scores.Account account) {
     int free = byNumber.indexOf(null);
     if (free < 0) {
       free = byNumber.size();
       byNumber.add(null);
     }
-    var neighbour = new Neighbour(peer, free, link);
+    var neighbour = new Neighbour(peer, free, link, direct, account);
     byNumber.set(free, neighbour);
     byId.put(peer, neighbour);
     return neighbour;
@@ -84,11 +137,6 @@ final class PeerTable {
     return byId.get(peer);
   }
 
-  boolean isOutbound(PeerId peer) {
-    Neighbour neighbour = byId.get(peer);
-    return neighbour != null && neighbour.outbound;
-  }
-
   Collection<Neighbour> all() {
     return byId.values();
   }
@@ -98,25 +146,40 @@ final class PeerTable {
     return byId.values().stream().filter(one -> matching.test(one.id)).toList();
   }
 
-  /** Those with these numbers. */
-  List<PeerId> ids(BitSet numbers) {
-    List<PeerId> ids = new ArrayList<>(numbers.cardinality());
+  /** Those with these numbers that match. */
+  List<Neighbour> of(BitSet numbers, Predicate<Neighbour> matching) {
+    List<Neighbour> found = new ArrayList<>();
     for (int i = numbers.nextSetBit(0); i >= 0; i = numbers.nextSetBit(i + 1)) {
       Neighbour neighbour = byNumber.get(i);
-      if (neighbour != null) {
-        ids.add(neighbour.id);
+      if (neighbour != null && matching.test(neighbour)) {
+        found.add(neighbour);
       }
     }
+    return found;
+  }
+
+  static List<PeerId> ids(List<Neighbour> peers) {
+    List<PeerId> ids = new ArrayList<>(peers.size());
+    peers.forEach(peer -> ids.add(peer.id));
     return ids;
   }
 
   /** Begins a new allowance for every peer. */
-  void heartbeat() {
+  void heartbeat(Links links, long nowMs) {
     for (Neighbour neighbour : byId.values()) {
       neighbour.ihaveRpcs = 0;
       neighbour.idsAsked = 0;
       neighbour.idsWanted = 0;
       neighbour.changes = 0;
+      neighbour.idsDeclined = 0;
+      neighbour.exchanged = false;
+      neighbour.early = false;
+      neighbour.slow = links.isSlow(neighbour.id);
+      SeenCache unwanted = neighbour.unwanted;
+      if (unwanted != null) {
+        unwanted.expire(nowMs);
+        neighbour.unwanted = unwanted.size() == 0 ? null : unwanted;
+      }
     }
   }
 }

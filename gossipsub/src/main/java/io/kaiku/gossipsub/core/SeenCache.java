@@ -2,12 +2,11 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayDeque;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.Arrays;
 
 /**
- * The ids of messages that were seen in the last while (gossipsub v1.0, "Message Cache"): a ring of
- * sets, each of which holds a slice of the time and is forgotten as a whole.
+ * The ids of messages that were seen in the last while (gossipsub v1.0, "Message Cache"), in less
+ * than 40 bytes each: one set of their hashes, and slices of time that are forgotten as a whole.
  *
  * <p>An id is remembered for at least the time to live and for at most a tenth longer, unless the
  * bound is reached: then the oldest slice goes early.
@@ -17,57 +16,69 @@ final class SeenCache {
 
   private final long sliceMs;
   private final int maxIds;
+  private final long salt;
+  private final Fingerprints all = new Fingerprints();
   private final ArrayDeque<Slice> slices = new ArrayDeque<>(2);
-  private int size;
 
-  private record Slice(long beganMs, Set<Bytes> ids) {}
+  private static final class Slice {
+    final long beganMs;
+    long[] hashes = new long[4];
+    int size;
 
-  SeenCache(long ttlMs, int maxIds) {
+    Slice(long beganMs) {
+      this.beganMs = beganMs;
+    }
+  }
+
+  SeenCache(long ttlMs, int maxIds, long salt) {
     this.sliceMs = Math.max(1, ttlMs / SLICES);
     this.maxIds = maxIds;
+    this.salt = salt;
   }
 
   boolean contains(Bytes id) {
-    for (Slice slice : slices) {
-      if (slice.ids.contains(id)) {
-        return true;
-      }
-    }
-    return false;
+    return all.contains(Fingerprints.of(id, salt));
   }
 
-  /** Remembers an id; false if it was known. The id must own its array. */
+  /** Remembers an id; false if it was known. */
   boolean add(Bytes id, long nowMs) {
-    if (contains(id)) {
+    long hash = Fingerprints.of(id, salt);
+    if (all.contains(hash)) {
       return false;
     }
-    expire(nowMs);
-    if (size >= maxIds) {
-      size -= slices.removeLast().ids.size();
+    if (all.size() >= maxIds) {
+      forgetOldest();
     }
     Slice newest = slices.peekFirst();
-    if (newest == null || nowMs - newest.beganMs >= sliceMs || newest.ids.size() >= perSlice()) {
-      newest = new Slice(nowMs, new HashSet<>());
+    // A flood fills several slices, so that the bound never takes all that is remembered.
+    if (newest == null || nowMs - newest.beganMs >= sliceMs || newest.size >= maxIds / SLICES) {
+      expire(nowMs);
+      newest = new Slice(nowMs);
       slices.addFirst(newest);
     }
-    newest.ids.add(id);
-    size++;
+    if (newest.size == newest.hashes.length) {
+      newest.hashes = Arrays.copyOf(newest.hashes, 2 * newest.size);
+    }
+    newest.hashes[newest.size++] = hash;
+    all.add(hash);
     return true;
   }
 
   /** Forgets what is too old. */
   void expire(long nowMs) {
     while (!slices.isEmpty() && nowMs - slices.getLast().beganMs > sliceMs * (SLICES + 1)) {
-      size -= slices.removeLast().ids.size();
+      forgetOldest();
     }
   }
 
   int size() {
-    return size;
+    return all.size();
   }
 
-  /** A flood fills several slices, so that the bound never takes all that is remembered. */
-  private int perSlice() {
-    return Math.max(1, maxIds / SLICES);
+  private void forgetOldest() {
+    Slice oldest = slices.removeLast();
+    for (int i = 0; i < oldest.size; i++) {
+      all.remove(oldest.hashes[i]);
+    }
   }
 }

@@ -14,17 +14,24 @@ import org.jspecify.annotations.Nullable;
  * @param validated whether the application judges messages before they are delivered and forwarded
  * @param maxDataBytes most bytes of payload, in messages we publish and in those we take in
  * @param access who takes part
+ * @param maxPending how many of its messages may wait for a verdict
+ * @param score its weights; null: those of all topics
+ * @param partial whether the application exchanges partial messages with the peers that do
  */
 public record TopicConfig(
     SignaturePolicy policy,
     MessageIdFunction messageId,
     boolean validated,
     int maxDataBytes,
-    TopicAccess access) {
+    TopicAccess access,
+    int maxPending,
+    ScoreParams.@Nullable Topic score,
+    boolean partial) {
   /** What leaves room for the other fields in an RPC of 1 MiB, which go and jvm-libp2p read. */
   public static final int DEFAULT_MAX_DATA_BYTES = 1024 * 1024 - 4096;
 
   public TopicConfig {
+    GossipsubConfig.require(maxPending >= 1, "1 <= maxPending", maxPending);
     GossipsubConfig.require(
         maxDataBytes >= 1 && maxDataBytes <= 64 * 1024 * 1024,
         "1 <= maxDataBytes <= 64 MiB",
@@ -42,7 +49,10 @@ public record TopicConfig(
         MessageIdFunction.ORIGIN,
         false,
         DEFAULT_MAX_DATA_BYTES,
-        TopicAccess.OPEN);
+        TopicAccess.OPEN,
+        Integer.MAX_VALUE,
+        null,
+        false);
   }
 
   /** Unsigned messages, identified by the SHA-256 of their payload. */
@@ -52,30 +62,57 @@ public record TopicConfig(
         MessageIdFunction.CONTENT,
         false,
         DEFAULT_MAX_DATA_BYTES,
-        TopicAccess.OPEN);
+        TopicAccess.OPEN,
+        Integer.MAX_VALUE,
+        null,
+        false);
   }
 
   public TopicConfig withMessageId(MessageIdFunction messageId) {
-    return new TopicConfig(policy, messageId, validated, maxDataBytes, access);
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }
 
   public TopicConfig withValidation(boolean validated) {
-    return new TopicConfig(policy, messageId, validated, maxDataBytes, access);
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }
 
   public TopicConfig withMaxDataBytes(int maxDataBytes) {
-    return new TopicConfig(policy, messageId, validated, maxDataBytes, access);
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }
 
   public TopicConfig withAccess(TopicAccess access) {
-    return new TopicConfig(policy, messageId, validated, maxDataBytes, access);
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+  }
+
+  public TopicConfig withPolicy(SignaturePolicy policy) {
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+  }
+
+  public TopicConfig withMaxPending(int maxPending) {
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+  }
+
+  public TopicConfig withScore(ScoreParams.Topic score) {
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+  }
+
+  public TopicConfig withPartial(boolean partial) {
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }
 
   /** The message's id in an array of its own; null if there is none, or none that is usable. */
   @Nullable Bytes idOf(GossipMessage message) {
     try {
-      Bytes id = messageId.idOf(message);
-      return id.isEmpty() || id.size() > GossipsubConfig.Limits.MAX_ID_BYTES ? null : id.compact();
+      Bytes id = message.id(messageId);
+      return id.isEmpty() || id.size() > GossipsubConfig.Limits.MAX_ID_BYTES ? null : id;
     } catch (RuntimeException e) {
       return null;
     }

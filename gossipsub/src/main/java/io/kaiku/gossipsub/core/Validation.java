@@ -1,20 +1,19 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Messages that wait for their verdict, bounded in number and bytes, of which one peer takes at
- * most a quarter, or one message.
+ * most a quarter, and one topic half, or one message.
  *
  * <p>A second message with the id of a waiting one but other content waits beside it: before
  * signatures are checked nobody knows which of them is forged, and a forgery must not keep the
@@ -27,20 +26,30 @@ final class Validation {
   private final long maxBytes;
   private final Map<Long, Pending> byTicket = new LinkedHashMap<>();
   private final Map<Bytes, List<Pending>> byId = new HashMap<>();
-  private final Map<PeerId, Share> shares = new HashMap<>();
+
+  /** By PeerId, and by the name of the topic. */
+  private final Map<Object, Share> shares = new HashMap<>();
+
   private long bytes;
   private long lastTicket;
 
-  /** What waits of a peer that sent it first. */
+  /** What waits of a peer that sent it first, or of a topic. */
   private static final class Share {
     private int messages;
     private long bytes;
   }
 
   /** A message that waits, and every peer that sent it meanwhile, the first of them first. */
-  record Pending(long ticket, long sinceMs, Bytes id, GossipMessage message, Set<PeerId> sources) {
+  record Pending(
+      long ticket,
+      long sinceMs,
+      Bytes id,
+      GossipMessage message,
+      Extension.Served served,
+      boolean pulled,
+      List<PeerId> sources) {
     PeerId firstSource() {
-      return sources.iterator().next();
+      return sources.getFirst();
     }
   }
 
@@ -52,7 +61,10 @@ final class Validation {
   /** Whether a message waits already, or another that the peer sent with its id. */
   boolean knows(PeerId from, Bytes id, GossipMessage message) {
     for (Pending variant : byId.getOrDefault(id, List.of())) {
-      if (variant.sources.contains(from) || variant.message.equals(message)) {
+      if (variant.sources.contains(from) && variant.message.topic().equals(message.topic())) {
+        return true;
+      }
+      if (variant.message.equals(message)) {
         variant.sources.add(from);
         return true;
       }
@@ -60,31 +72,32 @@ final class Validation {
     return false;
   }
 
-  /** Lets a message wait, copied out of the frame it came in; null if there is no place for it. */
-  @Nullable Pending add(PeerId from, Bytes id, GossipMessage message, long nowMs) {
+  /** Lets a message wait; null if there is no place for it. */
+  @Nullable Pending add(MessageCache.Entry came, boolean pulled, int maxOfTopic) {
+    PeerId from = came.from;
+    Bytes id = came.id;
+    GossipMessage message = came.message;
     List<Pending> variants = byId.getOrDefault(id, List.of());
     int size = message.encodedSize();
     if (byTicket.size() >= maxMessages
         || bytes + size > maxBytes
         || variants.size() >= MAX_VARIANTS
-        || exceedsShare(from, size)) {
+        || exceeds(from, maxMessages / 4, maxBytes / 4 - size)
+        || exceeds(message.topic(), Math.min(maxOfTopic, maxMessages / 2), maxBytes / 2 - size)) {
       return null;
     }
-    Set<PeerId> sources = new LinkedHashSet<>(2);
+    List<PeerId> sources = new ArrayList<>(2);
     sources.add(from);
-    var pending = new Pending(++lastTicket, nowMs, id, message.detached(), sources);
+    var pending = new Pending(++lastTicket, came.atMs, id, message, came.served, pulled, sources);
     byTicket.put(pending.ticket, pending);
     byId.computeIfAbsent(id, unused -> new ArrayList<>(1)).add(pending);
-    Share share = shares.computeIfAbsent(from, unused -> new Share());
-    share.messages++;
-    share.bytes += size;
-    bytes += size;
+    account(pending, 1);
     return pending;
   }
 
   /** Whether a message with this id waits. */
   boolean waitsFor(Bytes id) {
-    return byId.containsKey(id);
+    return !byId.isEmpty() && byId.containsKey(id);
   }
 
   /** Ends the waiting of one message; null if it waits no longer. */
@@ -113,26 +126,30 @@ final class Validation {
     return bytes;
   }
 
-  private boolean exceedsShare(PeerId peer, int size) {
-    Share share = shares.get(peer);
-    return share != null
-        && (share.messages >= maxMessages / 4 || share.bytes + size > maxBytes / 4);
+  private boolean exceeds(Object whose, int messages, long bytesBefore) {
+    Share share = shares.get(whose);
+    return share != null && (share.messages >= messages || share.bytes > bytesBefore);
+  }
+
+  private void account(Pending pending, int sign) {
+    int size = sign * pending.message.encodedSize();
+    bytes += size;
+    for (Object whose : List.of(pending.firstSource(), pending.message.topic())) {
+      Share share = shares.computeIfAbsent(whose, unused -> new Share());
+      share.messages += sign;
+      share.bytes += size;
+      if (share.messages == 0) {
+        shares.remove(whose);
+      }
+    }
   }
 
   private void forget(Pending pending) {
-    int size = pending.message.encodedSize();
-    bytes -= size;
-    shares.computeIfPresent(
-        pending.firstSource(),
-        (peer, share) -> {
-          share.messages--;
-          share.bytes -= size;
-          return share.messages == 0 ? null : share;
-        });
+    account(pending, -1);
     byId.computeIfPresent(
         pending.id,
         (id, variants) -> {
-          variants.remove(pending);
+          variants.removeIf(variant -> variant.ticket == pending.ticket);
           return variants.isEmpty() ? null : variants;
         });
   }

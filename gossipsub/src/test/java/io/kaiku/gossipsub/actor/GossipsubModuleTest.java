@@ -74,7 +74,11 @@ class GossipsubModuleTest {
     assertThat(awaitMesh(pair[0], "t", 1))
         .isEqualTo(
             new TopicState(
-                "t", true, List.of(pair[1].handle().id()), List.of(pair[1].handle().id())));
+                "t",
+                true,
+                List.of(pair[1].handle().id()),
+                List.of(pair[1].handle().id()),
+                List.of()));
     Published published = publish(pair[0], "t", "hello");
 
     assertThat(published.received()).containsExactly(pair[1].handle().id());

@@ -9,6 +9,7 @@ import io.kaiku.gossipsub.core.GossipsubConfig;
 import io.kaiku.gossipsub.core.Specs;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -43,7 +44,8 @@ class GossipsubSettingsTest {
                 "topic { signature-policy = strict-no-sign, max-data-bytes = 1000 }")
             .router();
     assertThat(router.mesh()).isEqualTo(new GossipsubConfig.MeshParams(8, 5, 9, 3, 1));
-    assertThat(router.gossip()).isEqualTo(new GossipsubConfig.GossipParams(false, 1, 0.5, 7, 4));
+    assertThat(router.gossip())
+        .isEqualTo(new GossipsubConfig.GossipParams(false, 1, 0.5, 7, 4, 1_024, 2, true));
     assertThat(router.timing())
         .isEqualTo(new GossipsubConfig.Timing(700, 2_000, 3_000, 5_000, 4_000));
     assertThat(router.limits().peer()).isEqualTo(new GossipsubConfig.PerPeer(3, 4, 5, 6, 7));
@@ -52,7 +54,12 @@ class GossipsubSettingsTest {
     assertThat(router.limits().maxCacheBytes()).isEqualTo(65_537);
     assertThat(router.limits().maxSeen()).isEqualTo(101);
     assertThat(router.topicDefaults().policy()).isEqualTo(SignaturePolicy.STRICT_NO_SIGN);
-    assertThat(router.topicDefaults()).isEqualTo(TopicConfig.unsigned().withMaxDataBytes(1_000));
+    assertThat(router.topicDefaults())
+        .isEqualTo(
+            TopicConfig.unsigned()
+                .withMaxDataBytes(1_000)
+                .withMaxPending(8_192)
+                .withScore(router.score().topic()));
   }
 
   @Test
@@ -63,12 +70,26 @@ class GossipsubSettingsTest {
             "publish { max-waiting = 7, max-waiting-bytes = 65537 }");
     assertThat(settings)
         .isEqualTo(
-            new GossipsubSettings(settings.router(), settings.maxRpcBytes(), 7, 65_537, 3, 9));
+            new GossipsubSettings(
+                settings.router(),
+                settings.maxRpcBytes(),
+                7,
+                65_537,
+                3,
+                9,
+                List.of(),
+                false,
+                settings.topic()));
     assertThat(with().verifiers()).isBetween(1, 8);
   }
 
   @ParameterizedTest
   @CsvSource({
+    "topic.signature-policy = hop-by-hop, network-key-file",
+    "topic.message-id = hash, content",
+    "score.behaviour.weight = 1, weights <= 0",
+    "topic.score.first-deliveries.decay = 2, decay <= 1",
+    "direct.0 = /ip4/1.2.3.4/tcp/1, /p2p/",
     "mesh.d = 3, dLow <= d",
     "timing.prune-backoff = 2h, 1 h",
     "topic.signature-policy = lax, strict-no-sign",

@@ -45,7 +45,8 @@ class JudgingTest {
             }));
     return new Judging(
         settings,
-        new PubSub(settings, manual.tools(), Runnable::run),
+        new PubSub(
+            settings, Identity.ed25519(Bytes.wrap(new byte[32])), manual.tools(), Runnable::run),
         manual.tools(),
         tasks::add,
         new Children(router.getFirst(), 10),

@@ -33,12 +33,12 @@ class BackoffsTest {
   void endsAtItsEndWhateverTheOriginOfTime(long nowMs) {
     var backoffs = new Backoffs(1_000);
     backoffs.begin("t", PEER, 60_000, nowMs);
-    assertThat(backoffs.forbidsTheirGraft("t", PEER, nowMs + 59_999)).isTrue();
-    assertThat(backoffs.forbidsTheirGraft("t", PEER, nowMs + 60_000)).isFalse();
+    assertThat(backoffs.running("t", PEER, nowMs + 59_999)).isNotNull();
+    assertThat(backoffs.running("t", PEER, nowMs + 60_000)).isNull();
     assertThat(backoffs.forbidsOurGraft("t", PEER, nowMs + 60_999)).isTrue();
     assertThat(backoffs.forbidsOurGraft("t", PEER, nowMs + 61_000)).isFalse();
-    assertThat(backoffs.forbidsTheirGraft("u", PEER, nowMs)).isFalse();
-    assertThat(backoffs.forbidsTheirGraft("t", SimPeer.numbered(2), nowMs)).isFalse();
+    assertThat(backoffs.running("u", PEER, nowMs)).isNull();
+    assertThat(backoffs.running("t", SimPeer.numbered(2), nowMs)).isNull();
   }
 
   @Test
@@ -46,9 +46,9 @@ class BackoffsTest {
     var backoffs = new Backoffs(0);
     backoffs.begin("t", PEER, 60_000, 0);
     backoffs.begin("t", PEER, 10_000, 1_000);
-    assertThat(backoffs.forbidsTheirGraft("t", PEER, 59_000)).isTrue();
+    assertThat(backoffs.running("t", PEER, 59_000)).isNotNull();
     backoffs.begin("t", PEER, 60_000, 30_000);
-    assertThat(backoffs.forbidsTheirGraft("t", PEER, 89_999)).isTrue();
+    assertThat(backoffs.running("t", PEER, 89_999)).isNotNull();
     assertThat(backoffs.size()).isEqualTo(1);
   }
 
@@ -70,9 +70,8 @@ class BackoffsTest {
     for (int i = 0; i < 2 * Backoffs.MAX_ENTRIES; i++) {
       backoffs.begin("t", SimPeer.numbered(i), 60_000, i);
       assertThat(backoffs.size()).isLessThanOrEqualTo(Backoffs.MAX_ENTRIES);
-      assertThat(backoffs.forbidsTheirGraft("t", SimPeer.numbered(i), i)).isTrue();
+      assertThat(backoffs.running("t", SimPeer.numbered(i), i)).isNotNull();
     }
-    assertThat(backoffs.forbidsTheirGraft("t", SimPeer.numbered(0), 2 * Backoffs.MAX_ENTRIES))
-        .isFalse();
+    assertThat(backoffs.running("t", SimPeer.numbered(0), 2 * Backoffs.MAX_ENTRIES)).isNull();
   }
 }

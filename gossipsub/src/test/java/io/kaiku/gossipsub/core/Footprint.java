@@ -34,7 +34,7 @@ record Footprint(
         context.validation.bytes(),
         context.cache.size(),
         context.cache.bytes(),
-        router.gossip.promises.size(),
+        router.repair.size(),
         router.mesh.backoffs.size());
   }
 }

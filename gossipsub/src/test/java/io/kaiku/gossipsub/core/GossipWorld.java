@@ -36,6 +36,7 @@ final class GossipWorld {
   long unheard;
   private final GossipsubConfig config;
   private final Map<Bytes, Long> publishedMs = new LinkedHashMap<>();
+  private final Map<PeerId, MessageAuthor> authors = new LinkedHashMap<>();
   private long published;
 
   /** What honest peers refuse of one another when messages cross or are lost. */
@@ -63,7 +64,14 @@ final class GossipWorld {
 
   void publish(int peer) {
     Bytes data = Bytes.utf8("message " + published);
-    net.command(net.peer(peer), new Publish(published++, TOPIC, data, false, false));
+    net.command(
+        net.peer(peer),
+        new Publish(
+            published++,
+            authors
+                .computeIfAbsent(net.peer(peer).id(), GossipWorld::author)
+                .write(TOPIC, data, config.topicDefaults().policy(), false),
+            false));
   }
 
   Gossipsub router(int peer) {
@@ -109,7 +117,7 @@ final class GossipWorld {
 
   private Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> spawn(
       PeerId self, RandomGenerator random) {
-    var router = new Gossipsub(self, config, author(self), PeerScore.neutral(), random);
+    var router = new Gossipsub(self, config, new TestLinks(), random);
     routers.put(self, router);
     return router;
   }
@@ -156,7 +164,7 @@ final class GossipWorld {
         deliveries.put(id, reached);
         publishedMs.put(id, nowMs);
       }
-      case GossipsubEvent.Refused(var from, var why, var count) -> {
+      case GossipsubEvent.Refused(var from, var why, var count, var topic) -> {
         if (!EXPECTED.contains(why)) {
           throw new AssertionError(peer + " refused " + count + " of " + from + ": " + why);
         }
@@ -164,7 +172,7 @@ final class GossipWorld {
       }
       case GossipsubEvent.PublishRefused refused -> throw new AssertionError(refused);
       case GossipsubEvent.TopicChanged ignored -> {}
-      case GossipsubEvent.PeersExchanged exchanged -> throw new AssertionError(exchanged);
+      default -> throw new AssertionError(event);
     }
   }
 }

@@ -7,7 +7,7 @@ import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
-import io.kaiku.gossipsub.core.PeerScore.Thresholds;
+import io.kaiku.gossipsub.core.ScoreParams.Thresholds;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,11 +23,13 @@ class GossipsubConfigTest {
         wrong("dOut <= d / 2", () -> new MeshParams(6, 5, 12, 4, 4)),
         wrong("dScore <= d", () -> new MeshParams(6, 4, 12, 7, 2)),
         wrong("dHigh <= 1000", () -> new MeshParams(6, 4, 1_001, 4, 2)),
-        wrong("0 <= dLazy", () -> new GossipParams(true, -1, 0.25, 5, 3)),
-        wrong("factor <= 1", () -> new GossipParams(true, 6, 1.25, 5, 3)),
-        wrong("0 <= factor", () -> new GossipParams(true, 6, Double.NaN, 5, 3)),
-        wrong("historyGossip <= historyLength", () -> new GossipParams(true, 6, 0.25, 3, 5)),
-        wrong("1 <= historyGossip", () -> new GossipParams(true, 6, 0.25, 3, 0)),
+        wrong("0 <= dLazy", () -> new GossipParams(true, -1, 0.25, 5, 3, 1_024, 2, true)),
+        wrong("factor <= 1", () -> new GossipParams(true, 6, 1.25, 5, 3, 1_024, 2, true)),
+        wrong("0 <= factor", () -> new GossipParams(true, 6, Double.NaN, 5, 3, 1_024, 2, true)),
+        wrong(
+            "historyGossip <= historyLength",
+            () -> new GossipParams(true, 6, 0.25, 3, 5, 1_024, 2, true)),
+        wrong("1 <= historyGossip", () -> new GossipParams(true, 6, 0.25, 3, 0, 1_024, 2, true)),
         wrong("1 <= heartbeatMs", () -> new Timing(0, 1, 1, 1_000, 1_000)),
         wrong("fanoutTtlMs", () -> new Timing(1_000, 999, 120_000, 60_000, 10_000)),
         wrong("seenTtlMs", () -> new Timing(1_000, 60_000, 999, 60_000, 10_000)),
@@ -42,8 +44,8 @@ class GossipsubConfigTest {
         wrong("maxIds", () -> new PerPeer(10_000, 512, 10, 0, 3)),
         wrong("maxRetransmissions", () -> new PerPeer(10_000, 512, 10, 5_000, 0)),
         wrong("maxDataBytes", () -> TopicConfig.signed().withMaxDataBytes(0)),
-        wrong("gossip <= 0", () -> new Thresholds(1, 0, 0, 0)),
-        wrong("graylist <= publish", () -> new Thresholds(-1, -2, -1, 0)));
+        wrong("gossip <= 0", () -> new Thresholds(1, 0, 0, 0, 0)),
+        wrong("graylist <= publish", () -> new Thresholds(-1, -2, -1, 0, 0)));
   }
 
   private static Limits pending(int messages, long bytes) {

@@ -11,7 +11,6 @@ import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static io.kaiku.gossipsub.core.TestRouter.unsub;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.GossipsubEvent.PeersExchanged;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
@@ -33,7 +32,7 @@ class GossipsubGossipTest {
   private final TestRouter router = new TestRouter(UNSIGNED);
 
   private Bytes publish(String data) {
-    router.does(new Publish(1, "t", Bytes.utf8(data), false, false));
+    router.publishes(1, "t", Bytes.utf8(data));
     return router.events(Published.class).getFirst().id();
   }
 

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.gossipsub.core.GossipsubCommand.Company;
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
 import io.kaiku.gossipsub.core.GossipsubCommand.Judge;
-import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
@@ -68,6 +67,16 @@ class GossipsubMessageTest {
   }
 
   @Test
+  void whatWaitsHoldsNoFrame() throws Exception {
+    Bytes body = signedBy(9, "t", "a").encoded();
+    Bytes frame = Bytes.wrap(new byte[100_000]).concat(body);
+    router.joins("t").up(1);
+
+    assertThat(offered(1, GossipMessage.decode(frame.slice(100_000))).message().data().array())
+        .hasSize(body.size());
+  }
+
+  @Test
   void nobodyWhoHasAMessageIsGivenIt() {
     router.joins("t").withPeers("t", 1, 4);
     GossipMessage message = signedBy(3, "t", "hi");
@@ -88,7 +97,7 @@ class GossipsubMessageTest {
     router.beats(130).receives(2, carrying(message));
     assertThat(router.events(Validate.class)).isEmpty();
     router.beats(10).receives(2, carrying(message));
-    assertThat(router.events(Validate.class)).hasSize(1);
+    assertThat(router.refused(Refusal.REPLAYED)).as("GS11").isEqualTo(1);
   }
 
   @ParameterizedTest
@@ -246,7 +255,7 @@ class GossipsubMessageTest {
 
   @Test
   void ourMessageGoesToEveryPeerOfTheTopic() {
-    router.joins("t").withPeers("t", 1, 20).up(21).does(publish(5, "t", DATA));
+    router.joins("t").withPeers("t", 1, 20).up(21).publishes(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
     assertThat(published.topic()).isEqualTo("t");
@@ -264,7 +273,7 @@ class GossipsubMessageTest {
 
   @Test
   void withoutFloodPublishingItGoesToTheMesh() {
-    meshOnly.joins("t").withPeers("t", 1, 20).does(publish(5, "t", DATA));
+    meshOnly.joins("t").withPeers("t", 1, 20).publishes(5, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers())
         .hasSize(4)
         .containsExactlyInAnyOrderElementsOf(meshOnly.gossipsub.meshOf("t"));
@@ -272,12 +281,12 @@ class GossipsubMessageTest {
 
   @Test
   void withoutFloodPublishingAndMembershipItGoesToTheSameFewForAWhile() {
-    meshOnly.withPeers("t", 1, 20).does(publish(1, "t", DATA));
+    meshOnly.withPeers("t", 1, 20).publishes(1, "t", DATA);
     var first = meshOnly.events(Published.class).getFirst().peers();
     assertThat(first).hasSize(6);
-    meshOnly.beats(59).does(publish(2, "t", DATA));
+    meshOnly.beats(59).publishes(2, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers()).isEqualTo(first);
-    meshOnly.down(first.getFirst().bytes().beInt(34)).does(publish(3, "t", DATA));
+    meshOnly.down(first.getFirst().bytes().beInt(34)).publishes(3, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers())
         .hasSize(6)
         .doesNotContain(first.getFirst())
@@ -288,15 +297,15 @@ class GossipsubMessageTest {
 
   @Test
   void aFanoutThatIsNotUsedIsForgotten() {
-    meshOnly.withPeers("t", 1, 60).does(publish(1, "t", DATA));
+    meshOnly.withPeers("t", 1, 60).publishes(1, "t", DATA);
     var first = meshOnly.events(Published.class).getFirst().peers();
-    meshOnly.beats(61).does(publish(2, "t", DATA));
+    meshOnly.beats(61).publishes(2, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers()).isNotEqualTo(first);
   }
 
   @Test
   void whatNobodyElseIsThereForIsHeardHereAndAnsweredAtOnce() {
-    router.joins("t").does(publish(5, "t", DATA));
+    router.joins("t").publishes(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
     assertThat(published.peers()).isEmpty();
@@ -308,7 +317,7 @@ class GossipsubMessageTest {
 
   @Test
   void theFirstPeerOfATopicIsGivenWhatNobodyHasHeardInItsOrder() {
-    router.does(publish(5, "t", DATA)).does(publish(6, "t", Bytes.utf8("second")));
+    router.publishes(5, "t", DATA).publishes(6, "t", Bytes.utf8("second"));
 
     router.up(1).receives(1, sub("t"));
 
@@ -323,38 +332,38 @@ class GossipsubMessageTest {
 
   @Test
   void whatNobodyHasHeardIsNotKeptForLong() {
-    router.does(publish(5, "t", DATA)).beats(11).up(1).receives(1, sub("t"));
+    router.publishes(5, "t", DATA).beats(11).up(1).receives(1, sub("t"));
     assertThat(router.sentTo(1)).isEmpty();
   }
 
   @Test
   void theFirstPublishToATopicWaitsForWhoHasJustSubscribed() {
-    router.does(new GossipsubCommand.Expect(Company.SOMEBODY)).does(publish(5, "t", DATA));
+    router.does(new GossipsubCommand.Expect(Company.SOMEBODY)).publishes(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
     assertThat(router.beats().events(Published.class).getFirst().peers()).isEmpty();
-    assertThat(router.does(publish(6, "t", DATA)).events(Published.class)).hasSize(1);
+    assertThat(router.publishes(6, "t", DATA).events(Published.class)).hasSize(1);
   }
 
   @Test
   void whileFurtherPeersAreExpectedTheAnswerWaitsForThem() {
-    router.does(new GossipsubCommand.Expect(Company.NETWORK)).does(publish(5, "t", DATA));
+    router.does(new GossipsubCommand.Expect(Company.NETWORK)).publishes(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
     router.up(1).receives(1, sub("t"));
     assertThat(router.events(Published.class).getFirst().peers()).hasSize(1);
 
-    router.does(publish(6, "u", DATA));
+    router.publishes(6, "u", DATA);
     assertThat(router.events(Published.class)).isEmpty();
     router.does(new GossipsubCommand.Expect(Company.NOBODY));
     assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
 
-    router.does(new GossipsubCommand.Expect(Company.NETWORK)).does(publish(7, "v", DATA)).beats(10);
+    router.does(new GossipsubCommand.Expect(Company.NETWORK)).publishes(7, "v", DATA).beats(10);
     assertThat(router.events(Published.class)).isEmpty();
     assertThat(router.beats().events(Published.class).getFirst().token()).isEqualTo(7);
   }
 
   @Test
   void aMessageWhosePeersWentBeforeTheyHadItIsSentAgain() {
-    router.joins("t").withPeers("t", 1, 1).does(publish(5, "t", DATA));
+    router.joins("t").withPeers("t", 1, 1).publishes(5, "t", DATA);
     Bytes id = router.events(Published.class).getFirst().id();
     router.down(1).does(new GossipsubCommand.Resend(5, "t", id));
     assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
@@ -367,16 +376,16 @@ class GossipsubMessageTest {
   void whatCannotBePublishedIsRefusedWithARemedy() {
     router.does(new Configure("t", TopicConfig.unsigned().withMaxDataBytes(10)));
     router.joins("t").withPeers("t", 1, 1);
-    router.does(publish(1, "t", Bytes.wrap(new byte[11])));
+    router.publishes(1, "t", Bytes.wrap(new byte[11]));
     assertThat(router.events(PublishRefused.class).getFirst().remedy())
         .contains("11 bytes")
         .contains("max-data-bytes");
-    router.does(publish(3, "t", DATA));
+    router.publishes(3, "t", DATA);
     assertThat(router.events(Published.class)).hasSize(1);
-    router.does(publish(4, "t", DATA));
+    router.publishes(4, "t", DATA);
     assertThat(router.events(PublishRefused.class).getFirst().remedy()).contains("same id");
     identifiedBy("no id", unused -> Bytes.EMPTY);
-    router.withPeers("no id", 2, 2).does(publish(5, "no id", DATA));
+    router.withPeers("no id", 2, 2).publishes(5, "no id", DATA);
     assertThat(router.events(PublishRefused.class).getFirst().remedy()).contains("id function");
   }
 
@@ -385,9 +394,5 @@ class GossipsubMessageTest {
     router.joins("t").receives(1, graft("t"));
     assertThat(router.refused(Refusal.UNKNOWN_PEER)).isEqualTo(1);
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
-  }
-
-  private static Publish publish(long token, String topic, Bytes data) {
-    return new Publish(token, topic, data, false, false);
   }
 }

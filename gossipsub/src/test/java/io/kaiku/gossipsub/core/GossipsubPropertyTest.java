@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
 import io.kaiku.gossipsub.core.GossipsubCommand.Judge;
-import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.GossipsubCommand.Subscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
 import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
@@ -37,7 +37,7 @@ class GossipsubPropertyTest {
   private static final int TOPICS = 12;
   private static final Limits LIMITS =
       new Limits(new PerPeer(5, 64, 3, 40, 3), 8, 65_536, 65_536, 100, 999);
-  private static final GossipsubConfig CONFIG = Specs.with(LIMITS, TopicConfig.signed());
+  private static final GossipsubConfig CONFIG = Specs.with(LIMITS, TopicConfig.signed()).in("dc 0");
 
   private static final class Chaos {
     final SplittableRandom random;
@@ -53,14 +53,15 @@ class GossipsubPropertyTest {
     }
 
     void step() {
-      switch (random.nextInt(12)) {
+      switch (random.nextInt(15)) {
         case 0 -> up();
         case 1 -> down();
         case 2 -> join();
         case 3 -> leave();
-        case 4 -> router.does(new Publish(1, topic(), data(), false, false));
+        case 4 -> router.publishes(1, topic(), data());
         case 5, 6 -> judge();
         case 7 -> beat();
+        case 8 -> router.repairs();
         default -> router.receives(random.nextInt(PEERS), rpc());
       }
       check();
@@ -70,7 +71,8 @@ class GossipsubPropertyTest {
       int peer = random.nextInt(PEERS);
       up.add(peer);
       Direction direction = random.nextBoolean() ? Direction.INBOUND : Direction.OUTBOUND;
-      router.up(peer, direction, random.nextBoolean() ? "/meshsub/1.1.0" : "/meshsub/1.0.0");
+      router.up(
+          peer, direction, Gossipsub.PROTOCOLS.get(random.nextInt(Gossipsub.PROTOCOLS.size())));
     }
 
     private void down() {
@@ -119,7 +121,25 @@ class GossipsubPropertyTest {
     }
 
     private Rpc rpc() {
-      return switch (random.nextInt(4)) {
+      return switch (random.nextInt(9)) {
+        case 4 -> Rpc.declining(some(100, i -> id()));
+        case 5 ->
+            Gossipsub.hello(Gossipsub.PROTOCOLS.getFirst(), "dc " + random.nextInt(3))
+                .orElseThrow();
+        case 6 ->
+            Rpc.extended(
+                Rpc.Priority.CONTROL,
+                List.of(
+                    new Extension.Feed(
+                        topic(), List.of(Extension.Push.values()).get(random.nextInt(3))),
+                    new Extension.Reached(id(), "dc 1"),
+                    new Extension.Partial(topic(), id(), id(), id())));
+        case 7 ->
+            Rpc.carrying(
+                message(),
+                id(),
+                Rpc.Priority.FORWARD,
+                Extension.Served.NOBODY.and(some(10, i -> random.nextInt(PEERS))));
         case 0 ->
             Rpc.control(
                 some(10, i -> new Subscription(topic(), random.nextBoolean())),
@@ -180,7 +200,7 @@ class GossipsubPropertyTest {
       assertThat(footprint.pending()).isLessThanOrEqualTo(8);
       assertThat(footprint.pendingBytes()).isLessThanOrEqualTo(65_536);
       assertThat(footprint.cachedBytes()).isLessThanOrEqualTo(65_536);
-      assertThat(footprint.promises()).isLessThanOrEqualTo(Promises.MAX_MESSAGES);
+      assertThat(footprint.promises()).isLessThanOrEqualTo(Repair.MAX_MESSAGES);
       assertThat(footprint.backoffs()).isLessThanOrEqualTo(Backoffs.MAX_ENTRIES);
     }
 

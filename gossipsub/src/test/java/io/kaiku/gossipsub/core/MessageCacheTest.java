@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -10,7 +11,6 @@ import org.junit.jupiter.api.Test;
 
 class MessageCacheTest {
   private static final PeerId PEER = SimPeer.numbered(1);
-  private static final PeerId OTHER = SimPeer.numbered(2);
 
   private static Bytes id(int number) {
     return Bytes.utf8("id " + number);
@@ -22,69 +22,71 @@ class MessageCacheTest {
 
   @Test
   void keepsMessagesForItsWindowsAndTellsOfTheNewest() {
-    var cache = new MessageCache(5, 1_000_000, 3);
+    var cache = new MessageCache(5, 1_000_000);
     for (int beat = 0; beat < 8; beat++) {
-      cache.put(id(beat), message(beat % 2 == 0 ? "even" : "odd", beat, 10));
+      cache.put(entry(id(beat), message(beat % 2 == 0 ? "even" : "odd", beat, 10)));
       cache.shift();
     }
-    cache.put(id(8), message("even", 8, 10));
-    assertThat(cache.ids(3)).containsOnlyKeys("even", "odd");
-    assertThat(cache.ids(3).get("even")).containsExactly(id(8), id(6));
-    assertThat(cache.ids(3).get("odd")).containsExactly(id(7));
-    assertThat(cache.ids("even", 3)).containsExactly(id(8), id(6));
-    assertThat(cache.ids("other", 3)).isEmpty();
+    cache.put(entry(id(8), message("even", 8, 10)));
+    assertThat(cache.recent(3)).containsOnlyKeys("even", "odd");
+    assertThat(cache.recent(3).get("even").ids).containsExactly(id(6), id(8));
+    assertThat(cache.recent(3).get("even").newest(2)).containsExactly(id(8));
     assertThat(cache.size()).isEqualTo(5);
-    assertThat(cache.handTo(PEER, id(3))).isNull();
-    assertThat(cache.handTo(PEER, id(4))).isEqualTo(message("even", 4, 10));
+    assertThat(cache.get(id(3))).isNull();
+    assertThat(cache.get(id(4)).message).isEqualTo(message("even", 4, 10));
   }
 
-  /** GS4: the same message again and again. */
   @Test
-  void handsAMessageToAPeerThreeTimes() {
-    var cache = new MessageCache(5, 1_000_000, 3);
-    cache.put(id(1), message("t", 1, 10));
-    for (int time = 1; time <= 1_000; time++) {
-      assertThat(cache.handTo(PEER, id(1)) != null).isEqualTo(time <= 3);
-    }
-    assertThat(cache.handTo(OTHER, id(1))).isNotNull();
+  void equalIdsOfTwoTopicsAreTwoMessages() {
+    var cache = new MessageCache(2, 1_000_000);
+    cache.put(entry(id(1), message("t", 1, 10)));
+    cache.shift();
+    cache.put(entry(id(1), message("u", 1, 10)));
+    cache.shift();
+
+    assertThat(cache.get("t", id(1))).isNull();
+    assertThat(cache.get("u", id(1))).isNotNull();
+  }
+
+  private static MessageCache.Entry entry(Bytes id, GossipMessage message) {
+    return new MessageCache.Entry(id, message, PEER, Extension.Served.NOBODY, 0);
   }
 
   @Test
   void isBoundedInBytesAndDropsTheOldestFirst() {
-    var cache = new MessageCache(5, 100_000, 3);
+    var cache = new MessageCache(5, 100_000);
     for (int i = 0; i < 1_000; i++) {
-      cache.put(id(i), message("t", i, 1_000));
+      cache.put(entry(id(i), message("t", i, 1_000)));
       assertThat(cache.bytes()).isLessThanOrEqualTo(100_000);
-      assertThat(cache.handTo(PEER, id(i))).isNotNull();
+      assertThat(cache.get(id(i))).isNotNull();
       if (i % 50 == 0) {
         cache.shift();
       }
     }
     assertThat(cache.size()).isBetween(70, 90);
-    assertThat(cache.handTo(PEER, id(999 - 60))).isNotNull();
-    assertThat(cache.handTo(PEER, id(0))).isNull();
+    assertThat(cache.get(id(999 - 60))).isNotNull();
+    assertThat(cache.get(id(0))).isNull();
   }
 
   @Test
   void aMessageLargerThanTheCacheIsNotKept() {
-    var cache = new MessageCache(5, 70_000, 3);
-    cache.put(id(1), message("t", 1, 10));
-    cache.put(id(2), message("t", 2, 80_000));
-    assertThat(cache.handTo(PEER, id(2))).isNull();
-    assertThat(cache.handTo(PEER, id(1))).isNotNull();
+    var cache = new MessageCache(5, 70_000);
+    cache.put(entry(id(1), message("t", 1, 10)));
+    cache.put(entry(id(2), message("t", 2, 80_000)));
+    assertThat(cache.get(id(2))).isNull();
+    assertThat(cache.get(id(1))).isNotNull();
   }
 
   @Test
   void anEmptyCacheCostsNothing() {
-    var cache = new MessageCache(5, 70_000, 3);
-    cache.put(id(1), message("t", 1, 10));
-    cache.put(id(1), message("t", 1, 10));
+    var cache = new MessageCache(5, 70_000);
+    cache.put(entry(id(1), message("t", 1, 10)));
     assertThat(cache.size()).isEqualTo(1);
     for (int i = 0; i < 5; i++) {
       cache.shift();
     }
     assertThat(cache.size()).isZero();
     assertThat(cache.bytes()).isZero();
-    assertThat(cache.ids(3)).isEmpty();
+    assertThat(cache.recent(3)).isEmpty();
   }
 }

@@ -18,8 +18,8 @@ class OtherTopicsTest {
       new PeerLink(Direction.INBOUND, "/meshsub/1.1.0", false, Multiaddr.of("/memory/1"));
 
   private final PeerTable peers = new PeerTable();
-  private final Neighbour one = peers.up(SimPeer.numbered(1), LINK);
-  private final Neighbour two = peers.up(SimPeer.numbered(2), LINK);
+  private final Neighbour one = peers.up(SimPeer.numbered(1), LINK, false, new Scores.Account());
+  private final Neighbour two = peers.up(SimPeer.numbered(2), LINK, false, new Scores.Account());
 
   @Test
   void thePeersOfATopicAreFoundWhenItIsTaken() {
@@ -29,11 +29,11 @@ class OtherTopicsTest {
     topics.add(two, "a");
     topics.add(two, "b");
     topics.remove(two, "c");
-    assertThat(peers.ids(topics.of("a", peers.all()))).containsExactly(one.id, two.id);
-    assertThat(peers.ids(topics.take("b", peers.all()))).containsExactly(two.id);
+    assertThat(peers.of(topics.of("a", peers.all()), peer -> true)).containsExactly(one, two);
+    assertThat(peers.of(topics.take("b", peers.all()), peer -> true)).containsExactly(two);
     assertThat(topics.of("b", peers.all()).isEmpty()).isTrue();
     topics.forget(one);
-    assertThat(peers.ids(topics.of("a", peers.all()))).containsExactly(two.id);
+    assertThat(peers.of(topics.of("a", peers.all()), peer -> true)).containsExactly(two);
     topics.remove(two, "a");
     assertThat(topics.bytes()).isZero();
   }

@@ -25,7 +25,7 @@ class SeenCacheTest {
 
   private static void agreesWithAMap(long seed) {
     var random = new SplittableRandom(seed);
-    var seen = new SeenCache(TTL_MS, 1_000_000);
+    var seen = new SeenCache(TTL_MS, 1_000_000, 7);
     Map<Bytes, Long> model = new LinkedHashMap<>();
     long nowMs = random.nextLong() >> 8;
     for (int i = 0; i < 3_000; i++) {
@@ -46,7 +46,7 @@ class SeenCacheTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 5, 100, 1_234})
   void aFloodTakesTheOldestOnly(int max) {
-    var seen = new SeenCache(TTL_MS, max);
+    var seen = new SeenCache(TTL_MS, max, 7);
     for (int i = 0; i < 10_000; i++) {
       assertThat(seen.add(id(i), i / 100)).isTrue();
       assertThat(seen.contains(id(i))).isTrue();
@@ -59,7 +59,7 @@ class SeenCacheTest {
 
   @Test
   void whatIsForgottenTakesNoRoom() {
-    var seen = new SeenCache(TTL_MS, 1_000);
+    var seen = new SeenCache(TTL_MS, 1_000, 7);
     for (int i = 0; i < 1_000; i++) {
       seen.add(id(i), 0);
     }

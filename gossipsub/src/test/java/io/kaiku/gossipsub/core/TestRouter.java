@@ -1,5 +1,8 @@
 package io.kaiku.gossipsub.core;
 
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -22,6 +25,8 @@ import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** One router whose neighbours are played by the test, and the effects of what it was last told. */
@@ -30,18 +35,25 @@ final class TestRouter {
 
   final Gossipsub gossipsub;
   final List<Out<Rpc, GossipsubTimer, GossipsubEvent>> effects = new ArrayList<>();
+  final TestLinks links = new TestLinks();
   long nowMs = 1_000_000;
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox = new Outbox<>();
   private final MessageAuthor author = GossipWorld.author(SELF);
   private final GossipsubConfig config;
 
-  TestRouter(GossipsubConfig config) {
-    this(config, PeerScore.neutral());
+  /** With these keys of {@code kaiku.gossipsub}; it has joined the topic {@code t}. */
+  static TestRouter with(String settings, String dataCentre) {
+    Config all =
+        ConfigFactory.parseString(settings)
+            .withFallback(ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"))
+            .resolve();
+    return new TestRouter(GossipsubSettings.parse(all, dataCentre, false).router()).joins("t");
   }
 
-  TestRouter(GossipsubConfig config, PeerScore score) {
+  TestRouter(GossipsubConfig config) {
+
     this.config = config;
-    this.gossipsub = new Gossipsub(SELF, config, author, score, new SplittableRandom(1));
+    this.gossipsub = new Gossipsub(SELF, config, links, new SplittableRandom(1));
   }
 
   /** The peer with this number. */
@@ -51,6 +63,63 @@ final class TestRouter {
 
   TestRouter does(GossipsubCommand command) {
     return handle(new In.Do<>(command));
+  }
+
+  TestRouter publishes(long token, String topic, Bytes data) {
+    var policy = gossipsub.context.topics.configOf(topic).policy();
+    return does(
+        new GossipsubCommand.Publish(token, author.write(topic, data, policy, false), false));
+  }
+
+  TestRouter rates(int peer, double score) {
+    return does(new GossipsubCommand.Rate(peer(peer), score));
+  }
+
+  Score scoreOf(int peer) {
+    return gossipsub.context.scores.explain(gossipsub.context.peers.get(peer(peer)));
+  }
+
+  /** A peer sends an RPC, and its message, if one waits, gets this verdict. */
+  TestRouter judges(int from, Rpc rpc, GossipsubCommand.Verdict verdict) {
+    receives(from, rpc)
+        .events(GossipsubEvent.Validate.class)
+        .forEach(asked -> does(new GossipsubCommand.Judge(asked.ticket(), verdict)));
+    return this;
+  }
+
+  /** Kaiku peers of a data centre come up and subscribe to the topic. */
+  TestRouter withKaiku(String topic, String dataCentre, int first, int last) {
+    String ours = Gossipsub.PROTOCOLS.getFirst();
+    IntStream.rangeClosed(first, last)
+        .forEach(
+            peer ->
+                up(peer, Direction.INBOUND, ours)
+                    .receives(peer, Gossipsub.hello(ours, dataCentre).orElseThrow())
+                    .receives(peer, sub(topic)));
+    return this;
+  }
+
+  /** A fifth of a heartbeat passes. */
+  TestRouter repairs() {
+    nowMs += config.timing().heartbeatMs() / 5;
+    return handle(new In.Fired<>(GossipsubTimer.REPAIR));
+  }
+
+  /** The numbers of those who were sent such an RPC. */
+  List<Integer> sent(Predicate<Rpc> which) {
+    return addressees().stream()
+        .map(peer -> peer.bytes().beInt(34))
+        .distinct()
+        .filter(peer -> sentTo(peer).stream().anyMatch(which))
+        .toList();
+  }
+
+  List<Integer> told(Function<Control, List<?>> part) {
+    return sent(rpc -> !part.apply(rpc.control()).isEmpty());
+  }
+
+  List<Integer> pushed() {
+    return sent(rpc -> !rpc.messages().isEmpty());
   }
 
   TestRouter joins(String topic) {

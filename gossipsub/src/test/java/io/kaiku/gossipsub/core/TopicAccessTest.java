@@ -12,7 +12,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
-import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.GossipsubEvent.PublishRefused;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
@@ -65,7 +64,7 @@ class TopicAccessTest {
     assertThat(router.addressees()).isEmpty();
     assertThat(router.gossipsub.meshOf("t")).doesNotContain(peer(4));
 
-    router.does(new Publish(1, "t", DATA, false, false));
+    router.publishes(1, "t", DATA);
     assertThat(router.addressees()).containsOnly(peer(1), peer(2));
     Published published = router.events(Published.class).getFirst();
     router.receives(4, iwant(List.of(published.id())));
@@ -94,7 +93,7 @@ class TopicAccessTest {
     TopicAccess others = TopicAccess.OPEN.withPublishers(Set.of(peer(1)));
     router.does(new Configure("t", TopicConfig.signed().withAccess(others)));
 
-    router.does(new Publish(1, "t", DATA, false, false));
+    router.publishes(1, "t", DATA);
     assertThat(router.events(PublishRefused.class).getFirst().remedy())
         .contains("not among the publishers", SELF.toString());
   }

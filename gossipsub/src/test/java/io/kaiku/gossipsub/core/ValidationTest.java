@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.Validation.Pending;
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -29,7 +30,7 @@ class ValidationTest {
   @Test
   void remembersWhoSentTheSameMeanwhile() {
     var validation = new Validation(10, 10_000);
-    Pending pending = waiting(validation.add(ONE, ID, message("a"), 0));
+    Pending pending = waiting(add(validation, ONE, ID, message("a"), 0));
     assertThat(validation.knows(TWO, ID, message("b"))).isFalse();
     assertThat(validation.knows(TWO, ID, message("a"))).isTrue();
     assertThat(validation.waitsFor(ID)).isTrue();
@@ -46,12 +47,12 @@ class ValidationTest {
   @Test
   void aForgeryWithTheSameIdWaitsBesideTheMessage() {
     var validation = new Validation(100, 10_000);
-    Pending forged = waiting(validation.add(ONE, ID, message("forged"), 0));
-    Pending genuine = waiting(validation.add(TWO, ID, message("genuine"), 0));
+    Pending forged = waiting(add(validation, ONE, ID, message("forged"), 0));
+    Pending genuine = waiting(add(validation, TWO, ID, message("genuine"), 0));
     assertThat(forged.ticket()).isNotEqualTo(genuine.ticket());
-    waiting(validation.add(SimPeer.numbered(3), ID, message("forged 3"), 0));
-    waiting(validation.add(SimPeer.numbered(4), ID, message("forged 4"), 0));
-    assertThat(validation.add(SimPeer.numbered(5), ID, message("forged 5"), 0)).isNull();
+    waiting(add(validation, SimPeer.numbered(3), ID, message("forged 3"), 0));
+    waiting(add(validation, SimPeer.numbered(4), ID, message("forged 4"), 0));
+    assertThat(add(validation, SimPeer.numbered(5), ID, message("forged 5"), 0)).isNull();
     validation.take(forged.ticket());
     assertThat(validation.waitsFor(ID)).isTrue();
     assertThat(validation.size()).isEqualTo(3);
@@ -61,25 +62,27 @@ class ValidationTest {
   @Test
   void onePeerSendsOneMessageOfAnId() {
     var validation = new Validation(100, 10_000);
-    waiting(validation.add(ONE, ID, message("forged"), 0));
+    waiting(add(validation, ONE, ID, message("forged"), 0));
     for (int i = 0; i < 10; i++) {
       assertThat(validation.knows(ONE, ID, message("forged " + i))).isTrue();
     }
     assertThat(validation.knows(TWO, ID, message("genuine"))).isFalse();
-    waiting(validation.add(TWO, ID, message("genuine"), 0));
+    waiting(add(validation, TWO, ID, message("genuine"), 0));
   }
 
   @Test
   void onePeerDoesNotTakeAllBytes() {
     var validation = new Validation(1_000, 100_000);
     for (int i = 0; i < 100; i++) {
-      validation.add(ONE, Bytes.utf8("one " + i), message("x".repeat(10_000) + i), 0);
+      add(validation, ONE, Bytes.utf8("one " + i), message("x".repeat(10_000) + i), 0);
     }
     assertThat(validation.bytes()).isBetween(20_000L, 25_000L);
-    Pending large = waiting(validation.add(TWO, ID, message("y".repeat(60_000)), 0));
-    assertThat(validation.add(TWO, Bytes.utf8("two"), message("small"), 0)).isNull();
+    Pending large =
+        waiting(
+            add(validation, TWO, ID, GossipMessage.unsigned("u", Bytes.wrap(new byte[60_000])), 0));
+    assertThat(add(validation, TWO, Bytes.utf8("two"), message("small"), 0)).isNull();
     validation.take(large.ticket());
-    waiting(validation.add(TWO, Bytes.utf8("two"), message("small"), 0));
+    waiting(add(validation, TWO, Bytes.utf8("two"), message("small"), 0));
   }
 
   @Test
@@ -87,26 +90,35 @@ class ValidationTest {
     var validation = new Validation(8, 1_000_000);
     List<Pending> waiting = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
-      Pending pending = validation.add(ONE, Bytes.utf8("one " + i), message("a" + i), 0);
+      Pending pending = add(validation, ONE, Bytes.utf8("one " + i), message("a" + i), 0);
       if (pending != null) {
         waiting.add(pending);
       }
     }
     assertThat(waiting).hasSize(2);
     for (int peer = 10; peer < 20; peer++) {
-      validation.add(SimPeer.numbered(peer), Bytes.utf8("id " + peer), message("b" + peer), 0);
+      add(
+          validation,
+          SimPeer.numbered(peer),
+          Bytes.utf8("id " + peer),
+          GossipMessage.unsigned("t" + peer, ID),
+          0);
     }
     assertThat(validation.size()).isEqualTo(8);
     validation.take(waiting.getFirst().ticket());
-    waiting(validation.add(ONE, Bytes.utf8("again"), message("c"), 0));
+    waiting(add(validation, ONE, Bytes.utf8("again"), message("c"), 0));
   }
 
   @Test
   void isBoundedInBytes() {
     var validation = new Validation(1_000, 10_000);
     for (int peer = 0; peer < 100; peer++) {
-      validation.add(
-          SimPeer.numbered(peer), Bytes.utf8("id " + peer), message("x".repeat(1_000) + peer), 0);
+      add(
+          validation,
+          SimPeer.numbered(peer),
+          Bytes.utf8("id " + peer),
+          GossipMessage.unsigned("t" + peer, Bytes.wrap(new byte[1_000])),
+          0);
       assertThat(validation.bytes()).isLessThanOrEqualTo(10_000);
     }
     assertThat(validation.size()).isEqualTo(9);
@@ -115,18 +127,32 @@ class ValidationTest {
   @Test
   void givesUpThoseThatWaitTooLong() {
     var validation = new Validation(10, 10_000);
-    validation.add(ONE, Bytes.utf8("1"), message("a"), 100);
-    Pending second = waiting(validation.add(TWO, Bytes.utf8("2"), message("b"), 200));
+    add(validation, ONE, Bytes.utf8("1"), message("a"), 100);
+    Pending second = waiting(add(validation, TWO, Bytes.utf8("2"), message("b"), 200));
     assertThat(validation.expire(150)).extracting(Pending::id).containsExactly(Bytes.utf8("1"));
     assertThat(validation.take(second.ticket())).isSameAs(second);
   }
 
   @Test
-  void whatWaitsHoldsNoFrame() throws Exception {
-    Bytes body = message("a").encoded();
-    Bytes frame = Bytes.wrap(new byte[100_000]).concat(body);
-    GossipMessage received = GossipMessage.decode(frame.slice(100_000));
-    Pending pending = waiting(new Validation(10, 10_000).add(ONE, ID, received, 0));
-    assertThat(pending.message().data().array()).hasSize(body.size());
+  void oneTopicDoesNotTakeAllPlaces() {
+    var validation = new Validation(8, 1_000_000);
+    for (int peer = 10; peer < 20; peer++) {
+      add(
+          validation,
+          SimPeer.numbered(peer),
+          Bytes.utf8("id " + peer),
+          GossipMessage.unsigned("hot", ID),
+          0);
+    }
+    assertThat(validation.size()).isEqualTo(4);
+    waiting(add(validation, ONE, ID, message("a"), 0));
+  }
+
+  private static @Nullable Pending add(
+      Validation to, PeerId from, Bytes id, GossipMessage message, long nowMs) {
+    return to.add(
+        new MessageCache.Entry(id, message, from, Extension.Served.NOBODY, nowMs),
+        false,
+        Integer.MAX_VALUE);
   }
 }

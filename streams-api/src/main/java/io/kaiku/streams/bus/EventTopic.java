@@ -142,7 +142,7 @@ public final class EventTopic<T> {
 
   private CompletionStage<Published> published(Handed handed, long startNanos) {
     return bus.peer()
-        .dataCentres(handed.received())
+        .dataCentres(handed)
         .thenApply(
             dataCentres ->
                 new Published(

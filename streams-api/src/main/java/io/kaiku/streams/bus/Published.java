@@ -9,10 +9,11 @@ import java.util.TreeSet;
  * Who has an event, as far as it is known when its stage completes: peers that lag behind are not
  * waited for. This service itself is not among them.
  *
- * @param received the ids of the peers that have confirmed it
+ * @param received the ids of the peers that have it from this service and have confirmed it; of
+ *     each other data centre that is one, which passes it on
  * @param sent the ids of those to which it was sent besides: they run another libp2p, which
  *     confirms nothing, or are late
- * @param dataCentres where those run that have confirmed it
+ * @param dataCentres those that it has reached, also through others
  * @param millis from the call of publish until this was known
  */
 public record Published(

@@ -92,6 +92,7 @@ public record Overlay(
    * @param rttMs the smoothed round trip
    * @param bytesIn received since it is open
    * @param bytesOut sent since it is open
+   * @param score what gossipsub at this end thinks of the other; below zero it is in no mesh
    */
   public record Link(
       String peer,
@@ -99,7 +100,8 @@ public record Overlay(
       String transport,
       @Nullable Double rttMs,
       long bytesIn,
-      long bytesOut) {}
+      long bytesOut,
+      @Nullable Double score) {}
 
   /**
    * What one peer has to do with a topic; counts begin with its start.

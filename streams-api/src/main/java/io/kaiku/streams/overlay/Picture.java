@@ -358,7 +358,13 @@ final class Picture {
 
   private static Overlay.Link reversed(Overlay.Link link, String from) {
     return new Overlay.Link(
-        from, !link.outbound(), link.transport(), link.rttMs(), link.bytesOut(), link.bytesIn());
+        from,
+        !link.outbound(),
+        link.transport(),
+        link.rttMs(),
+        link.bytesOut(),
+        link.bytesIn(),
+        null);
   }
 
   private Overlay.Member stranger(

@@ -2,6 +2,7 @@ package io.kaiku.streams.overlay;
 
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.TopicState;
+import io.kaiku.gossipsub.core.Score;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
@@ -69,10 +70,11 @@ final class Self {
             .limit(Status.MAX_CONNECTIONS)
             .toList();
     ways.forEach(Connection::ping);
-    return ways.stream().map(Self::link).toList();
+    return ways.stream().map(this::link).toList();
   }
 
-  private static Overlay.Link link(Connection way) {
+  private Overlay.Link link(Connection way) {
+    Score score = pubSub.scores().get(way.remotePeer());
     Connection.Stats stats = way.stats();
     return new Overlay.Link(
         way.remotePeer().toString(),
@@ -80,7 +82,8 @@ final class Self {
         way.facts().transport(),
         stats.rttNanos() < 0 ? null : Math.round(stats.rttNanos() / 1e3) / 1e3,
         stats.bytesIn(),
-        stats.bytesOut());
+        stats.bytesOut(),
+        score == null ? 0 : Math.floor(10 * score.total()) / 10);
   }
 
   /** Those with most events. */

@@ -115,13 +115,15 @@ record Status(Overlay.Member member, long atMs, long everyMs, List<Sighting> sig
 
   private static Overlay.Link cleaned(Overlay.Link link) {
     Double rttMs = link.rttMs();
+    Double score = link.score();
     return new Overlay.Link(
         id(link.peer()),
         link.outbound(),
         text(link.transport()),
         rttMs == null ? null : time(rttMs),
         number(link.bytesIn()),
-        number(link.bytesOut()));
+        number(link.bytesOut()),
+        score != null && Math.abs(score) <= MAX_NUMBER ? score : null);
   }
 
   private static Overlay.Membership cleaned(Overlay.Membership topic) {

@@ -97,7 +97,7 @@ final class Traffic implements PubSub.Witness {
 
   /** Those of which it is wished; of others one now and then, and the next of a quiet topic. */
   @Override
-  public boolean traces(String topic, boolean wished) {
+  public synchronized boolean traces(String topic, boolean wished) {
     long everyMs = shareMs > 0 || listeners.isEmpty() ? shareMs : LISTENED_MS;
     if (everyMs == 0 || topic.equals(PubSub.OVERLAY)) {
       return false;

@@ -1,13 +1,14 @@
 package io.kaiku.streams.topic;
 
+import com.typesafe.config.ConfigException;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.TopicState;
 import io.kaiku.gossipsub.actor.publish.PublishException;
 import io.kaiku.gossipsub.actor.publish.Published;
 import io.kaiku.gossipsub.core.GossipsubCommand;
-import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Rarely;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
@@ -15,10 +16,13 @@ import io.kaiku.streams.flow.Attended;
 import io.kaiku.streams.flow.Failures;
 import io.kaiku.streams.flow.PublisherSource;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -56,10 +60,13 @@ public final class Topic {
     var unused =
         checked(
             () -> {
-              TopicConfig config = rules == null ? pubSub.defaults() : rules.config();
-              TopicAccess access = topics.accessOf(name);
-              if (access != null) {
-                pubSub.configure(name, config.withAccess(access));
+              TopicConfig config =
+                  rules == null
+                      ? pubSub.defaults()
+                      : pubSub.settings().profile(rules.config(), rules.settings());
+              var profile = topics.profileOf(name);
+              if (profile != null) {
+                pubSub.configure(name, profile.over(config, pubSub.settings()));
               } else if (rules != null) {
                 pubSub.configure(name, config);
               }
@@ -102,6 +109,40 @@ public final class Topic {
     return handed(pubSub.publishTraced(name, data));
   }
 
+  /**
+   * {@link #publishInTurn} of several messages, which leave together and in their order.
+   *
+   * @return who has each; fails if one of them does, which does not stop the others
+   */
+  public CompletionStage<List<Handed>> publishAll(List<Bytes> batch) {
+    var each =
+        pubSub.publishAll(name, batch).stream()
+            .map(one -> handed(one).toCompletableFuture())
+            .toList();
+    return Attended.of(
+        CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
+            .thenApply(done -> each.stream().map(CompletableFuture::join).toList()),
+        this::complain);
+  }
+
+  /**
+   * Joins the topic and exchanges partial messages with the peers that do so, too. Between them and
+   * us no whole messages go any more.
+   *
+   * @param handler called on a virtual thread, one part at a time
+   */
+  public Parts exchangeParts(BiConsumer<PeerId, Parts.Part> handler) {
+    return checked(() -> new Parts(name, pubSub, handler));
+  }
+
+  /**
+   * How its messages are authenticated: {@code strict-sign}, {@code strict-no-sign} or {@code
+   * hop-by-hop}.
+   */
+  public String signaturePolicy() {
+    return pubSub.rules(name).policy().toString();
+  }
+
   private CompletionStage<Handed> publish(Bytes data, long maxBlockMs) {
     return handed(pubSub.publish(name, data, maxBlockMs));
   }
@@ -112,7 +153,7 @@ public final class Topic {
             published.thenApply(
                 done -> {
                   tally.published();
-                  return new Handed(done.id(), done.received(), done.sent());
+                  return new Handed(done.id(), done.received(), done.sent(), done.beyond());
                 }),
             this::refused),
         this::complain);
@@ -203,7 +244,7 @@ public final class Topic {
   private <T> T checked(java.util.function.Supplier<T> action) {
     try {
       return action.get();
-    } catch (IllegalArgumentException | IllegalStateException e) {
+    } catch (IllegalArgumentException | IllegalStateException | ConfigException e) {
       String why = String.valueOf(e.getMessage());
       int colon = why.lastIndexOf(": ");
       throw new KaikuException.TopicRefused(

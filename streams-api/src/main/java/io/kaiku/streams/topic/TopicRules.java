@@ -1,7 +1,11 @@
 package io.kaiku.streams.topic;
 
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.KaikuException;
 import java.util.Optional;
@@ -13,22 +17,49 @@ public final class TopicRules {
 
   private final TopicConfig config;
   private final Optional<Validator> validator;
+  private final Config settings;
 
-  private TopicRules(TopicConfig config, Optional<Validator> validator) {
+  private TopicRules(TopicConfig config, Optional<Validator> validator, Config settings) {
+    this.settings = settings;
     this.config = config;
     this.validator = validator;
   }
 
   /** Each message is signed by its author and identified by author and number (StrictSign). */
   public static TopicRules signed() {
-    return new TopicRules(TopicConfig.signed(), Optional.empty());
+    return new TopicRules(TopicConfig.signed(), Optional.empty(), ConfigFactory.empty());
   }
 
   /**
    * No message says who wrote it; it is identified by the SHA-256 of its payload (StrictNoSign).
    */
   public static TopicRules unsigned() {
-    return new TopicRules(TopicConfig.unsigned(), Optional.empty());
+    return new TopicRules(TopicConfig.unsigned(), Optional.empty(), ConfigFactory.empty());
+  }
+
+  /**
+   * Each message names its author, and nobody signs or verifies it: any member can write in the
+   * name of any other. Refused unless the network has a key or a list of members, and together with
+   * {@link #withPublishers}.
+   */
+  public static TopicRules hopByHop() {
+    return new TopicRules(
+        TopicConfig.signed().withPolicy(SignaturePolicy.HOP_BY_HOP),
+        Optional.empty(),
+        ConfigFactory.empty());
+  }
+
+  /**
+   * These rules with keys of {@code kaiku.gossipsub.topic}, such as {@code "max-pending = 100,
+   * score.weight = 2"}.
+   */
+  public TopicRules withSettings(String hocon) {
+    try {
+      return new TopicRules(
+          config, validator, ConfigFactory.parseString(hocon).withFallback(settings));
+    } catch (ConfigException e) {
+      throw new KaikuException.Misconfigured("settings", e);
+    }
   }
 
   /** These rules with another identity of messages. */
@@ -40,13 +71,14 @@ public final class TopicRules {
                     Optional.ofNullable(message.from()),
                     Optional.ofNullable(message.seqno()),
                     message.data())),
-        validator);
+        validator,
+        settings);
   }
 
   /** These rules with another size of the largest payload, in bytes. */
   public TopicRules withMaxBytes(int bytes) {
     try {
-      return new TopicRules(config.withMaxDataBytes(bytes), validator);
+      return new TopicRules(config.withMaxDataBytes(bytes), validator, settings);
     } catch (IllegalArgumentException e) {
       throw new KaikuException.Misconfigured("maxBytes", e);
     }
@@ -54,7 +86,7 @@ public final class TopicRules {
 
   /** These rules with a validator. */
   public TopicRules withValidator(Validator judge) {
-    return new TopicRules(config, Optional.of(judge));
+    return new TopicRules(config, Optional.of(judge), settings);
   }
 
   /**
@@ -76,7 +108,7 @@ public final class TopicRules {
 
   private TopicRules with(String setting, Supplier<TopicAccess> access) {
     try {
-      return new TopicRules(config.withAccess(access.get()), validator);
+      return new TopicRules(config.withAccess(access.get()), validator, settings);
     } catch (IllegalArgumentException e) {
       throw new KaikuException.Misconfigured(setting, e);
     }
@@ -84,7 +116,13 @@ public final class TopicRules {
 
   /** Whether nobody can tell these rules from others. */
   boolean isSameAs(TopicRules other) {
-    return config.equals(other.config) && validator.equals(other.validator);
+    return config.equals(other.config)
+        && validator.equals(other.validator)
+        && settings.equals(other.settings);
+  }
+
+  Config settings() {
+    return settings;
   }
 
   TopicConfig config() {

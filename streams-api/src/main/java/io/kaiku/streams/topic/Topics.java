@@ -1,7 +1,6 @@
 package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
-import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.KaikuException;
@@ -129,15 +128,20 @@ public final class Topics {
           if (tallies.size() < SHOWN && !topic.equals(PubSub.OVERLAY)) {
             metrics.addAll(tally.show(peer, topic));
             Map<String, String> tags = Map.of("peer", peer, "topic", topic);
-            metrics.add(
-                Metrics.gauge(
-                    MetricNames.TOPIC_PEERS, tags, () -> pubSub.state(topic).peers().size()));
-            metrics.add(
-                Metrics.gauge(
-                    MetricNames.TOPIC_MESH, tags, () -> pubSub.state(topic).meshPeers().size()));
+            for (String name : List.of(MetricNames.TOPIC_PEERS, "gossipsub.peers.total")) {
+              metrics.add(Metrics.gauge(name, tags, () -> pubSub.state(topic).peers().size()));
+            }
+            for (String name : List.of(MetricNames.TOPIC_MESH, "gossipsub.mesh.peers.total")) {
+              metrics.add(Metrics.gauge(name, tags, () -> pubSub.state(topic).meshPeers().size()));
+            }
           }
           return tally;
         });
+  }
+
+  /** What is below all topics. */
+  public Router router() {
+    return new Router(pubSub);
   }
 
   /** Shows no metrics any more. */
@@ -157,9 +161,9 @@ public final class Topics {
     return pubSub;
   }
 
-  /** Who takes part in a topic as operators have configured it; null: they have not. */
-  @Nullable TopicAccess accessOf(String topic) {
-    return config.access().get(topic);
+  /** What operators have said of a topic; null: nothing. */
+  StreamsConfig.@Nullable Profile profileOf(String topic) {
+    return config.topics().get(topic);
   }
 
   long maxBlockMs() {

@@ -86,7 +86,8 @@ class DataCentresTest {
       for (int i = 0; i < EVENTS; i++) {
         Published published = Await.done(topic.publish(text + " " + i));
         assertThat(published.received().size() + published.sent().size()) // the latter are late
-            .isEqualTo(buses.size() - 1);
+            .as("its neighbour, and one in each other data centre")
+            .isEqualTo(bus == buses.getFirst() && buses.size() == 5 ? 2 : 3);
         confirming.addAll(published.dataCentres());
       }
       assertThat(confirming).contains("us", "ap");

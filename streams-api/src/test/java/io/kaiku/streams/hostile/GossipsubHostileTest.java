@@ -161,6 +161,28 @@ class GossipsubHostileTest {
   }
 
   @Test
+  void gs6WhoGraftsAgainAndAgainIsGraylisted() throws IOException {
+    Counted counted = scene.counting();
+    Proto topic = Proto.message().text(1, Scene.TOPIC);
+    byte[] rpc =
+        framed(
+            control(
+                Proto.message().message(Rpcs.GRAFT, topic).message(Rpcs.PRUNE, topic).toArray()));
+    try (BadPeer bad = scene.intruder()) {
+      BadStream stream = bad.open(Scene.MESHSUB);
+      scene.during(() -> stream.write(repeated(rpc, 1_000)));
+
+      counted.rose("refused.graylisted");
+      Await.until(
+          "its score shows why",
+          () ->
+              scene.victim.router().scores().entrySet().stream()
+                  .anyMatch(
+                      one -> one.getKey().equals(bad.id) && one.getValue().behaviour() < -2_000));
+    }
+  }
+
+  @Test
   void gs2ChurnIsIgnored() throws IOException {
     Counted counted = scene.counting();
     try (BadPeer bad = scene.intruder()) {
@@ -199,7 +221,8 @@ class GossipsubHostileTest {
                 want.bytes(1, id(rpc, i));
               }
               Proto control = Proto.message().message(Rpcs.IHAVE, have).message(Rpcs.IWANT, want);
-              for (int i = 0; i < 50; i++) {
+              // After these it is graylisted, so they come last.
+              for (int i = 0; rpc >= 25 && i < 50; i++) {
                 control.message(Rpcs.GRAFT, Proto.message().text(1, Scene.TOPIC));
                 control.message(Rpcs.GRAFT, Proto.message().text(1, "unknown " + i));
                 control.message(Rpcs.PRUNE, prune(i));

@@ -37,7 +37,7 @@ class PictureTest {
     Teller(String name, String... connected) {
       this.name = name;
       for (String peer : connected) {
-        links.add(new Overlay.Link(peer, true, "tcp", 10.0, 1, 2));
+        links.add(new Overlay.Link(peer, true, "tcp", 10.0, 1, 2, null));
       }
     }
 
@@ -125,12 +125,12 @@ class PictureTest {
     Teller us = new Teller("us", "eu");
     Teller ap = new Teller("ap", "eu");
     assertThat(texts(after(0, eu, us, ap))).isEmpty();
-    us.links.add(new Overlay.Link("ap", true, "tcp", null, 0, 0));
+    us.links.add(new Overlay.Link("ap", true, "tcp", null, 0, 0, null));
     assertThat(texts(after(PAUSE_MS, eu, us, ap))).containsExactly("ap and us are connected");
 
     us.links.clear();
     eu.links.removeFirst();
-    us.links.add(new Overlay.Link("ap", true, "tcp", null, 0, 0));
+    us.links.add(new Overlay.Link("ap", true, "tcp", null, 0, 0, null));
     assertThat(texts(after(PAUSE_MS, eu, us, ap))).startsWith("eu lost its connection to us");
 
     us.links.clear();
@@ -189,7 +189,8 @@ class PictureTest {
   @Test
   void aStatusIsBoundedAndCleaned() throws MalformedException {
     var link =
-        new Overlay.Link("\u202e" + "p".repeat(99), true, "tcp", Double.NaN, -1, Long.MAX_VALUE);
+        new Overlay.Link(
+            "\u202e" + "p".repeat(99), true, "tcp", Double.NaN, -1, Long.MAX_VALUE, Double.NaN);
     var topic =
         new Overlay.Membership("t\n", true, Collections.nCopies(99, "m"), Long.MAX_VALUE, 0, 0);
     var member =
@@ -220,7 +221,7 @@ class PictureTest {
     assertThat(read.limits()).hasSize(8).containsOnly(new Overlay.Limit("memory", 0, 1L << 52));
     assertThat(read.connections()).hasSize(100);
     assertThat(read.connections().getFirst())
-        .isEqualTo(new Overlay.Link("p".repeat(64), true, "tcp", 0.0, 0, 1L << 52));
+        .isEqualTo(new Overlay.Link("p".repeat(64), true, "tcp", 0.0, 0, 1L << 52, null));
     assertThat(read.topics()).hasSize(50);
     assertThat(read.topics().getFirst().name()).isEqualTo("t");
     assertThat(read.topics().getFirst().mesh()).hasSize(32);

@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.actor.publish;
 
 import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.CarrierEvent;
@@ -24,7 +25,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +44,6 @@ public final class Publications {
   private final Tools tools;
   private final Executor executor;
   private final Runnable wake;
-  private final BiPredicate<String, Boolean> traces;
 
   /** Those that have room, by token, and what their payload takes. */
   private final Map<Long, Publication> all = new LinkedHashMap<>();
@@ -68,8 +67,7 @@ public final class Publications {
   private static final class Publication {
     final long token;
     final String topic;
-    final Bytes data;
-    final boolean traced;
+    final GossipMessage message;
     final CompletableFuture<Void> entered = new CompletableFuture<>();
     final CompletableFuture<Published> answer = new CompletableFuture<>();
 
@@ -84,15 +82,19 @@ public final class Publications {
 
     final List<PeerId> received = new ArrayList<>(4);
     final List<PeerId> written = new ArrayList<>(0);
+
+    /** Data centres that it has reached through others, and those that it is expected to. */
+    final List<String> beyond = new ArrayList<>(0);
+
+    Set<String> expected = Set.of();
     long deadlineMs;
     boolean begun;
     boolean lastChance;
 
-    Publication(long token, String topic, Bytes data, boolean traced) {
+    Publication(long token, GossipMessage message) {
       this.token = token;
-      this.topic = topic;
-      this.data = data;
-      this.traced = traced;
+      this.topic = message.topic();
+      this.message = message;
     }
 
     boolean isWritten() {
@@ -107,22 +109,14 @@ public final class Publications {
    * @param maxWaitingBytes what their payload may take
    * @param executor completes the answers, so that what users do then does not delay the router
    * @param wake called on any thread when {@link #next} may have something
-   * @param traces whether the next message of a topic is to be traced, of which the publisher may
-   *     wish it
    */
   public Publications(
-      int maxWaiting,
-      long maxWaitingBytes,
-      Tools tools,
-      Executor executor,
-      Runnable wake,
-      BiPredicate<String, Boolean> traces) {
+      int maxWaiting, long maxWaitingBytes, Tools tools, Executor executor, Runnable wake) {
     this.maxWaiting = maxWaiting;
     this.maxWaitingBytes = maxWaitingBytes;
     this.tools = tools;
     this.executor = executor;
     this.wake = wake;
-    this.traces = traces;
   }
 
   /**
@@ -130,16 +124,14 @@ public final class Publications {
    *
    * @param maxBlockMs for how long the caller is blocked while there is no room; negative: it is
    *     not, and the message waits for its turn, so that callers bound how many they have
-   * @param traced whether the caller wishes it to be traced
    */
-  public CompletionStage<Published> publish(
-      String topic, Bytes data, long maxBlockMs, boolean traced) {
+  public CompletionStage<Published> publish(GossipMessage message, long maxBlockMs) {
     Publication publication;
     synchronized (this) {
       if (stopping) {
-        return CompletableFuture.failedFuture(new PublishException.Stopping(topic));
+        return CompletableFuture.failedFuture(new PublishException.Stopping(message.topic()));
       }
-      publication = new Publication(++lastToken, topic, data, traced);
+      publication = new Publication(++lastToken, message);
       outside.add(publication);
       admit();
     }
@@ -148,6 +140,11 @@ public final class Publications {
           new PublishException.TooMany(maxWaiting, maxWaitingBytes, maxBlockMs));
     }
     return publication.answer.minimalCompletionStage();
+  }
+
+  /** Publishes messages with nothing between them; they wait for their turn. */
+  public synchronized List<CompletionStage<Published>> publishAll(List<GossipMessage> messages) {
+    return messages.stream().map(message -> publish(message, -1)).toList();
   }
 
   /**
@@ -182,8 +179,7 @@ public final class Publications {
     }
     boolean again = first.begun;
     first.begun = true;
-    return new GossipsubCommand.Publish(
-        first.token, topic, first.data, again, !again && traces.test(topic, first.traced));
+    return new GossipsubCommand.Publish(first.token, first.message, again);
   }
 
   /**
@@ -191,15 +187,21 @@ public final class Publications {
    *
    * @param patienceMs how long the news that a peer has it may take, in milliseconds; 0: it is not
    *     waited for
+   * @param beyond data centres whose word is waited for, too
    */
   public synchronized void published(
-      long token, Bytes id, List<PeerId> peers, ToLongFunction<PeerId> patienceMs) {
+      long token,
+      Bytes id,
+      List<PeerId> peers,
+      ToLongFunction<PeerId> patienceMs,
+      Set<String> beyond) {
     Publication publication = all.get(token);
     if (publication == null) {
       return;
     }
     publication.id = id;
-    long longestMs = 0;
+    publication.expected = beyond;
+    long longestMs = beyond.isEmpty() ? 0 : LAST_CHANCE_MS;
     for (PeerId peer : peers) {
       publication.open.add(peer);
       long peerMs = patienceMs.applyAsLong(peer);
@@ -237,11 +239,24 @@ public final class Publications {
     }
   }
 
+  /** A message has entered a data centre through others. */
+  public synchronized void reached(Bytes id, String dataCentre) {
+    for (Publication publication : List.copyOf(onTheirWay.getOrDefault(id, List.of()))) {
+      publication.beyond.add(dataCentre);
+      if (publication.awaited.isEmpty() && publication.beyond.containsAll(publication.expected)) {
+        answer(publication);
+      }
+    }
+  }
+
   private void settled(Publication publication, PeerId peer, CarrierEvent what) {
     boolean departed = false;
     switch (what) {
       case CarrierEvent.Received received -> publication.received.add(peer);
       case CarrierEvent.Written written -> publication.written.add(peer);
+      // It was cancelled because the peer has said that it has it.
+      case CarrierEvent.Lost lost when lost.cause() == CarrierEvent.Cause.CANCELLED ->
+          publication.received.add(peer);
       case CarrierEvent.Lost lost -> departed = lost.cause() == CarrierEvent.Cause.DISCONNECTED;
     }
     if (!publication.awaited.remove(peer) || !publication.awaited.isEmpty()) {
@@ -252,7 +267,7 @@ public final class Publications {
       forget(publication);
       lanes.computeIfAbsent(publication.topic, first -> new ArrayDeque<>()).addFirst(publication);
       wake.run();
-    } else {
+    } else if (publication.beyond.containsAll(publication.expected)) {
       answer(publication);
     }
   }
@@ -322,7 +337,7 @@ public final class Publications {
     for (Publication next = outside.peek(); next != null && fits(next); next = outside.peek()) {
       outside.remove();
       all.put(next.token, next);
-      bytes += next.data.size();
+      bytes += next.message.data().size();
       lanes.computeIfAbsent(next.topic, first -> new ArrayDeque<>()).add(next);
       next.entered.complete(null);
       any = true;
@@ -334,7 +349,7 @@ public final class Publications {
 
   private boolean fits(Publication next) {
     return all.isEmpty()
-        || (all.size() < maxWaiting && bytes + next.data.size() <= maxWaitingBytes);
+        || (all.size() < maxWaiting && bytes + next.message.data().size() <= maxWaitingBytes);
   }
 
   private static boolean hasEntered(Publication publication, long maxBlockMs) {
@@ -360,7 +375,8 @@ public final class Publications {
     if (id != null) {
       List<PeerId> sent = new ArrayList<>(publication.written);
       sent.addAll(publication.open);
-      var published = new Published(publication.topic, id, publication.received, sent);
+      var published =
+          new Published(publication.topic, id, publication.received, sent, publication.beyond);
       executor.execute(() -> publication.answer.complete(published));
     }
   }
@@ -371,7 +387,7 @@ public final class Publications {
 
   private void leave(Publication publication) {
     all.remove(publication.token);
-    bytes -= publication.data.size();
+    bytes -= publication.message.data().size();
     forget(publication);
     admit();
     tellIdle();

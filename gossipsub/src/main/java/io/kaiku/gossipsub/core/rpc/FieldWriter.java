@@ -47,6 +47,13 @@ final class FieldWriter {
     varint(value);
   }
 
+  /** A field that is left out unless it is true. */
+  void flag(int field, boolean value) {
+    if (value) {
+      varint(field, 1);
+    }
+  }
+
   /** A field that is a message of these fields. */
   void message(int field, Consumer<FieldWriter> fields) {
     int bytes = sizeOf(fields);

@@ -29,6 +29,10 @@ public final class GossipMessage {
   private final @Nullable Bytes[] fields;
   private final Bytes unknown;
   private @Nullable Bytes encoded;
+  private boolean detached;
+  private @Nullable Named named;
+
+  private record Named(MessageIdFunction by, Bytes id) {}
 
   private GossipMessage(String topic, @Nullable Bytes[] fields, Bytes unknown) {
     this.topic = topic;
@@ -90,14 +94,29 @@ public final class GossipMessage {
 
   /** The same message in an array of its own, so that keeping it keeps no received frame. */
   public GossipMessage detached() {
+    if (detached) {
+      return this;
+    }
     try {
       Bytes own = encoded();
       GossipMessage copy = decode(own);
       copy.encoded = own;
+      copy.detached = true;
+      copy.named = named;
       return copy;
     } catch (MalformedException e) {
       throw new IllegalStateException("our own encoding of a message does not decode", e);
     }
+  }
+
+  /** Its id in an array of its own, computed once. */
+  public Bytes id(MessageIdFunction by) {
+    Named known = named;
+    if (known == null || !known.by.equals(by)) {
+      known = new Named(by, by.idOf(this).compact());
+      named = known;
+    }
+    return known.id;
   }
 
   public String topic() {

@@ -7,7 +7,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * Writes the messages of one peer: stamps them with its PeerId and a number that only ever grows,
- * and signs them (pubsub README, "Message Signing").
+ * and signs them (pubsub README, "Message Signing"). Thread-safe.
  */
 public final class MessageAuthor {
   /**
@@ -51,13 +51,17 @@ public final class MessageAuthor {
   public GossipMessage write(String topic, Bytes data, SignaturePolicy policy, boolean traced) {
     return switch (policy) {
       case STRICT_NO_SIGN -> GossipMessage.unsigned(topic, data);
+      case HOP_BY_HOP -> GossipMessage.stamped(from, nextSeqno(traced), topic, data);
       case STRICT_SIGN -> {
-        lastSeqno = next(lastSeqno + 1, traced);
-        Bytes seqno = Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(lastSeqno).array());
-        GossipMessage stamped = GossipMessage.stamped(from, seqno, topic, data);
+        GossipMessage stamped = GossipMessage.stamped(from, nextSeqno(traced), topic, data);
         yield stamped.signed(signer.apply(stamped.signedBytes()), key);
       }
     };
+  }
+
+  private synchronized Bytes nextSeqno(boolean traced) {
+    lastSeqno = next(lastSeqno + 1, traced);
+    return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(lastSeqno).array());
   }
 
   /** The first number from this one on that says so. */

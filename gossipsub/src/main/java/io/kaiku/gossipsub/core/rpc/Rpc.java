@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one peer says to another at a time (pubsub README, "The RPC"; gossipsub v1.0 and v1.1,
+ * What one peer says to another at a time (pubsub README, "The RPC"; gossipsub v1.0 to v1.3,
  * "Protobuf").
  *
  * <p>One instance serves every peer that is told the same: its bytes are computed once.
@@ -18,21 +18,40 @@ public final class Rpc {
   private @Nullable Parts parts;
   private final @Nullable Bytes messageId;
   private @Nullable Bytes framed;
+  private int size;
 
   /** How urgent an RPC is: queues send in this order, and shed the last first. */
   public enum Priority {
     /** Subscriptions, GRAFT, PRUNE: small, and never shed. */
-    CONTROL,
+    CONTROL(0, 60_000),
+    /** IDONTWANT and the like: worth something only for a moment. */
+    URGENT(1, 1_000),
     /** Messages that we publish. */
-    PUBLISH,
+    PUBLISH(1, 10_000),
     /** Messages of others. */
-    FORWARD,
+    FORWARD(2, 5_000),
     /** IHAVE, IWANT and what answers them. */
-    GOSSIP
+    GOSSIP(3, 3_000);
+
+    /** Its class in a queue. */
+    public final int level;
+
+    /** How long it is worth sending. */
+    public final long ttlMs;
+
+    Priority(int level, long ttlMs) {
+      this.level = level;
+      this.ttlMs = ttlMs;
+    }
   }
 
-  /** SUBSCRIBE or UNSUBSCRIBE. */
-  public record Subscription(String topic, boolean subscribe) {}
+  /** SUBSCRIBE or UNSUBSCRIBE, and whether the sender wants partial messages, and sends some. */
+  public record Subscription(
+      String topic, boolean subscribe, boolean wantsParts, boolean sendsParts) {
+    public Subscription(String topic, boolean subscribe) {
+      this(topic, subscribe, false, false);
+    }
+  }
 
   /** Ids of messages that the sender has. */
   public record IHave(String topic, List<Bytes> ids) {}
@@ -53,25 +72,48 @@ public final class Rpc {
    */
   public record PeerInfo(Bytes peerId, Bytes signedRecord) {}
 
-  /** The control part; {@code iwant} are ids of messages, {@code graft} topics. */
+  /**
+   * The control part; {@code iwant} and {@code idontwant} are ids of messages, {@code graft}
+   * topics.
+   */
   public record Control(
-      List<IHave> ihave, List<Bytes> iwant, List<String> graft, List<Prune> prune) {
+      List<IHave> ihave,
+      List<Bytes> iwant,
+      List<String> graft,
+      List<Prune> prune,
+      List<Bytes> idontwant) {
+    /** As v1.1 has it. */
+    public Control(List<IHave> ihave, List<Bytes> iwant, List<String> graft, List<Prune> prune) {
+      this(ihave, iwant, graft, prune, List.of());
+    }
+
     /** Says nothing. */
     static final Control NONE = new Control(List.of(), List.of(), List.of(), List.of());
 
     /** Says nothing yet; its lists are to be filled. */
     static Control empty() {
       return new Control(
-          new ArrayList<>(0), new ArrayList<>(0), new ArrayList<>(0), new ArrayList<>(0));
+          new ArrayList<>(0),
+          new ArrayList<>(0),
+          new ArrayList<>(0),
+          new ArrayList<>(0),
+          new ArrayList<>(0));
     }
 
     public boolean isEmpty() {
-      return ihave.isEmpty() && iwant.isEmpty() && graft.isEmpty() && prune.isEmpty();
+      return ihave.isEmpty()
+          && iwant.isEmpty()
+          && graft.isEmpty()
+          && prune.isEmpty()
+          && idontwant.isEmpty();
     }
   }
 
-  private record Parts(
-      List<Subscription> subscriptions, List<GossipMessage> messages, Control control) {}
+  record Parts(
+      List<Subscription> subscriptions,
+      List<GossipMessage> messages,
+      Control control,
+      List<Extension> extensions) {}
 
   /**
    * An RPC of several parts.
@@ -85,10 +127,10 @@ public final class Rpc {
       Control control,
       Priority priority,
       @Nullable Bytes messageId) {
-    this(priority, messageId, Bytes.EMPTY, new Parts(subscriptions, messages, control));
+    this(priority, messageId, Bytes.EMPTY, new Parts(subscriptions, messages, control, List.of()));
   }
 
-  private Rpc(Priority priority, @Nullable Bytes messageId, Bytes unread, @Nullable Parts parts) {
+  Rpc(Priority priority, @Nullable Bytes messageId, Bytes unread, @Nullable Parts parts) {
     this.priority = priority;
     this.messageId = messageId;
     this.unread = unread;
@@ -118,6 +160,28 @@ public final class Rpc {
     return new Rpc(List.of(), List.of(message), Control.NONE, priority, id);
   }
 
+  /** Carries one message to peers with our extension. */
+  public static Rpc carrying(
+      GossipMessage message, Bytes id, Priority priority, Extension.Served served) {
+    return new Rpc(
+        priority,
+        id,
+        Bytes.EMPTY,
+        new Parts(List.of(), List.of(message), Control.NONE, List.of(served)));
+  }
+
+  /** IDONTWANT; go-libp2p reads ten ids of one. */
+  public static Rpc declining(List<Bytes> ids) {
+    var control = new Control(List.of(), List.of(), List.of(), List.of(), ids);
+    return new Rpc(List.of(), List.of(), control, Priority.URGENT, null);
+  }
+
+  /** Carries nothing but extensions. */
+  public static Rpc extended(Priority priority, List<Extension> extensions) {
+    return new Rpc(
+        priority, null, Bytes.EMPTY, new Parts(List.of(), List.of(), Control.NONE, extensions));
+  }
+
   /** Carries the messages that an IWANT asked for. */
   public static Rpc answering(List<GossipMessage> messages) {
     return new Rpc(List.of(), messages, Control.NONE, Priority.GOSSIP, null);
@@ -133,6 +197,36 @@ public final class Rpc {
 
   public Control control() {
     return parts().control;
+  }
+
+  public List<Extension> extensions() {
+    return parts().extensions;
+  }
+
+  /** To whom its message was sent already. */
+  public Extension.Served served() {
+    return extensions().size() == 1 && extensions().getFirst() instanceof Extension.Served served
+        ? served
+        : Extension.Served.NOBODY;
+  }
+
+  /** Its message, if it says nothing else; reads nothing. */
+  public @Nullable GossipMessage onlyMessage() {
+    boolean only =
+        parts != null
+            && messages().size() == 1
+            && subscriptions().isEmpty()
+            && control().isEmpty()
+            && (extensions().isEmpty() || !served().marks().isEmpty());
+    return only ? messages().getFirst() : null;
+  }
+
+  /** The size of its protobuf body, without encoding it. */
+  public int size() {
+    if (size == 0) {
+      size = FieldWriter.sizeOf(writer -> RpcCodec.write(writer, this));
+    }
+    return size;
   }
 
   private Parts parts() {
@@ -158,7 +252,10 @@ public final class Rpc {
   }
 
   public boolean isEmpty() {
-    return subscriptions().isEmpty() && messages().isEmpty() && control().isEmpty();
+    return subscriptions().isEmpty()
+        && messages().isEmpty()
+        && control().isEmpty()
+        && extensions().isEmpty();
   }
 
   /** The protobuf body behind its length, as it stands on a substream; computed once. */
@@ -174,7 +271,7 @@ public final class Rpc {
   /** The protobuf body alone. */
   public Bytes encoded() {
     Bytes frame = framed();
-    return frame.slice(frame.size() - FieldWriter.sizeOf(writer -> RpcCodec.write(writer, this)));
+    return frame.slice(frame.size() - size());
   }
 
   /** RPCs are equal when their bytes are. */

@@ -32,8 +32,22 @@ public final class RpcCodec {
   private static final int MAX_KEY_BYTES = 2_048;
   private static final int MAX_FIELDS = 5 * MAX_TOPICS;
 
+  private static final int MAX_LABEL_BYTES = 64;
+
+  // The fields of extensions: in the RPC, and the first three in ControlExtensions, too.
+  private static final int PARTIAL = 10;
+  private static final int TEST = 6_492_434;
+  private static final int KAIKU = 7_035_241;
+  private static final int FEED = KAIKU + 1;
+  private static final int REACHED = KAIKU + 2;
+
   private static final ProtoLimits SUBSCRIPTION =
-      ProtoLimits.message("SubOpts").scalar(1).bytes(2, MAX_TOPIC_BYTES).build();
+      ProtoLimits.message("SubOpts")
+          .scalar(1)
+          .bytes(2, MAX_TOPIC_BYTES)
+          .scalar(3)
+          .scalar(4)
+          .build();
   private static final ProtoLimits IWANT =
       ProtoLimits.message("ControlIWant")
           .maxBytes(MAX_IDS_BYTES)
@@ -76,7 +90,20 @@ public final class RpcCodec {
             .repeated(2, MAX_TOPICS, IWANT)
             .repeated(3, MAX_TOPICS, GRAFT)
             .repeated(4, MAX_TOPICS, prune)
+            .repeated(5, MAX_TOPICS, IWANT)
+            .nested(
+                6, ProtoLimits.message("ControlExtensions").bytes(KAIKU, MAX_LABEL_BYTES).build())
             .build();
+    var partial =
+        ProtoLimits.message("PartialMessagesExtension")
+            .maxBytes(maxBytes)
+            .bytes(1, MAX_TOPIC_BYTES)
+            .bytes(2, MAX_ID_BYTES)
+            .bytes(3, maxBytes)
+            .bytes(4, maxBytes)
+            .build();
+    var reached =
+        ProtoLimits.message("Reached").bytes(1, MAX_ID_BYTES).bytes(2, MAX_LABEL_BYTES).build();
     this.limits =
         ProtoLimits.message("RPC")
             .maxBytes(maxBytes)
@@ -84,6 +111,11 @@ public final class RpcCodec {
             .repeated(1, MAX_TOPICS, SUBSCRIPTION)
             .repeated(2, MAX_MESSAGES, message)
             .nested(3, control)
+            .nested(PARTIAL, partial)
+            .bytes(TEST, MAX_ID_BYTES)
+            .bytes(KAIKU, Extension.Served.MAX_BYTES)
+            .repeated(FEED, MAX_TOPICS, SUBSCRIPTION)
+            .nested(REACHED, reached)
             .build();
   }
 
@@ -97,25 +129,32 @@ public final class RpcCodec {
   public Rpc decode(Bytes body) throws MalformedException {
     limits.check(body);
     Rpc rpc = read(body);
-    boolean isMessage = rpc.messages().size() == 1 && rpc.subscriptions().isEmpty();
-    return isMessage && rpc.control().isEmpty() ? rpc : Rpc.unread(body, rpc.priority());
+    return rpc.onlyMessage() != null ? rpc : Rpc.unread(body, rpc.priority());
   }
 
   static Rpc read(Bytes body) throws MalformedException {
     List<Subscription> subscriptions = new ArrayList<>(0);
     List<GossipMessage> messages = new ArrayList<>(1);
     Control control = Control.NONE;
+    List<Extension> extensions = new ArrayList<>(0);
     try {
       var reader = new FieldReader(body);
       while (reader.next()) {
         if (reader.isBytes(1)) {
           Bytes one = reader.bytes();
           boolean subscribe = FieldReader.varint(one, 1) != 0;
-          subscriptions.add(new Subscription(FieldReader.text(one, 2), subscribe));
+          subscriptions.add(
+              new Subscription(
+                  FieldReader.text(one, 2),
+                  subscribe,
+                  FieldReader.varint(one, 3) != 0,
+                  FieldReader.varint(one, 4) != 0));
         } else if (reader.isBytes(2)) {
           messages.add(GossipMessage.decode(reader.bytes()));
         } else if (reader.isBytes(3)) {
-          control = control(reader.bytes());
+          control = control(reader.bytes(), extensions);
+        } else if (reader.isBytes(reader.number())) {
+          extension(reader.number(), reader.bytes(), extensions);
         } else {
           reader.skip();
         }
@@ -124,10 +163,51 @@ public final class RpcCodec {
       throw FieldReader.malformed(e);
     }
     Priority priority = messages.isEmpty() ? Priority.CONTROL : Priority.FORWARD;
-    return new Rpc(subscriptions, messages, control, priority, null);
+    return new Rpc(
+        priority, null, Bytes.EMPTY, new Rpc.Parts(subscriptions, messages, control, extensions));
   }
 
-  private static Control control(Bytes body) throws IOException, MalformedException {
+  private static void extension(int field, Bytes body, List<Extension> into)
+      throws IOException, MalformedException {
+    switch (field) {
+      case PARTIAL ->
+          into.add(
+              new Extension.Partial(
+                  FieldReader.text(body, 1),
+                  FieldReader.bytes(body, 2),
+                  FieldReader.bytes(body, 3),
+                  FieldReader.bytes(body, 4)));
+      case TEST -> into.add(new Extension.Probe());
+      case KAIKU -> into.add(new Extension.Served(body.compact()));
+      case FEED -> {
+        var known = Extension.Push.values();
+        long push = FieldReader.varint(body, 1);
+        if (push >= 0 && push < known.length) {
+          into.add(new Extension.Feed(FieldReader.text(body, 2), known[(int) push]));
+        }
+      }
+      case REACHED ->
+          into.add(
+              new Extension.Reached(
+                  FieldReader.bytes(body, 1).compact(), label(FieldReader.bytes(body, 2))));
+      default -> {}
+    }
+  }
+
+  /** Labels are shown to people. */
+  private static String label(Bytes encoded) throws MalformedException {
+    String label = encoded.strictUtf8();
+    if (label
+        .codePoints()
+        .anyMatch(
+            one -> Character.isISOControl(one) || Character.getType(one) == Character.FORMAT)) {
+      throw new MalformedException("the label of a data centre has control characters");
+    }
+    return label;
+  }
+
+  private static Control control(Bytes body, List<Extension> extensions)
+      throws IOException, MalformedException {
     Control control = Control.empty();
     for (Bytes one : FieldReader.all(body, 1)) {
       control.ihave().add(new IHave(FieldReader.text(one, 1), FieldReader.all(one, 2)));
@@ -147,12 +227,23 @@ public final class RpcCodec {
       }
       control.prune().add(new Prune(FieldReader.text(one, 1), FieldReader.varint(one, 3), peers));
     }
+    for (Bytes one : FieldReader.all(body, 5)) {
+      control.idontwant().addAll(FieldReader.all(one, 1));
+    }
+    for (Bytes one : FieldReader.all(body, 6)) {
+      List<Bytes> ours = FieldReader.all(one, KAIKU);
+      extensions.add(
+          new Extension.Hello(
+              FieldReader.varint(one, PARTIAL) != 0,
+              FieldReader.varint(one, TEST) != 0,
+              ours.isEmpty() ? null : label(ours.getFirst())));
+    }
     return control;
   }
 
   /** The body behind its length. */
   static Bytes frame(Rpc rpc) {
-    int size = FieldWriter.sizeOf(writer -> write(writer, rpc));
+    int size = rpc.size();
     return FieldWriter.write(
         writer -> {
           writer.varint(size);
@@ -167,6 +258,51 @@ public final class RpcCodec {
     if (!control.isEmpty()) {
       writer.message(3, body -> write(body, control));
     }
+    rpc.extensions().forEach(one -> write(writer, one));
+  }
+
+  @SuppressWarnings("EnumOrdinal") // as specified
+  private static void write(FieldWriter writer, Extension extension) {
+    switch (extension) {
+      case Extension.Hello hello ->
+          writer.message(
+              3,
+              control ->
+                  control.message(
+                      6,
+                      body -> {
+                        body.flag(PARTIAL, hello.partialMessages());
+                        body.flag(TEST, hello.test());
+                        if (hello.dataCentre() != null) {
+                          body.text(KAIKU, hello.dataCentre());
+                        }
+                      }));
+      case Extension.Probe() -> writer.bytes(TEST, Bytes.EMPTY);
+      case Extension.Partial(var topic, var group, var data, var metadata) ->
+          writer.message(
+              PARTIAL,
+              body -> {
+                body.text(1, topic);
+                body.bytes(2, group);
+                body.bytes(3, data.isEmpty() ? null : data);
+                body.bytes(4, metadata.isEmpty() ? null : metadata);
+              });
+      case Extension.Served(var marks) -> writer.bytes(KAIKU, marks.isEmpty() ? null : marks);
+      case Extension.Feed(var topic, var push) ->
+          writer.message(
+              FEED,
+              body -> {
+                body.varint(1, push.ordinal());
+                body.text(2, topic);
+              });
+      case Extension.Reached(var id, var dataCentre) ->
+          writer.message(
+              REACHED,
+              body -> {
+                body.bytes(1, id);
+                body.text(2, dataCentre);
+              });
+    }
   }
 
   static void write(FieldWriter writer, Subscription subscription) {
@@ -175,6 +311,8 @@ public final class RpcCodec {
         body -> {
           body.varint(1, subscription.subscribe() ? 1 : 0);
           body.text(2, subscription.topic());
+          body.flag(3, subscription.wantsParts());
+          body.flag(4, subscription.sendsParts());
         });
   }
 
@@ -196,6 +334,9 @@ public final class RpcCodec {
     }
     control.graft().forEach(topic -> writeGraft(writer, topic));
     control.prune().forEach(prune -> write(writer, prune));
+    if (!control.idontwant().isEmpty()) {
+      writer.message(5, body -> control.idontwant().forEach(id -> body.bytes(1, id)));
+    }
   }
 
   static void writeGraft(FieldWriter writer, String topic) {

@@ -61,7 +61,7 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
         || rpc.messages().size() > maxMessages) {
       return false;
     }
-    int total = sizeOf(writer -> RpcCodec.write(writer, rpc));
+    int total = rpc.size();
     int messages =
         sizeOf(writer -> rpc.messages().forEach(message -> RpcCodec.write(writer, message)));
     boolean isMessage = rpc.messages().size() == 1 && total == messages;

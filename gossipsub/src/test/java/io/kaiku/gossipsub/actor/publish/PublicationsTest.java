@@ -6,12 +6,14 @@ import io.kaiku.gossipsub.actor.ManualTools;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.GossipsubCommand.Resend;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -24,8 +26,7 @@ class PublicationsTest {
   private final ManualTools manual = new ManualTools();
   private int wakes;
   private final Publications publications =
-      new Publications(
-          3, 65_536, manual.tools(), Runnable::run, () -> wakes++, (topic, wished) -> false);
+      new Publications(3, 65_536, manual.tools(), Runnable::run, () -> wakes++);
 
   private static PeerId peer(int number) {
     byte[] seed = new byte[32];
@@ -38,7 +39,9 @@ class PublicationsTest {
   }
 
   private CompletableFuture<Published> publish(String topic, String text, long maxBlockMs) {
-    return publications.publish(topic, Bytes.utf8(text), maxBlockMs, false).toCompletableFuture();
+    return publications
+        .publish(GossipMessage.unsigned(topic, Bytes.utf8(text)), maxBlockMs)
+        .toCompletableFuture();
   }
 
   private void submit(String topic, String text) {
@@ -59,7 +62,7 @@ class PublicationsTest {
           case Resend resend -> resend.token();
           case GossipsubCommand other -> throw new AssertionError(other);
         };
-    publications.published(token, id, List.of(peers), peer -> 100);
+    publications.published(token, id, List.of(peers), peer -> 100, Set.of());
   }
 
   private void assertNothingNext() {
@@ -79,7 +82,8 @@ class PublicationsTest {
     publications.carried(ID, BOB, new CarrierEvent.Received(ID));
     assertThat(answer).isNotDone();
     publications.carried(ID, CAROL, new CarrierEvent.Written(ID));
-    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(BOB), List.of(CAROL)));
+    assertThat(answer.join())
+        .isEqualTo(new Published("t", ID, List.of(BOB), List.of(CAROL), List.of()));
     assertThat(publications.size()).isZero();
     assertThat(manual.alarms()).isLessThanOrEqualTo(1);
   }
@@ -92,7 +96,8 @@ class PublicationsTest {
     manual.advanceTo(99);
     assertThat(answer).isNotDone();
     manual.advanceTo(100);
-    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(CAROL), List.of(BOB)));
+    assertThat(answer.join())
+        .isEqualTo(new Published("t", ID, List.of(CAROL), List.of(BOB), List.of()));
   }
 
   @Test
@@ -104,7 +109,8 @@ class PublicationsTest {
     assertThat(answer).isNotDone();
     manual.advanceTo(1_100);
     assertThat(answer).isCompleted();
-    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(), List.of(BOB, CAROL)));
+    assertThat(answer.join())
+        .isEqualTo(new Published("t", ID, List.of(), List.of(BOB, CAROL), List.of()));
   }
 
   @Test
@@ -112,16 +118,17 @@ class PublicationsTest {
     var answer = publish("a");
     Publish next = (Publish) next();
     publications.published(
-        next.token(), ID, List.of(BOB, CAROL), peer -> peer.equals(BOB) ? 0 : 100);
+        next.token(), ID, List.of(BOB, CAROL), peer -> peer.equals(BOB) ? 0 : 100, Set.of());
     publications.carried(ID, CAROL, new CarrierEvent.Received(ID));
-    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(CAROL), List.of(BOB)));
+    assertThat(answer.join())
+        .isEqualTo(new Published("t", ID, List.of(CAROL), List.of(BOB), List.of()));
   }
 
   @Test
   void isAnsweredAtOnceWhereNobodyIs() {
     var answer = publish("a");
     hand(ID);
-    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(), List.of()));
+    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(), List.of(), List.of()));
   }
 
   @Test
@@ -135,10 +142,10 @@ class PublicationsTest {
     assertThat(wakes).isEqualTo(before + 1);
     Resend again = (Resend) next();
     assertThat(again.id()).isEqualTo(ID);
-    publications.published(again.token(), ID, List.of(CAROL), peer -> 100);
+    publications.published(again.token(), ID, List.of(CAROL), peer -> 100, Set.of());
     publications.carried(ID, CAROL, new CarrierEvent.Received(ID));
     assertThat(answer.join().received()).containsExactly(CAROL);
-    assertThat(((Publish) next()).data()).isEqualTo(Bytes.utf8("b"));
+    assertThat(((Publish) next()).message().data()).isEqualTo(Bytes.utf8("b"));
   }
 
   @Test
@@ -147,7 +154,8 @@ class PublicationsTest {
     hand(ID, BOB, CAROL);
     publications.carried(ID, BOB, new CarrierEvent.Lost(ID, Cause.OVERFLOW));
     publications.carried(ID, CAROL, new CarrierEvent.Received(ID));
-    assertThat(answer.join()).isEqualTo(new Published("t", ID, List.of(CAROL), List.of()));
+    assertThat(answer.join())
+        .isEqualTo(new Published("t", ID, List.of(CAROL), List.of(), List.of()));
   }
 
   @Test
@@ -156,11 +164,12 @@ class PublicationsTest {
     submit("t", "2");
     submit("u", "3");
     assertThat(publications.next(topic -> topic.equals("u")))
-        .isInstanceOfSatisfying(Publish.class, one -> assertThat(one.topic()).isEqualTo("u"));
+        .isInstanceOfSatisfying(
+            Publish.class, one -> assertThat(one.message().topic()).isEqualTo("u"));
     assertThat(publications.next(topic -> topic.equals("u"))).isNull();
     assertThat(publications.isWaiting()).isTrue();
     assertThat(List.of(next(), next()))
-        .extracting(one -> ((Publish) one).data())
+        .extracting(one -> ((Publish) one).message().data())
         .containsExactly(Bytes.utf8("1"), Bytes.utf8("2"));
     assertNothingNext();
   }
@@ -244,9 +253,10 @@ class PublicationsTest {
     hand(Bytes.utf8("b"), BOB);
     submit("t", "c");
     publications.begin();
-    assertThat(written.join()).isEqualTo(new Published("t", ID, List.of(), List.of(BOB, CAROL)));
+    assertThat(written.join())
+        .isEqualTo(new Published("t", ID, List.of(), List.of(BOB, CAROL), List.of()));
     assertThat(List.of(next(), next()))
-        .extracting(one -> ((Publish) one).data(), one -> ((Publish) one).again())
+        .extracting(one -> ((Publish) one).message().data(), one -> ((Publish) one).again())
         .containsExactly(
             org.assertj.core.groups.Tuple.tuple(Bytes.utf8("b"), true),
             org.assertj.core.groups.Tuple.tuple(Bytes.utf8("c"), false));
@@ -289,7 +299,7 @@ class PublicationsTest {
     assertFailed(publish("c"), PublishException.Stopping.class);
     assertThat(waiting).isNotDone();
     assertThat(publications.end()).isEqualTo(1);
-    assertThat(first.data()).isEqualTo(Bytes.utf8("a"));
+    assertThat(first.message().data()).isEqualTo(Bytes.utf8("a"));
     assertFailed(waiting, PublishException.Stopping.class);
     assertThat(onItsWay.join().sent()).containsExactly(BOB);
   }

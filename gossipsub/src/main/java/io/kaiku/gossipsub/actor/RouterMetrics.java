@@ -1,0 +1,259 @@
+package io.kaiku.gossipsub.actor;
+
+import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.GossipsubTimer;
+import io.kaiku.gossipsub.core.Score;
+import io.kaiku.gossipsub.core.ScoreParams;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Observer;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.protocol.Tools;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+
+/**
+ * What operators see of a router: the metrics of the common proposal (libp2p/specs, pull request
+ * 695), and warnings. Topics beyond a few dozen count as {@code other}.
+ */
+final class RouterMetrics
+    implements Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
+  private static final Map<Refusal, String> REFUSED = new EnumMap<>(Refusal.class);
+
+  static {
+    for (Refusal why : Refusal.values()) {
+      REFUSED.put(why, "refused." + why.name().toLowerCase(Locale.ROOT));
+    }
+  }
+
+  private final PeerId self;
+  private final Tools tools;
+  private final Map<String, String> tags;
+  private final List<Counters> all = new ArrayList<>();
+  private final Counters received;
+  private final Counters delivered;
+  private final Counters published;
+  private final Counters rejected;
+  private final Counters duplicates;
+  private final Counters grafts;
+  private final Counters prunes;
+  private final Counters rpcsIn;
+  private final Counters rpcsOut;
+  private final Counters throttled;
+  private final Counters earlyGrafts;
+  private final Counters penalties;
+  private final Consumer<Map<String, Double>> below;
+
+  RouterMetrics(PeerId self, Tools tools, LongAdder allDuplicates) {
+    this.self = self;
+    this.tools = tools;
+    this.tags = Map.of("peer", Metrics.nameOf(self));
+    this.received = by("topic", "message.received");
+    this.delivered = by("topic", "message.delivered");
+    this.published = by("topic", "message.published");
+    this.rejected = by("topic", "message.rejected");
+    Counters byTopic = by("topic", "message.duplicate");
+    this.duplicates =
+        (topic, times) -> {
+          allDuplicates.add(times);
+          byTopic.count(topic, times);
+        };
+    this.grafts = by("topic", "peer.graft");
+    this.prunes = by("topic", "peer.prune");
+    this.rpcsIn = by("message_type", "rpc.received");
+    this.rpcsOut = by("message_type", "rpc.sent");
+    this.throttled = by("reason", "peer.throttled");
+    this.earlyGrafts = by("topic", "backoff.violations");
+    this.penalties = by("penalty_type", "score.penalty");
+    this.below = Metrics.gauges("gossipsub.peers.below", tags, "threshold");
+  }
+
+  @Override
+  public void saw(
+      In<GossipsubCommand, Rpc, GossipsubTimer> in,
+      Iterable<Out<Rpc, GossipsubTimer, GossipsubEvent>> effects,
+      long nowMs) {
+    if (in instanceof In.Received(var from, Rpc rpc)) {
+      count(rpcsIn, rpc);
+    }
+    for (var effect : effects) {
+      if (effect instanceof Out.Send(var to, Rpc rpc)) {
+        count(rpcsOut, rpc);
+        if (rpc.priority() == Rpc.Priority.CONTROL) {
+          rpc.control().graft().forEach(grafts::count);
+          rpc.control().prune().forEach(prune -> prunes.count(prune.topic()));
+        }
+      }
+    }
+  }
+
+  void delivered(GossipsubEvent.Delivered event) {
+    String topic = event.message().topic();
+    if (event.from().equals(self)) {
+      published.count(topic);
+    } else {
+      received.count(topic);
+      delivered.count(topic);
+    }
+  }
+
+  /** A copy that the router has not seen; on any thread. */
+  void sifted(String topic) {
+    rpcsIn.count("publish");
+    duplicates.count(topic);
+    tools.counters().count("refused.duplicate");
+  }
+
+  void refused(GossipsubEvent.Refused event) {
+    String topic = event.topic();
+    tools.counters().count(REFUSED.getOrDefault(event.why(), "refused"), event.count());
+    switch (event.why()) {
+      case DUPLICATE -> duplicates.count(topic);
+      case IGNORED -> received.count(topic);
+      case POLICY, NO_PUBLISHER, TOO_LARGE, NO_ID, REPLAYED -> {
+        received.count(topic);
+        rejected.count(topic);
+      }
+      case FORGED, REJECTED -> {
+        received.count(topic);
+        rejected.count(topic);
+        penalties.count("invalid_message");
+      }
+      case EARLY_GRAFT -> earlyGrafts.count(topic);
+      case BROKEN_PROMISE -> penalties.count("broken_promise");
+      case QUEUE_FULL, THROTTLED, GRAYLISTED, CHURN, IHAVE_FLOOD, IWANT_FLOOD, IDONTWANT_FLOOD ->
+          throttled.count(event.why().name().toLowerCase(Locale.ROOT));
+      case NOT_JOINED, OUR_OWN, VERDICT_LATE, TOPIC_NAME, TOPIC_LIMIT, UNKNOWN_PEER -> {}
+    }
+    warn(event);
+  }
+
+  private void warn(GossipsubEvent.Refused event) {
+    switch (event.why()) {
+      case TOPIC_LIMIT ->
+          tools
+              .log()
+              .warn(
+                  "gossipsub.topic_limit",
+                  event.from(),
+                  () ->
+                      "it subscribes to more topics than are remembered of one peer, or of all: of"
+                          + " the others it is heard if we have joined them already; raise"
+                          + " kaiku.gossipsub.limits.peer.max-topics or max-other-topics-bytes if"
+                          + " it is honest");
+      case POLICY ->
+          tools
+              .log()
+              .warn(
+                  "gossipsub.policy",
+                  event.from(),
+                  () ->
+                      "its events of "
+                          + event.topic()
+                          + " are dropped: give the topic the same signature-policy at all peers");
+      case QUEUE_FULL ->
+          tools
+              .log()
+              .warn(
+                  "gossipsub.queue_full",
+                  event.from(),
+                  () ->
+                      "its events of "
+                          + event.topic()
+                          + " are dropped, for too many wait to be validated: make the validator"
+                          + " faster, or raise max-pending");
+      default -> {}
+    }
+  }
+
+  /** Each heartbeat. */
+  void scored(Map<PeerId, Score> scores, ScoreParams.Thresholds thresholds) {
+    Map<String, Double> counts =
+        new HashMap<>(
+            Map.of(
+                "mesh",
+                0.0,
+                "gossip",
+                thresholds.gossip(),
+                "publish",
+                thresholds.publish(),
+                "graylist",
+                thresholds.graylist()));
+    counts.replaceAll(
+        (name, threshold) ->
+            (double) scores.values().stream().filter(score -> score.total() < threshold).count());
+    below.accept(counts);
+    scores.forEach(
+        (peer, score) -> {
+          if (score.total() < 0 && score.application() >= 0) {
+            tools
+                .log()
+                .warn(
+                    "gossipsub.low_score",
+                    peer,
+                    () ->
+                        String.format(
+                            Locale.ROOT,
+                            "its score is %.0f, so %s: %s",
+                            score.total(),
+                            score.total() < thresholds.graylist()
+                                ? "its events are not read"
+                                : "it is in no mesh",
+                            cause(score)));
+          }
+        });
+  }
+
+  void close() {
+    all.forEach(Counters::remove);
+    below.accept(Map.of());
+  }
+
+  private static String cause(Score score) {
+    if (score.colocation() < 0) {
+      return "too many peers share its address; if they are yours, add it to"
+          + " kaiku.gossipsub.score.colocation.allowed";
+    }
+    if (score.invalidMessages() < 0) {
+      return "it sends forged or rejected events; if honest peers may send such, let the validator"
+          + " say IGNORE";
+    }
+    return score.behaviour() < 0
+        ? "it grafts too early, or announces what it does not send"
+        : "it brings fewer events than score.mesh-deliveries of a topic expects";
+  }
+
+  private static void count(Counters counters, Rpc rpc) {
+    Rpc.Control control = rpc.control();
+    count(counters, "publish", rpc.messages());
+    count(counters, "subscribe", rpc.subscriptions());
+    count(counters, "graft", control.graft());
+    count(counters, "prune", control.prune());
+    count(counters, "ihave", control.ihave());
+    count(counters, "iwant", control.iwant());
+    count(counters, "idontwant", control.idontwant());
+  }
+
+  private static void count(Counters counters, String type, List<?> parts) {
+    if (!parts.isEmpty()) {
+      counters.count(type);
+    }
+  }
+
+  private Counters by(String tag, String name) {
+    Counters counters = Metrics.countsBy(tag, "gossipsub." + name, tags);
+    all.add(counters);
+    return counters;
+  }
+}

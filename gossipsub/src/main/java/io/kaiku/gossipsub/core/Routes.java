@@ -1,0 +1,344 @@
+package io.kaiku.gossipsub.core;
+
+import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
+import io.kaiku.gossipsub.core.Mesh.Member;
+import io.kaiku.gossipsub.core.MessageCache.Entry;
+import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.Served;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides to whom a message is pushed, and to whom it is only announced (gossipsub v1.0 "Message
+ * Processing", v1.1 "Flood Publishing", v1.2; docs/extension.md).
+ *
+ * <p>The publisher pushes to all its peers, but to only one in each other data centre, which does
+ * the same within its own. Both write beside the message whom they have served. Everybody else
+ * pushes along the mesh, to those who are not named there and have not declined.
+ */
+final class Routes {
+  /** Data centres that are bridged to; the peers of further ones are treated one by one. */
+  private static final int MAX_BRIDGES = 32;
+
+  /** Ids in IDONTWANT that are heard of one peer between two heartbeats, and for how many. */
+  private static final int MAX_DECLINED = 1_000;
+
+  private static final int DECLINED_BEATS = 3;
+
+  private final Context context;
+  private final Gossip gossip;
+  private final Partials partials;
+  private final String dataCentre;
+  private final int dataCentreMark;
+  private final int mark;
+
+  /**
+   * The way into another data centre: one peer is pushed to, and one is told in case that fails.
+   */
+  record Bridge(Neighbour first, Neighbour standby) {}
+
+  Routes(Context context, Gossip gossip, Partials partials) {
+    this.context = context;
+    this.gossip = gossip;
+    this.partials = partials;
+    this.dataCentre = context.config.dataCentre();
+    this.dataCentreMark = Served.markOf(dataCentre);
+    this.mark = Served.markOf(context.self);
+  }
+
+  /** Who gets a message of ours first. */
+  List<Neighbour> firstHop(LocalTopic topic) {
+    boolean floods = context.config.gossip().floodPublish();
+    if (!floods && topic.mesh.isEmpty()) {
+      maintainFanout(topic);
+    }
+    List<Bridge> bridges = bridges(topic);
+    return context.peers.of(
+        topic.peers,
+        peer -> {
+          if (!takes(topic, peer)) {
+            return false;
+          }
+          Bridge bridge = peer.remote ? bridgeTo(peer, bridges) : null;
+          return peer.direct
+              || (bridge != null
+                  ? bridge.first == peer
+                  : floods || topic.member(peer) != null || topic.fanout.contains(peer));
+        });
+  }
+
+  /** Sends a message of ours to its first hop. */
+  void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
+    entry.served = serving(Served.NOBODY, targets);
+    push(entry, targets, Priority.PUBLISH);
+    List<Neighbour> told = new ArrayList<>();
+    for (Member member : topic.mesh) {
+      if (member.peer.remote && !targets.contains(member.peer)) {
+        told.add(member.peer);
+      }
+    }
+    addStandbys(topic, entry.served, true, told);
+    gossip.announce(topic, entry.id, told);
+  }
+
+  /** Sends an accepted message on, but to nobody who has sent it. */
+  void forward(LocalTopic topic, Entry entry, @Nullable Neighbour from, List<PeerId> sources) {
+    Served served = entry.served;
+    Predicate<Neighbour> lacks =
+        peer ->
+            !sources.contains(peer.id)
+                && !peer.id.bytes().equals(entry.message.from())
+                && takes(topic, peer);
+    List<Neighbour> pushed = new ArrayList<>();
+    List<Neighbour> told = new ArrayList<>();
+    boolean enters = !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
+    if (enters) {
+      pushed.addAll(onEntry(topic, served, lacks));
+      entry.served = serving(served, pushed);
+    }
+    for (Member member : topic.mesh) {
+      Neighbour peer = member.peer;
+      if (lacks.test(peer) && !pushed.contains(peer)) {
+        boolean declined = peer.unwanted != null && peer.unwanted.contains(entry.id);
+        boolean hasEntered = peer.remote && entry.served.has(peer.dataCentreMark);
+        boolean eager =
+            !declined
+                && (!peer.kaiku || isPushed(member.wants, entry.served, peer.mark, hasEntered));
+        if (eager) {
+          pushed.add(peer);
+        } else if (peer.kaiku) {
+          told.add(peer); // also if it has declined: what it had may have been a forgery
+        }
+        if (eager && peer.remote) {
+          entry.served = entry.served.and(List.of(peer.dataCentreMark));
+        }
+      }
+    }
+    if (!context.config.direct().isEmpty()) {
+      pushed.addAll(
+          context.peers.of(
+              topic.peers, peer -> peer.direct && lacks.test(peer) && !pushed.contains(peer)));
+    }
+    push(entry, pushed, Priority.FORWARD);
+    boolean firstHand = from != null && served.beginsWith(from.mark);
+    addStandbys(topic, entry.served, firstHand, told);
+    gossip.announce(topic, entry.id, told);
+    if (enters && !firstHand) {
+      passBack(entry, dataCentre);
+    }
+  }
+
+  /** All in our data centre, and one in each that is not served. */
+  private List<Neighbour> onEntry(LocalTopic topic, Served served, Predicate<Neighbour> lacks) {
+    List<Neighbour> targets =
+        context.peers.of(
+            topic.peers,
+            peer ->
+                peer.dataCentre.equals(dataCentre) && !served.has(peer.mark) && lacks.test(peer));
+    for (Bridge bridge : bridges(topic)) {
+      if (!served.has(bridge.first.dataCentreMark) && lacks.test(bridge.first)) {
+        targets.add(bridge.first);
+      }
+    }
+    return targets;
+  }
+
+  /** Says IDONTWANT of a large message that has just come, to those who would push it. */
+  void decline(LocalTopic topic, Entry entry, Neighbour from) {
+    if (entry.message.data().size() < context.config.gossip().largeBytes()) {
+      return;
+    }
+    Rpc rpc = Rpc.declining(List.of(entry.id));
+    for (Member member : topic.mesh) {
+      Neighbour peer = member.peer;
+      if (peer != from
+          && peer.version >= 2
+          && (!peer.kaiku
+              || isPushed(
+                  member.gives,
+                  entry.served,
+                  mark,
+                  peer.remote && entry.served.has(dataCentreMark)))) {
+        context.outflow.send(peer.id, rpc);
+      }
+    }
+  }
+
+  /** IDONTWANT: what we have sent is cancelled if it still waits, the rest is remembered. */
+  void onDeclined(Neighbour from, List<Bytes> ids) {
+    int heard = Math.min(ids.size(), MAX_DECLINED - from.idsDeclined);
+    from.idsDeclined += heard;
+    for (Bytes id : ids.subList(0, heard)) {
+      Entry sent = context.cache.get(id);
+      if (sent == null) {
+        if (from.unwanted == null) {
+          from.unwanted =
+              new SeenCache(
+                  DECLINED_BEATS * context.config.timing().heartbeatMs(),
+                  DECLINED_BEATS * MAX_DECLINED,
+                  context.salt);
+        }
+        from.unwanted.add(id, context.nowMs);
+      } else if (sent.twin == null) {
+        context.outflow.emit(new GossipsubEvent.Unwanted(from.id, sent.id));
+      }
+    }
+    context.refuse(from.id, Refusal.IDONTWANT_FLOOD, ids.size() - heard, "");
+  }
+
+  /** Each data centre is passed back once. */
+  void onReached(Extension.Reached reached) {
+    Entry entry = context.cache.get(reached.id());
+    if (entry != null
+        && entry.count(Extension.Reached.class) <= 2 * MAX_BRIDGES
+        && entry.count(reached.dataCentre()) == 1) {
+      passBack(entry, reached.dataCentre());
+    }
+  }
+
+  /** Replaces those that have left the topic or our trust (v1.0, "Fanout Maintenance"). */
+  void maintainFanout(LocalTopic topic) {
+    topic.fanout.removeIf(peer -> !takes(topic, peer));
+    topic.fanout.addAll(
+        context.choose(
+            topic,
+            context.config.mesh().d() - topic.fanout.size(),
+            peer -> !peer.remote && !topic.fanout.contains(peer) && takes(topic, peer)));
+  }
+
+  private static boolean isPushed(Push wish, Served served, int receiver, boolean hasEntered) {
+    return wish != Push.NONE && !served.has(receiver) && (wish == Push.ALL || !hasEntered);
+  }
+
+  private boolean takes(LocalTopic topic, Neighbour peer) {
+    return peer.reaches(context.thresholds.publish()) && !partials.wantsParts(topic, peer);
+  }
+
+  /** Data centres come before peers, for which there may be no room. */
+  private Served serving(Served before, List<Neighbour> targets) {
+    Set<Integer> marks = new LinkedHashSet<>();
+    marks.add(mark);
+    if (!dataCentre.isEmpty()) {
+      marks.add(dataCentreMark);
+    }
+    for (Neighbour peer : targets) {
+      if (!peer.dataCentre.isEmpty()) {
+        marks.add(peer.dataCentreMark);
+      }
+    }
+    for (Neighbour peer : targets) {
+      if (peer.kaiku) {
+        marks.add(peer.mark);
+      }
+    }
+    return before.and(marks);
+  }
+
+  /** One RPC serves all Kaiku peers, and one all others. */
+  private void push(Entry entry, List<Neighbour> targets, Priority priority) {
+    Rpc ours = null;
+    Rpc plain = null;
+    for (Neighbour peer : targets) {
+      if (peer.kaiku) {
+        ours = ours == null ? Rpc.carrying(entry.message, entry.id, priority, entry.served) : ours;
+        context.outflow.send(peer.id, ours);
+      } else {
+        plain = plain == null ? Rpc.carrying(entry.message, entry.id, priority) : plain;
+        context.outflow.send(peer.id, plain);
+      }
+    }
+  }
+
+  /** A data centre that was served is told by those next to the publisher; any other by all. */
+  private void addStandbys(
+      LocalTopic topic, Served served, boolean firstHand, List<Neighbour> told) {
+    for (Bridge bridge : bridges(topic)) {
+      Neighbour peer =
+          served.has(bridge.first.mark)
+                  || (!bridge.first.outbound && !served.has(bridge.standby.mark))
+              ? bridge.standby
+              : bridge.first;
+      if ((firstHand || !served.has(peer.dataCentreMark))
+          && !served.has(peer.mark)
+          && !told.contains(peer)) {
+        told.add(peer);
+      }
+    }
+  }
+
+  private void passBack(Entry entry, String reached) {
+    Neighbour before = context.peers.get(entry.from);
+    if (entry.from.equals(context.self)) {
+      context.outflow.emit(new GossipsubEvent.Reached(entry.message.topic(), entry.id, reached));
+    } else if (before != null && before.kaiku) {
+      context.outflow.send(
+          before.id,
+          Rpc.extended(Priority.URGENT, List.of(new Extension.Reached(entry.id, reached))));
+    }
+  }
+
+  private List<Bridge> bridges(LocalTopic topic) {
+    if (topic.bridgesStale && !dataCentre.isEmpty()) {
+      Map<String, List<Candidate>> byLabel = new LinkedHashMap<>();
+      for (Neighbour peer :
+          context.peers.of(topic.peers, peer -> peer.remote && takes(topic, peer))) {
+        byLabel
+            .computeIfAbsent(peer.dataCentre, first -> new ArrayList<>())
+            .add(new Candidate(peer, cost(peer, bridgeTo(peer, topic.bridges))));
+      }
+      byLabel.values().forEach(all -> all.sort(Comparator.comparingLong(Candidate::cost)));
+      topic.bridges = byLabel.values().stream().limit(MAX_BRIDGES).map(Routes::bridgeOf).toList();
+      topic.bridgesStale = false;
+    }
+    return topic.bridges;
+  }
+
+  private record Candidate(Neighbour peer, long cost) {}
+
+  /** Anybody can claim a label and be near, so the standby is one that we have dialed, if any. */
+  private static Bridge bridgeOf(List<Candidate> bestFirst) {
+    Neighbour first = bestFirst.getFirst().peer;
+    Neighbour standby =
+        bestFirst.stream()
+            .map(Candidate::peer)
+            .skip(1)
+            .min(Comparator.comparing(peer -> peer.slow || !peer.outbound))
+            .orElse(first);
+    return new Bridge(first, standby);
+  }
+
+  /**
+   * The round trip. A bridge stays unless another is far better, for a change disturbs the order.
+   */
+  private long cost(Neighbour peer, @Nullable Bridge present) {
+    if (peer.slow || peer.score() < 0) {
+      return Long.MAX_VALUE;
+    }
+    long roundTripMs = context.links.roundTripMs(peer.id);
+    long known = roundTripMs == 0 ? Integer.MAX_VALUE : roundTripMs;
+    return present != null && present.first == peer ? roundTripMs * 2 / 3 - 10 : known;
+  }
+
+  private static @Nullable Bridge bridgeTo(Neighbour peer, List<Bridge> bridges) {
+    for (Bridge bridge : bridges) {
+      if (bridge.first.dataCentre.equals(peer.dataCentre)) {
+        return bridge;
+      }
+    }
+    return null;
+  }
+}

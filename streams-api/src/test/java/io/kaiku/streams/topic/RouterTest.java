@@ -1,0 +1,165 @@
+package io.kaiku.streams.topic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Keys;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.testing.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the router offers beyond publishing and subscribing, with whole peers on TCP. */
+class RouterTest {
+  private static final Bytes HELLO = Bytes.utf8("hello");
+
+  private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "router");
+  private final List<Peer> peers = new ArrayList<>();
+
+  @AfterEach
+  void stop() {
+    peers.forEach(Peer::close);
+    system.terminate();
+  }
+
+  /** It is connected with these, and looks for nobody else. */
+  private Peer start(String dataCentre, String settings, Peer... neighbours) {
+    Peer peer =
+        Peer.builder()
+            .system(system)
+            .dataCentre(dataCentre)
+            .config("kaiku.peers.target-degree = 1\n" + settings)
+            .listen("127.0.0.1:0")
+            .startBlocking();
+    peers.add(peer);
+    Stream.of(neighbours).forEach(other -> Await.done(peer.connect(other.addresses().getFirst())));
+    return peer;
+  }
+
+  private static Collector subscribe(Topic topic) {
+    Collector heard = Collector.eager();
+    topic.subscribe(Buffer.of(Overflow.BACKPRESSURE), heard);
+    return heard;
+  }
+
+  private static Topic ready(Peer peer, int others) {
+    Await.done(peer.topic("t").ready(others, Duration.ofMinutes(1)));
+    return peer.topic("t");
+  }
+
+  @Test
+  void publishNamesADataCentreThatIsReachedThroughAnother() {
+    Peer us = start("us", "");
+    Peer eu = start("eu", "", us);
+    Peer ap = start("ap", "", us);
+    peers.forEach(peer -> subscribe(peer.topic("t")));
+    ready(us, 2);
+    Await.until("eu has heard of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
+
+    Await.until(
+        "ap answers in time",
+        () -> {
+          Handed handed = Await.done(ready(eu, 1).publish(HELLO));
+          return handed.received().equals(List.of(us.id()))
+              && Await.done(eu.dataCentres(handed)).equals(Set.of("us", "ap"));
+        });
+  }
+
+  @Test
+  void aBatchArrivesInItsOrder() {
+    Peer one = start("", "");
+    Collector heard = subscribe(start("", "", one).topic("t"));
+    List<String> texts = IntStream.range(0, 300).mapToObj(Integer::toString).toList();
+
+    assertThat(Await.done(ready(one, 1).publishAll(texts.stream().map(Bytes::utf8).toList())))
+        .hasSize(300);
+    Await.until("all have come", () -> heard.texts().equals(texts));
+  }
+
+  @Test
+  void hopByHopNamesAuthorsAndIsForClosedNetworksWithoutListsOfPublishers(@TempDir Path folder) {
+    Keys.createNetworkKey(folder.resolve("key"));
+    String closed =
+        "kaiku.node.network-key-file = " + ConfigUtil.quoteString(folder.resolve("key").toString());
+    String profile = "\nkaiku.streams.topics.t.signature-policy = hop-by-hop";
+    Peer one = start("", closed + profile);
+    Collector heard = subscribe(start("", closed, one).topic("t", TopicRules.hopByHop()));
+
+    Await.done(ready(one, 1).publishAll(List.of(HELLO, HELLO)));
+    Await.until("both have come", () -> heard.texts().size() == 2);
+    assertThat(((TopicMessage) heard.events().getFirst()).author()).contains(one.id());
+    assertThat(one.topic("t").signaturePolicy()).isEqualTo("hop-by-hop");
+    assertThatThrownBy(() -> start("", profile)).hasMessageContaining("network-key-file");
+    assertThatThrownBy(() -> start("", "").topic("t", TopicRules.hopByHop()))
+        .isInstanceOf(KaikuException.TopicRefused.class);
+    assertThatThrownBy(() -> TopicRules.hopByHop().withPublishers(Set.of(one.id())))
+        .hasMessageContaining("signed");
+  }
+
+  @Test
+  void aMisspeltKeyOfAProfileIsRefused() {
+    assertThatThrownBy(() -> start("", "kaiku.streams.topics.t.score.wieght = 2"))
+        .hasMessageContaining("score.wieght");
+  }
+
+  @Test
+  void aPeerThatIsRatedBadlyLeavesTheMesh() {
+    Peer one = start("", "");
+    Peer other = start("", "", one);
+    peers.forEach(peer -> subscribe(peer.topic("t")));
+    Topic topic = ready(one, 1);
+
+    one.router().rate(other.id(), -5);
+
+    Await.until("it is out", () -> topic.peers().mesh().isEmpty());
+    assertThat(one.router().scores().get(other.id()).application()).isEqualTo(-5);
+  }
+
+  @Test
+  void aDirectPeerIsDialedAndServedWithoutAMesh() {
+    Peer one = start("", "");
+    Collector heard = subscribe(one.topic("t"));
+    Peer other = start("", "kaiku.gossipsub.direct = [\"" + one.addresses().getFirst() + "\"]");
+    subscribe(other.topic("t"));
+
+    Await.done(ready(other, 1).publish(HELLO));
+    Await.until("it has come", () -> !heard.texts().isEmpty());
+    assertThat(other.topic("t").peers().mesh()).isEmpty();
+  }
+
+  @Test
+  void partsGoToThoseWhoWantThemAndWholeMessagesToTheOthers() {
+    Peer one = start("", "");
+    Peer partial = start("", "", one);
+    Peer whole = start("", "", one);
+    var got = new CompletableFuture<Parts.Part>();
+    Parts theirs = partial.topic("t").exchangeParts((from, part) -> got.complete(part));
+    subscribe(whole.topic("t"));
+    Parts ours = one.topic("t").exchangeParts((from, part) -> {});
+    Topic topic = ready(one, 2);
+    var part = new Parts.Part(Bytes.utf8("group"), HELLO, Bytes.EMPTY);
+
+    assertThat(ours.send(whole.id(), part)).isFalse();
+    assertThat(ours.send(partial.id(), part)).isTrue();
+    assertThat(Await.done(got)).isEqualTo(part);
+    Handed handed = Await.done(topic.publish(HELLO));
+    assertThat(Stream.concat(handed.received().stream(), handed.sent().stream()))
+        .containsExactly(whole.id());
+    theirs.close();
+    Await.until("it wants none any more", () -> ours.peers().isEmpty());
+  }
+}
