@@ -265,7 +265,7 @@ final class Api {
   }
 
   private CompletionStage<Fields> handed(Handed handed) {
-    return peer.dataCentres(handed.received())
+    return peer.dataCentres(handed)
         .thenApply(
             dataCentres ->
                 Fields.document()

@@ -26,7 +26,7 @@ final class Board {
   private static final DateTimeFormatter CLOCK =
       DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT).withZone(ZoneId.systemDefault());
 
-  private static final String PEERS = "%-24s %-18s %5s %9s %8s %8s";
+  private static final String PEERS = "%-22s %-16s %5s %9s %7s %7s %7s";
   private static final String TOPICS = "%-43s %5s %9s %8s %8s";
 
   /** Lines that are none of peers, topics and notes. */
@@ -129,7 +129,8 @@ final class Board {
   private List<Line> peers(Overlay overlay) {
     var lines = new ArrayList<Line>();
     var title =
-        String.format(Locale.ROOT, PEERS, "PEER", "VERSION", "LINKS", "WORST RTT", "IN/S", "OUT/S");
+        String.format(
+            Locale.ROOT, PEERS, "PEER", "VERSION", "LINKS", "WORST RTT", "IN/S", "OUT/S", "SCORE");
     lines.add(new Line(Tone.TITLE, title));
     Comparator<String> unknownLast =
         Comparator.comparing(String::isEmpty).thenComparing(Function.identity());
@@ -139,16 +140,31 @@ final class Board {
             .collect(
                 Collectors.groupingBy(
                     Member::dataCentre, () -> new TreeMap<>(unknownLast), Collectors.toList()));
+    var scores = lowestScores(overlay);
     places.forEach(
         (name, members) -> {
           var place = name.isEmpty() ? "data centre not known" : clean(name, 64);
           lines.add(new Line(Tone.PLAIN, place));
-          members.forEach(member -> lines.add(row(member)));
+          members.forEach(member -> lines.add(row(member, scores.get(member.id()))));
         });
     return lines;
   }
 
-  private Line row(Member member) {
+  /** For each peer, the lowest score that a neighbour gives it. */
+  private static Map<String, Double> lowestScores(Overlay overlay) {
+    Map<String, Double> lowest = new HashMap<>();
+    for (Member member : overlay.peers()) {
+      for (Link link : member.connections()) {
+        Double score = link.score();
+        if (score != null) {
+          lowest.merge(link.peer(), score, Math::min);
+        }
+      }
+    }
+    return lowest;
+  }
+
+  private Line row(Member member, @Nullable Double score) {
     var rate =
         member.topics().stream()
             .map(topic -> rates.of(member, topic))
@@ -159,16 +175,17 @@ final class Board {
             .filter(Objects::nonNull)
             .max(Comparator.naturalOrder());
     return new Line(
-        Tone.PLAIN,
+        score != null && score < 0 ? Tone.SERIOUS : Tone.PLAIN,
         String.format(
             Locale.ROOT,
             PEERS,
-            "  " + clean(member.name(), 22),
-            clean(member.version(), 18),
+            "  " + clean(member.name(), 20),
+            clean(member.version(), 16),
             member.connections().size(),
             millis(worst.orElse(null)),
             member.reports() ? number(rate.received()) : "-",
-            member.reports() ? number(rate.published()) : "-"));
+            member.reports() ? number(rate.published()) : "-",
+            score == null ? "-" : number(score)));
   }
 
   private List<Line> topics(Overlay overlay) {
@@ -224,7 +241,7 @@ final class Board {
 
   private static String number(double value) {
     return String.format(
-        Locale.ROOT, value < 10 && value != Math.rint(value) ? "%.1f" : "%,.0f", value);
+        Locale.ROOT, Math.abs(value) < 10 && value != Math.rint(value) ? "%.1f" : "%,.0f", value);
   }
 
   static String plural(long count, String noun) {

@@ -51,7 +51,8 @@ record Way(Overlay overlay, Overlay.Event event) {
                     arrival ->
                         peer(arrival.peer())
                             .put("via", arrival.via())
-                            .put("afterMs", arrival.afterMs()))
+                            .put("afterMs", arrival.afterMs())
+                            .put("viaScore", scoreOfSender(arrival).orElse(null)))
                 .toList())
         .put(
             "missing",
@@ -65,6 +66,14 @@ record Way(Overlay overlay, Overlay.Event event) {
         .put("peerId", id)
         .put("name", member(id).map(Member::name).orElse(""))
         .put("dataCentre", member(id).map(Member::dataCentre).orElse(""));
+  }
+
+  private Optional<Double> scoreOfSender(Arrival arrival) {
+    return member(arrival.peer()).stream()
+        .flatMap(member -> member.connections().stream())
+        .filter(link -> link.peer().equals(arrival.via()))
+        .findFirst()
+        .map(Overlay.Link::score);
   }
 
   private Optional<Member> member(String id) {
@@ -113,7 +122,11 @@ record Way(Overlay overlay, Overlay.Event event) {
           .append(last ? "└─ " : "├─ ")
           .append(label(arrival.peer()))
           .append("  ")
-          .append(Board.millis(arrival.afterMs()));
+          .append(Board.millis(arrival.afterMs()))
+          .append(
+              scoreOfSender(arrival)
+                  .map(score -> "  (scores its sender " + score + ")")
+                  .orElse(""));
       branches(text, arrival.peer(), indent + (last ? "   " : "│  "), sentBy, drawn);
     }
   }

@@ -75,6 +75,7 @@ public final class PubCommand implements Callable<Integer> {
   private final Semaphore places = new Semaphore(AT_A_TIME);
 
   private final Set<PeerId> takers = new TreeSet<>();
+  private final Set<String> beyond = new TreeSet<>();
   private long accepted;
   private long failed;
   private @Nullable Throwable lastFailure;
@@ -187,6 +188,7 @@ public final class PubCommand implements Callable<Integer> {
       accepted++;
       takers.addAll(handed.received());
       takers.addAll(handed.sent());
+      beyond.addAll(handed.beyond());
     }
   }
 
@@ -205,7 +207,8 @@ public final class PubCommand implements Callable<Integer> {
   }
 
   private void summarise(Peer peer, Output output) {
-    var dataCentres = peer.dataCentres(takers).toCompletableFuture().join();
+    var dataCentres = new TreeSet<>(peer.dataCentres(takers).toCompletableFuture().join());
+    dataCentres.addAll(beyond);
     output.event(
         Fields.event("published")
             .put("topic", topic)

@@ -10,7 +10,7 @@ import picocli.CommandLine.Option;
 public final class TopicOptions {
   @Option(
       names = "--policy",
-      paramLabel = "sign|nosign",
+      paramLabel = "sign|nosign|hop-by-hop",
       description =
           "Whether events are signed by their publisher, as all of a topic must agree on"
               + " (default: ${DEFAULT-VALUE}).")
@@ -30,9 +30,13 @@ public final class TopicOptions {
     return switch (policy) {
       case "sign" -> TopicRules.signed();
       case "nosign" -> TopicRules.unsigned();
+      case "hop-by-hop" -> TopicRules.hopByHop();
       default ->
           throw new CommandException(
-              ExitCode.USAGE, "there is no policy " + policy + "; use --policy sign or nosign");
+              ExitCode.USAGE,
+              "there is no policy "
+                  + policy
+                  + "; use --policy sign or nosign, or in a closed network hop-by-hop");
     };
   }
 }

@@ -203,13 +203,14 @@ function connections(overlay, { connections }) {
             <th scope="col" class="number">Round trip</th>
             <th scope="col" class="number">Received</th>
             <th scope="col" class="number">Sent</th>
+            <th scope="col" class="number">Score</th>
           </tr>
         </thead>
         <tbody>
           ${repeat(
             connections,
             ({ peer }) => peer,
-            ({ peer, outbound, transport, rttMs, bytesIn, bytesOut }) =>
+            ({ peer, outbound, transport, rttMs, bytesIn, bytesOut, score }) =>
               html`<tr>
                 <th scope="row">
                   <a href=${link('peer', peer)}><bdi>${overlay.nameOf(peer)}</bdi></a>
@@ -218,6 +219,7 @@ function connections(overlay, { connections }) {
                 <td class="number">${millis(rttMs)}</td>
                 <td class="number">${bytes(bytesIn)}</td>
                 <td class="number">${bytes(bytesOut)}</td>
+                <td class="number">${score ?? '–'}</td>
               </tr>`,
           )}
         </tbody>
