@@ -27,6 +27,14 @@
       <artifactId>kaiku-simkit</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-gossipsub</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-cluster_2.13</artifactId>
+    </dependency>
+    <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
     </dependency>

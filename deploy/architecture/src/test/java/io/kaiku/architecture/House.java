@@ -72,7 +72,9 @@ final class House {
     arrows.put("app", List.of("streams", "reach", "kernel"));
     arrows.put("app.bench.crowd", List.of("app", "node", "identify.actor", "kernel"));
     arrows.put("app.bench.floor", List.of("app", "wire", "kernel"));
+    arrows.put("app.bench.router", List.of("app", "gossipsub", "simkit", "kernel"));
     arrows.put("app.sim", List.of("app", "kademlia.core", "simkit", "kernel"));
+    arrows.put("app.sim.gossip", List.of("app", "gossipsub", "simkit", "kernel"));
     arrows.put("examples", List.of("streams", "kernel"));
     return arrows;
   }

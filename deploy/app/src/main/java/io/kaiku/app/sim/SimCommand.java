@@ -7,20 +7,20 @@ import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.sim.DhtSimulation.Report;
 import io.kaiku.app.sim.DhtSimulation.Trouble;
+import io.kaiku.app.sim.gossip.ScenarioOptions;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** Runs the machines of a protocol in a network of many peers, in virtual time. */
 @Command(
@@ -31,10 +31,12 @@ import picocli.CommandLine.Spec;
     },
     footer = {
       "",
-      "Examples: kaiku sim dht",
+      "Examples: kaiku sim steady --peers 10000 --messages 1000",
+      "          kaiku sim covert-flash --svg flash.svg",
+      "          kaiku sim dht",
       "          kaiku sim dht --scenario healthy --peers 1000,10000,100000,1000000"
     })
-public final class SimCommand implements Runnable {
+public final class SimCommand implements Callable<Integer> {
   /** Each million takes a GiB. */
   private static final int MOST_PEERS = 10_000_000;
 
@@ -61,7 +63,7 @@ public final class SimCommand implements Runnable {
       "                                                     questions       milliseconds\n"
           + "     peers                              found  hops  mean  95 %      mean    95 %";
 
-  @Spec private CommandSpec spec = CommandSpec.create();
+  @Mixin private final ScenarioOptions gossip = new ScenarioOptions();
 
   private static Trouble hostile(int percent, int paths) {
     var name = percent + " % hostile, " + paths + (paths == 1 ? " path" : " paths");
@@ -69,8 +71,8 @@ public final class SimCommand implements Runnable {
   }
 
   @Override
-  public void run() {
-    throw new CommandLine.ParameterException(spec.commandLine(), "say which protocol: dht");
+  public Integer call() throws IOException {
+    return gossip.run();
   }
 
   @Command(

@@ -1,0 +1,161 @@
+package io.kaiku.app.sim.gossip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.app.testing.KaikuProcess;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Every scenario, with fewer peers than {@code kaiku sim} has. */
+class ScenariosSimTest {
+  private static Report run(String name, String changes, int threads) {
+    var scenario = new Scenario(name, ScenarioOptions.read(name, changes), 1);
+    return new Report(scenario, new Simulation(scenario, threads, null).run());
+  }
+
+  private static Report passed(String name, String changes) {
+    Report report = run(name, changes, 1);
+    assertThat(report.passed()).as(report.text()).isTrue();
+    return report;
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "steady",
+        "churn",
+        "partition",
+        "loss",
+        "mixed-bandwidth",
+        "slow-consumers",
+        "large-messages"
+      })
+  void allIsDeliveredWithAtMostOneCopyBeyondTheFirst(String name) {
+    assertThat(passed(name, "peers = 100").copies()).isBetween(1.0, 2.0);
+  }
+
+  /** GS13, GS15. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "eclipse-one",
+        "eclipse-network",
+        "eclipse-publishers",
+        "censorship",
+        "degradation",
+        "cold-boot",
+        "attack-at-dawn",
+        "poisoned-peer-exchange",
+        "false-bridges"
+      })
+  void twentySybilsAPeerStopNothing(String name) {
+    assertThat(passed(name, "peers = 40, messages = 30").sybilShares())
+        .anyMatch(share -> share > 0.2);
+  }
+
+  /** GS3, GS4, GS6, GS17. */
+  @ParameterizedTest
+  @CsvSource({
+    "ihave-flood, broken_promise",
+    "iwant-flood, iwant_flood",
+    "idontwant-flood, idontwant_flood",
+    "graft-flood, graylisted",
+    "ip-colocation, graylisted",
+    "score-laundering, graylisted"
+  })
+  void spamIsRefused(String name, String how) {
+    assertThat(passed(name, "peers = 8, messages = 10, attack.from = 5s").refused())
+        .containsKey(how);
+  }
+
+  /** GS14. Honest peers that have found one another's meshes full wait for a back-off of 60 s. */
+  @Test
+  void aCovertFlashDelaysMessagesAndTheMeshesRecover() {
+    List<Double> latencies =
+        passed("covert-flash", "peers = 40, messages = 200, attack.from = 20s").meanLatenciesMs();
+    double before = Collections.max(latencies.subList(10, 20));
+
+    assertThat(latencies.get(20)).isGreaterThan(2 * before);
+    assertThat(latencies.subList(90, 100).stream().mapToDouble(ms -> ms).sum() / 10)
+        .isLessThan(latencies.get(20) / 2);
+  }
+
+  @Test
+  void withoutRepairAnEclipseSucceeds() {
+    assertThat(
+            run(
+                    "cold-boot",
+                    "peers = 40, messages = 30, gossipsub.gossip { d-lazy = 0, factor = 0 }",
+                    1)
+                .passed())
+        .isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "peers = 9",
+        "peers = 30, sizes = [100]",
+        "peers = 120",
+        "peers = 60, churn = 0.5"
+      })
+  void anEventEntersEachDataCentreAboutOnce(String changes) {
+    assertThat(passed("data-centres", changes + ", messages = 200, rate = 10").entries())
+        .isBetween(1.0, 1.2);
+  }
+
+  @Test
+  void threeProcessesReportWhatOneThreadDoes() throws IOException {
+    String changes =
+        "peers = 20, messages = 4, begin = 2s, loss = 0.1, latency.min = 70ms, attack.sybils = 2,"
+            + " sizes = [1KiB, 300KiB]";
+    Report alone = run("steady", changes, 1);
+    String cluster;
+    try (var a = new ServerSocket(0);
+        var b = new ServerSocket(0);
+        var c = new ServerSocket(0)) {
+      cluster =
+          Stream.of(a, b, c)
+              .map(free -> "127.0.0.1:" + free.getLocalPort())
+              .collect(Collectors.joining(","));
+    }
+    var members =
+        Stream.of("0", "1", "2")
+            .map(
+                member ->
+                    KaikuProcess.start(
+                        "sim",
+                        "steady",
+                        "--set",
+                        changes,
+                        "--cluster",
+                        cluster,
+                        "--member",
+                        member))
+            .toList();
+    try {
+      for (var member : members) {
+        assertThat(member.exitCode()).as(member.complaint()).isZero();
+        assertThat(String.join("\n", member.lines())).isEqualTo(alone.text());
+      }
+    } finally {
+      members.forEach(KaikuProcess::close);
+    }
+    assertThat(run("steady", changes, 5).svg()).isEqualTo(alone.svg());
+  }
+
+  @Test
+  void aMisspeltKeyIsRefused() {
+    assertThatThrownBy(() -> ScenarioOptions.read("steady", "attack.sybil = 3"))
+        .hasMessageContaining("did you mean attack.sybils?");
+  }
+}
