@@ -18,7 +18,6 @@ import (
 	"time"
 
 	kad "github.com/libp2p/go-libp2p-kad-dht"
-	pubsub "github.com/libp2p/go-libp2p-pubsub"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -29,18 +28,16 @@ const (
 	perfProtocol = "/perf/1.0.0"
 	benchTopic   = "bench"
 	requestBytes = 128
-	eventBytes   = 100
 )
 
 // bencher does the lines of a measurement.
 type bencher struct {
-	options  *options
-	host     host.Host
-	gossip   *gossip
-	messages *pubsub.Subscription
-	dht      *kad.IpfsDHT
-	dialers  []host.Host
-	details  fields
+	options *options
+	host    host.Host
+	mesh    *mesh
+	dht     *kad.IpfsDHT
+	dialers []host.Host
+	details fields
 }
 
 // bench does what stdin says, one line after the other, and ends with it.
@@ -52,11 +49,10 @@ func bench(ctx context.Context, o *options) error {
 	defer h.Close()
 	h.SetStreamHandler(echoProtocol, serveEcho)
 	h.SetStreamHandler(perfProtocol, servePerf)
-	g, err := newGossip(ctx, h, o)
-	if err != nil {
+	if _, err := newGossip(ctx, h, o); err != nil {
 		return err
 	}
-	b := &bencher{options: o, host: h, gossip: g}
+	b := &bencher{options: o, host: h}
 	emit("ready", fields{"address": h.Addrs()[0].String() + "/p2p/" + h.ID().String()})
 	in := bufio.NewScanner(os.Stdin)
 	for in.Scan() {
@@ -90,19 +86,12 @@ func (b *bencher) run(ctx context.Context, words []string) (time.Duration, error
 	case "requests":
 		total, _ := strconv.Atoi(words[2])
 		err = b.requests(ctx, words[1], total, count)
-	case "join":
-		err = b.join()
-	case "meet":
-		err = b.meet(ctx, words[1])
-	case "publish":
-		for range count {
-			err = errors.Join(err, b.gossip.publish(ctx, benchTopic, make([]byte, eventBytes)))
-		}
-	case "heard":
-		for range count {
-			_, failed := b.messages.Next(ctx)
-			err = errors.Join(err, failed)
-		}
+	case "mesh":
+		b.mesh, err = newMesh(ctx, *b.options, words[1] == "sign", words[2:])
+	case "spread":
+		bytes, _ := strconv.Atoi(words[1])
+		messages, _ := strconv.Atoi(words[2])
+		b.details, err = b.mesh.spread(ctx, bytes, messages, count)
 	case "dht":
 		servers, _ := strconv.Atoi(words[1])
 		err = b.joinDht(ctx, servers, words[2:])
@@ -253,28 +242,6 @@ func ask(ctx context.Context, h host.Host, id peer.ID) error {
 		return fmt.Errorf("an answer of %d bytes: %w", len(answer), err)
 	}
 	return s.Close()
-}
-
-func (b *bencher) join() error {
-	topic, err := b.gossip.topic(benchTopic)
-	if err != nil {
-		return err
-	}
-	b.messages, err = topic.Subscribe(pubsub.WithBufferSize(queueSize))
-	return err
-}
-
-// meet connects to a subscriber and waits until it is known as one.
-func (b *bencher) meet(ctx context.Context, address string) error {
-	if _, err := connect(ctx, b.host, address); err != nil {
-		return err
-	}
-	topic, err := b.gossip.topic(benchTopic)
-	for err == nil && len(topic.ListPeers()) == 0 {
-		time.Sleep(10 * time.Millisecond)
-	}
-	time.Sleep(2 * time.Second) // for the mesh
-	return err
 }
 
 // joinDht starts so many servers of a DHT that begin with a seed, or else with the first of them.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	pubsub "github.com/libp2p/go-libp2p-pubsub"
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
@@ -42,11 +43,13 @@ func newGossip(ctx context.Context, h host.Host, o *options) (*gossip, error) {
 	if !o.signed {
 		settings = append(settings, pubsub.WithMessageSignaturePolicy(pubsub.StrictNoSign), pubsub.WithNoAuthor())
 	}
-	router, err := pubsub.NewGossipSub(ctx, h, settings...)
-	if err != nil {
-		return nil, err
+	g := &gossip{self: h.ID(), ctx: ctx, mesh: mesh, topics: map[string]*pubsub.Topic{}}
+	if o.version != "" {
+		settings = append(settings, g.strict(o)...)
 	}
-	return &gossip{router: router, self: h.ID(), ctx: ctx, mesh: mesh, topics: map[string]*pubsub.Topic{}}, nil
+	var err error
+	g.router, err = pubsub.NewGossipSub(ctx, h, settings...)
+	return g, err
 }
 
 // messageID is from‖seqno for signed messages, or the SHA-256 of the data.
@@ -89,7 +92,11 @@ func (g *gossip) topic(name string) (*pubsub.Topic, error) {
 	if topic, ok := g.topics[name]; ok {
 		return topic, nil
 	}
-	topic, err := g.router.Join(name)
+	var flags []pubsub.TopicOpt
+	if name == partsTopic {
+		flags = append(flags, pubsub.RequestPartialMessages())
+	}
+	topic, err := g.router.Join(name, flags...)
 	if err == nil {
 		g.topics[name] = topic
 	}
@@ -142,8 +149,9 @@ func (g *gossip) printMessages(messages *pubsub.Subscription) {
 // meshTracer follows GRAFT and PRUNE, because the library does not tell its mesh.
 type meshTracer struct {
 	noTracer
-	mutex sync.Mutex
-	peers map[string]map[peer.ID]struct{}
+	duplicates atomic.Int64
+	mutex      sync.Mutex
+	peers      map[string]map[peer.ID]struct{}
 }
 
 func newMeshTracer() *meshTracer {
@@ -159,6 +167,8 @@ func (t *meshTracer) snapshot(topics []string) map[string][]peer.ID {
 	}
 	return out
 }
+
+func (t *meshTracer) DuplicateMessage(*pubsub.Message) { t.duplicates.Add(1) }
 
 func (t *meshTracer) Graft(p peer.ID, topic string) {
 	t.mutex.Lock()

@@ -10,6 +10,7 @@ import (
 const usage = `usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
                    [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
                    [--lan on|off] [--relay on|off] [--via ADDR] [--nat on|v1]
+                   [--gossip 1.0|1.1|1.2|1.3] [--mesh on|off]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]
        peer bench [--listen MULTIADDR]...
 all take [--key-seed N] [--security noise|tls] [--psk FILE]`
@@ -27,6 +28,8 @@ type options struct {
 	relay    bool
 	via      string
 	nat      string
+	version  string
+	meshless bool
 	keySeed  string
 	psk      string
 	security string
@@ -48,7 +51,7 @@ func parse(args []string) (*options, error) {
 	case "bench":
 		allowed = append(allowed, "--listen")
 	case "listen":
-		allowed = append(allowed, "--listen", "--seed", "--topic", "--policy", "--msg-id", "--dht", "--lan", "--relay", "--via", "--nat")
+		allowed = append(allowed, "--listen", "--seed", "--topic", "--policy", "--msg-id", "--dht", "--lan", "--relay", "--via", "--nat", "--gossip", "--mesh")
 	case "dial":
 		if len(args) < 2 {
 			return nil, errors.New("dial needs an address and one of ping, identify, echo")
@@ -106,6 +109,10 @@ func (o *options) set(name, value string) error {
 	case "--nat":
 		o.nat = value
 		_, err = choice(name, value, "on", "v1")
+	case "--gossip":
+		o.version = value
+	case "--mesh":
+		o.meshless, err = choice(name, value, "off", "on")
 	case "--via":
 		o.via = value
 	case "--security":

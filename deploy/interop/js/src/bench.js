@@ -2,28 +2,26 @@ import { createInterface } from 'node:readline'
 import { multiaddr } from '@multiformats/multiaddr'
 import { ECHO_PROTOCOL, MAX_ECHO_STREAMS, read, serveEcho, write } from './echo.js'
 import { createGossip } from './gossip.js'
+import { createMesh } from './mesh.js'
 import { createNode } from './node.js'
 import { emit } from './output.js'
 
 const PERF_PROTOCOL = '/perf/1.0.0'
-const TOPIC = 'bench'
 const REQUEST_BYTES = 128
-const EVENT_BYTES = 100
 const CHUNK = new Uint8Array(64 * 1024)
-const MESH_PATIENCE_MS = 3_000
+
+let spread = () => { throw new Error('there is no mesh yet') }
 
 /** Does what stdin says, one line after the other, until it ends. */
 export async function bench (options) {
   const node = await createNode(options, options.listen, { pubsub: createGossip(options) })
   await node.handle(ECHO_PROTOCOL, serveEcho, { maxInboundStreams: MAX_ECHO_STREAMS })
   await node.handle(PERF_PROTOCOL, servePerf)
-  const heard = counter()
-  node.services.pubsub.addEventListener('message', () => { heard.add() })
   emit('ready', { address: node.getMultiaddrs()[0].toString() })
   for await (const line of createInterface({ input: process.stdin })) {
     try {
       const details = {}
-      const millis = await perform(node, options, heard, line.split(' '), details)
+      const millis = await perform(node, options, line.split(' '), details)
       emit('took', { nanos: nanos(millis), ...details })
     } catch (err) {
       emit('error', { message: err.message })
@@ -33,7 +31,7 @@ export async function bench (options) {
 }
 
 /** The time that it took, in milliseconds; what else there is to say goes into details. */
-async function perform (node, options, heard, words, details) {
+async function perform (node, options, words, details) {
   const [verb, address] = words
   const count = Number(words.at(-1))
   const startMillis = performance.now()
@@ -54,17 +52,8 @@ async function perform (node, options, heard, words, details) {
       }))
       break
     }
-    case 'join': node.services.pubsub.subscribe(TOPIC); break
-    case 'meet':
-      await node.dial(multiaddr(address))
-      await new Promise((resolve) => { setTimeout(resolve, MESH_PATIENCE_MS) })
-      break
-    case 'publish':
-      for (let i = 0; i < count; i++) {
-        await node.services.pubsub.publish(TOPIC, new Uint8Array(EVENT_BYTES))
-      }
-      break
-    case 'heard': await heard.take(count); break
+    case 'mesh': spread = await createMesh(options, words[1], words.slice(2)); break
+    case 'spread': Object.assign(details, await spread(...words.slice(1).map(Number))); break
     case 'settle': break
     default: throw new Error(`a ${verb} is not known`)
   }
@@ -146,19 +135,4 @@ async function sizeOf (stream) {
     size += data.byteLength
   }
   return size
-}
-
-/** Counts what is added, and lets one wait until there is enough to take. */
-function counter () {
-  let count = 0
-  let wake = () => {}
-  return {
-    add () { count++; wake() },
-    async take (wanted) {
-      while (count < wanted) {
-        await new Promise((resolve) => { wake = resolve })
-      }
-      count -= wanted
-    }
-  }
 }

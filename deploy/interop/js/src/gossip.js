@@ -1,14 +1,44 @@
 import { createHash } from 'node:crypto'
 import { gossipsub, StrictNoSign, StrictSign } from '@libp2p/gossipsub'
+import { createTopicScoreParams } from '@libp2p/gossipsub/score'
 import { emit, printable } from './output.js'
 
 /** The gossipsub service for the given policy and message id. */
 export function createGossip (options) {
   const signed = options.policy === 'sign'
-  return gossipsub({
+  const settings = {
     globalSignaturePolicy: signed ? StrictSign : StrictNoSign,
     msgIdFn: signed && options.msgId === 'default' ? sourceAndSequence : contentHash
+  }
+  return options.version == null ? gossipsub(settings) : strict(settings, options)
+}
+
+/** One version of gossipsub with all that it has, and scores in which any fault shows. */
+function strict (settings, options) {
+  const weights = createTopicScoreParams({
+    topicWeight: 1,
+    timeInMeshWeight: 0,
+    firstMessageDeliveriesDecay: 0.999,
+    firstMessageDeliveriesCap: 10,
+    meshMessageDeliveriesWeight: 0,
+    meshFailurePenaltyWeight: 0,
+    invalidMessageDeliveriesWeight: -100
   })
+  const topics = Object.fromEntries(options.topics.map((topic) => [topic, weights]))
+  return (components) => {
+    const router = gossipsub({
+      ...settings,
+      ...(options.meshless ? { D: 0, Dlo: 0, Dhi: 0, Dout: 0, Dscore: 0 } : {}),
+      doPX: true,
+      scoreParams: { topics, behaviourPenaltyWeight: -100 },
+      scoreThresholds: { acceptPXThreshold: 0 }
+    })(components)
+    router.protocols = [`/meshsub/${options.version}.0`]
+    setInterval(() => {
+      router.getPeers().map(String).forEach((peerId) => { emit('score', { peerId, score: router.getScore(peerId) }) })
+    }, 500).unref()
+    return router
+  }
 }
 
 /** Prints messages and subscriptions of others, and joins the topics. */

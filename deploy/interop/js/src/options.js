@@ -1,6 +1,6 @@
 export const USAGE = `usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
                    [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
-                   [--lan on|off] [--relay on|off] [--via ADDR]
+                   [--lan on|off] [--relay on|off] [--via ADDR] [--gossip 1.0|1.1|1.2] [--mesh on|off]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]
        peer bench [--listen MULTIADDR]...
 all take [--key-seed N] [--security noise|tls] [--psk FILE]`
@@ -8,7 +8,7 @@ all take [--key-seed N] [--security noise|tls] [--psk FILE]`
 /** The command line cannot be understood; the message says why. */
 export class UsageError extends Error {}
 
-const LISTEN_OPTIONS = ['--listen', '--seed', '--topic', '--policy', '--msg-id', '--dht', '--lan', '--relay', '--via']
+const LISTEN_OPTIONS = ['--listen', '--seed', '--topic', '--policy', '--msg-id', '--dht', '--lan', '--relay', '--via', '--gossip', '--mesh']
 const PROBE_OPTIONS = new Map([
   ['ping', ['--count']],
   ['identify', []],
@@ -28,6 +28,8 @@ export function parse (args) {
     lan: false,
     relay: false,
     via: null,
+    version: null,
+    meshless: false,
     keySeed: null,
     psk: null,
     security: 'noise',
@@ -78,6 +80,8 @@ function set (options, name, value) {
     case '--dht': options.dht = choice(name, value, ['server', 'client']); break
     case '--lan': options.lan = choice(name, value, ['on', 'off']) === 'on'; break
     case '--relay': options.relay = choice(name, value, ['on', 'off']) === 'on'; break
+    case '--gossip': options.version = choice(name, value, ['1.0', '1.1', '1.2']); break
+    case '--mesh': options.meshless = choice(name, value, ['on', 'off']) === 'off'; break
     case '--via': options.via = value; break
     case '--key-seed': options.keySeed = natural(name, value); break
     case '--psk': options.psk = value; break

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use futures::io::{AsyncReadExt, AsyncWriteExt};
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryFutureExt};
-use libp2p::gossipsub::{self, IdentTopic};
 use libp2p::identity::Keypair;
 use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, PeerId, Stream, Swarm, identify, kad, ping};
@@ -16,14 +15,13 @@ use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
+use crate::mesh::Mesh;
 use crate::network::{self, Behaviour, BehaviourEvent};
 use crate::options::{Listen, Options};
 use crate::output::emit;
 use crate::{Error, dht, gossip, listen};
 
-const TOPIC: &str = "bench";
 const REQUEST_BYTES: usize = 128;
-const EVENT_BYTES: usize = 100;
 const CHUNK: usize = 64 * 1024;
 const MESH_PATIENCE: Duration = Duration::from_secs(3);
 
@@ -32,7 +30,7 @@ type Opening = oneshot::Receiver<Result<Stream, Error>>;
 struct Bench<'a> {
     options: &'a Options,
     swarm: Swarm<Behaviour>,
-    heard: u64,
+    mesh: Option<Mesh>,
     dialers: Vec<Swarm<Behaviour>>,
     details: Value,
 }
@@ -49,7 +47,7 @@ pub async fn run(options: &Options, listen: &Listen) -> Result<(), Error> {
     let mut bench = Bench {
         options,
         swarm,
-        heard: 0,
+        mesh: None,
         dialers: Vec::new(),
         details: json!({}),
     };
@@ -86,12 +84,6 @@ fn lines() -> mpsc::Receiver<String> {
 impl Bench<'_> {
     fn on_event(&mut self, event: &SwarmEvent<BehaviourEvent>) {
         introduce(&mut self.swarm, event);
-        if let SwarmEvent::Behaviour(BehaviourEvent::Gossipsub(gossipsub::Event::Message {
-            ..
-        })) = event
-        {
-            self.heard += 1;
-        }
     }
 
     async fn perform(&mut self, line: &str) -> Result<Duration, Error> {
@@ -121,28 +113,14 @@ impl Bench<'_> {
                 self.requests(peer, total.unwrap_or(0), count as usize)
                     .await?;
             }
-            "join" => {
-                self.router()?.subscribe(&IdentTopic::new(TOPIC))?;
+            "mesh" => {
+                self.mesh = Some(Mesh::start(self.options, words[1] == "sign", &words[2..]).await?);
             }
-            "meet" => {
-                self.connect(address).await?;
-                self.during(async {
-                    sleep(MESH_PATIENCE).await;
-                    Ok(())
-                })
-                .await?;
-            }
-            "publish" => {
-                for _ in 0..count {
-                    gossip::publish(self.router()?, TOPIC, vec![0; EVENT_BYTES])?;
-                }
-            }
-            "heard" => {
-                while self.heard < count {
-                    let event = self.swarm.select_next_some().await;
-                    self.on_event(&event);
-                }
-                self.heard -= count;
+            "spread" => {
+                let mesh = self.mesh.as_ref().ok_or("there is no mesh yet")?;
+                self.details = mesh
+                    .spread(words[1].parse()?, words[2].parse()?, words[3].parse()?)
+                    .await?;
             }
             "dht" => {
                 let servers = words.get(1).and_then(|word| word.parse().ok()).unwrap_or(1);
@@ -215,11 +193,6 @@ impl Bench<'_> {
             }
             self.on_event(&event);
         }
-    }
-
-    fn router(&mut self) -> Result<&mut gossipsub::Behaviour, Error> {
-        let router = self.swarm.behaviour_mut().gossipsub.as_mut();
-        router.ok_or_else(|| "gossipsub is off".into())
     }
 
     /// Runs the swarm until something is done.

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use libp2p::gossipsub::{
     Behaviour, ConfigBuilder, Event, IdentTopic, Message, MessageAuthenticity, MessageId,
-    ValidationMode,
+    PeerScoreParams, PeerScoreThresholds, TopicScoreParams, ValidationMode, Version,
 };
 use libp2p::identity::Keypair;
 use serde_json::{Map, Value, json};
@@ -39,11 +39,51 @@ pub fn behaviour(key: &Keypair, listen: &Listen) -> Result<Behaviour, Error> {
     } else {
         config.message_id_fn(source_and_sequence);
     }
+    match listen.version.as_deref() {
+        Some("1.0") => config.protocol_id("/meshsub/1.0.0", Version::V1_0),
+        Some("1.1") => config.protocol_id("/meshsub/1.1.0", Version::V1_1).do_px(),
+        Some("1.3") => config.do_px(),
+        Some(_) => return Err("this library can be held to gossipsub 1.0, 1.1 or 1.3".into()),
+        None => &mut config,
+    };
     let mut router = Behaviour::new(authenticity, config.build()?)?;
+    if listen.version.is_some() {
+        router.with_peer_score(strict(&listen.topics), PeerScoreThresholds::default())?;
+    }
     for topic in &listen.topics {
         router.subscribe(&IdentTopic::new(topic))?;
     }
     Ok(router)
+}
+
+/// Scores in which any fault shows.
+fn strict(topics: &[String]) -> PeerScoreParams {
+    let weights = TopicScoreParams {
+        topic_weight: 1.0,
+        time_in_mesh_weight: 0.0,
+        first_message_deliveries_decay: 0.999,
+        first_message_deliveries_cap: 10.0,
+        mesh_message_deliveries_weight: 0.0,
+        mesh_failure_penalty_weight: 0.0,
+        invalid_message_deliveries_weight: -100.0,
+        ..TopicScoreParams::default()
+    };
+    let of = |topic| (IdentTopic::new(topic).hash(), weights.clone());
+    PeerScoreParams {
+        topics: topics.iter().map(of).collect(),
+        behaviour_penalty_weight: -100.0,
+        ..PeerScoreParams::default()
+    }
+}
+
+pub fn print_scores(router: &Behaviour) {
+    for (peer, _) in router.all_peers() {
+        let score = router.peer_score(peer);
+        emit(
+            "score",
+            json!({ "peerId": peer.to_string(), "score": score }),
+        );
+    }
 }
 
 fn content_hash(message: &Message) -> MessageId {

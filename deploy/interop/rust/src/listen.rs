@@ -118,6 +118,7 @@ pub async fn run(options: &Options, listen: &Listen) -> Result<(), Error> {
         peer.swarm.listen_on(circuit)?;
     }
     read_lines(requests);
+    let mut scoring = tokio::time::interval(Duration::from_millis(500));
     loop {
         tokio::select! {
             event = peer.swarm.select_next_some() => peer.on_event(event),
@@ -125,6 +126,9 @@ pub async fn run(options: &Options, listen: &Listen) -> Result<(), Error> {
                 Request::Line(line) if line == "quit" => return Ok(()),
                 request => peer.on_request(request),
             },
+            _ = scoring.tick(), if listen.version.is_some() => {
+                peer.swarm.behaviour().gossipsub.as_ref().map(gossip::print_scores);
+            }
             _ = terminate.recv() => return Ok(()),
             _ = interrupt.recv() => return Ok(()),
         }

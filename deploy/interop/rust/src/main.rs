@@ -9,6 +9,7 @@ mod echo;
 mod gossip;
 mod listen;
 mod meet;
+mod mesh;
 mod network;
 mod options;
 mod output;

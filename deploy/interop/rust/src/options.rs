@@ -6,7 +6,7 @@ pub const USAGE: &str = "\
 usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
                    [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
                    [--lan on|off] [--rendezvous server|client] [--relay on|off] [--via ADDR] [--nat on|off]
-                   [--key-seed N] [--security noise|tls]
+                   [--gossip 1.0|1.1|1.3] [--key-seed N] [--security noise|tls]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]   [--key-seed N] [--security noise|tls]
        peer bench [--listen MULTIADDR]... [--security noise|tls]";
 
@@ -35,6 +35,7 @@ pub struct Listen {
     pub rendezvous: Option<Rendezvous>,
     pub relay: bool,
     pub nat: bool,
+    pub version: Option<String>,
     pub via: Option<String>,
 }
 
@@ -105,6 +106,7 @@ impl Options {
                 listen.relay = choice(name, &value, ["on", "off"])?;
             }
             (Command::Listen(listen), "--nat") => listen.nat = choice(name, &value, ["on", "off"])?,
+            (Command::Listen(listen), "--gossip") => listen.version = Some(value),
             (Command::Listen(listen), "--via") => listen.via = Some(value),
             (Command::Listen(listen), "--rendezvous") => {
                 let server = choice(name, &value, ["server", "client"])?;

@@ -1,5 +1,6 @@
 package io.kaiku.app.bench;
 
+import io.kaiku.app.bench.router.RouterLaws;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -17,7 +18,8 @@ import picocli.CommandLine.Spec;
       Workloads.Many.class,
       Workloads.Handshake.class,
       Workloads.Request.class,
-      Workloads.Gossip.class,
+      GossipContest.class,
+      RouterLaws.class,
       Workloads.Dht.class,
       Workloads.Idle.class,
       StartCommand.class,

@@ -120,6 +120,11 @@ abstract class Contest implements Callable<Integer> {
     return "noise";
   }
 
+  /** Where processes run. */
+  Cores cores() {
+    return Cores.find();
+  }
+
   /** Checks the options of the workload. */
   void check(CommandSpec command) {}
 
@@ -190,7 +195,7 @@ abstract class Contest implements Callable<Integer> {
           others().contains(name),
           "--against takes " + String.join(", ", others()) + ", not " + name);
     }
-    Cores cores = Cores.find();
+    Cores cores = cores();
     if (!cores.pinned()) {
       System.err.println("kaiku: " + cores.reason());
     }

@@ -7,7 +7,6 @@ import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.Failures;
 import io.kaiku.app.peer.LivePeer;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
@@ -17,7 +16,6 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -37,7 +35,6 @@ public final class WorkerCommand implements Callable<Integer> {
   /** Where {@code join} subscribes. */
   static final String TOPIC = "bench";
 
-  private static final int EVENT_BYTES = 100;
   private static final int COLLECTIONS = 3;
   private static final long WAIT_S = 60;
   private static final long RUN_S = 600;
@@ -47,12 +44,11 @@ public final class WorkerCommand implements Callable<Integer> {
 
   @Mixin private final Console console = new Console();
 
-  private final Ear ear = new Ear();
-
   /** Many small peers; made when they are needed. */
   private @Nullable Crowd crowd;
 
   private @Nullable DhtServers servers;
+  private @Nullable GossipMesh mesh;
 
   @Override
   public Integer call() throws IOException {
@@ -99,23 +95,19 @@ public final class WorkerCommand implements Callable<Integer> {
             .put("eachNanos", Arrays.stream(each).boxed().toList());
       }
       case "join" -> {
-        var unused = peer.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), ear);
+        var unused = peer.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), new Ear());
         yield Fields.event("joined");
       }
-      case "meet" -> {
-        connect(peer, words.getLast());
-        Failures.await(
-            peer.topic(TOPIC).ready(1, Duration.ofSeconds(WAIT_S)), "meeting a subscriber", WAIT_S);
+      case "mesh" -> {
+        mesh = new GossipMesh(peer, words.get(1).equals("sign"), words.subList(2, words.size()));
         yield Fields.event("met");
       }
-      case "publish" -> {
-        publish(peer, Integer.parseInt(words.getLast()));
-        yield Fields.event("published");
-      }
-      case "heard" -> {
-        ear.await(Integer.parseInt(words.getLast()));
-        yield Fields.event("heard");
-      }
+      case "spread" ->
+          Objects.requireNonNull(mesh, "there is no mesh yet")
+              .spread(
+                  Integer.parseInt(words.get(1)),
+                  Integer.parseInt(words.get(2)),
+                  Integer.parseInt(words.get(3)));
       case "connect" -> {
         crowd().connect(words.get(1), Integer.parseInt(words.getLast()));
         yield Fields.event("connected");
@@ -173,14 +165,6 @@ public final class WorkerCommand implements Callable<Integer> {
 
   private static PeerId connect(Peer peer, String address) {
     return Failures.await(peer.connect(address), "connecting", WAIT_S);
-  }
-
-  private static void publish(Peer peer, int count) {
-    var topic = peer.topic(TOPIC);
-    Bytes event = Bytes.wrap(new byte[EVENT_BYTES]);
-    for (int i = 0; i < count; i++) {
-      var unused = topic.publish(event);
-    }
   }
 
   private static long collected() {
