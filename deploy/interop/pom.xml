@@ -14,6 +14,12 @@
   <description>The interoperation matrix with foreign peers; runs in profile interop.</description>
 
   <dependencies>
+    <!-- `run` takes it from the launcher's build, which is never stale. -->
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-streams-api</artifactId>
+      <scope>provided</scope>
+    </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>

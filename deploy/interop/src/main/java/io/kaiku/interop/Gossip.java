@@ -258,7 +258,7 @@ final class Gossip {
    * Waits until the mesh of a foreign peer holds all of these: go sends an event that it publishes
    * before that to nobody.
    */
-  private static void awaitMesh(PeerProcess foreign, String... wanted) {
+  static void awaitMesh(PeerProcess foreign, String... wanted) {
     long deadlineNanos = System.nanoTime() + PeerProcess.PATIENCE.toNanos();
     int asked = 0;
     while (true) {

@@ -88,6 +88,7 @@ public final class Interop implements Callable<Integer> {
       cases.add(new Case(peer, they, "gossip-signed", () -> gossip.theyDial(peer, "sign")));
       cases.add(new Case(peer, they, "gossip-unsigned", () -> gossip.theyDial(peer, "nosign")));
       cases.add(new Case(peer, they, "restart", () -> gossip.theyDialAgain(peer)));
+      cases.addAll(Versions.cases(peer, messages));
       cases.addAll(over("tls", PeerProcess.LOCAL, "tls", peer, messages));
       cases.addAll(over("ws", PeerProcess.LOCAL + "/ws", "noise", peer, messages));
       cases.addAll(over("quic", PeerProcess.LOCAL_QUIC, "tls", peer, messages));
