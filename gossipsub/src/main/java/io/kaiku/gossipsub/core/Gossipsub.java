@@ -252,7 +252,7 @@ public final class Gossipsub
       case Extension.Hello hello -> {}
       case Extension.Probe probe -> {}
       case Extension.Partial part -> partials.received(from, part);
-      case Extension.Reached reached -> routes.onReached(reached);
+      case Extension.Reached reached -> routes.onReached(from, reached);
       case Extension.Feed(String name, Push push) -> {
         LocalTopic topic = context.topics.joined(name);
         Member member = topic == null ? null : topic.member(from);

@@ -85,6 +85,9 @@ final class PeerTable {
     /** Ids in its IDONTWANTs. */
     int idsDeclined;
 
+    /** Ids of which it has said that they have entered a data centre. */
+    int idsReached;
+
     /** Whether it was told of other peers, and whether it has grafted too early. */
     boolean exchanged;
 
@@ -172,6 +175,7 @@ final class PeerTable {
       neighbour.idsWanted = 0;
       neighbour.changes = 0;
       neighbour.idsDeclined = 0;
+      neighbour.idsReached = 0;
       neighbour.exchanged = false;
       neighbour.early = false;
       neighbour.slow = links.isSlow(neighbour.id);

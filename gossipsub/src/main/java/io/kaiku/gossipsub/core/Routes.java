@@ -74,10 +74,13 @@ final class Routes {
             return false;
           }
           Bridge bridge = peer.remote ? bridgeTo(peer, bridges) : null;
-          return peer.direct
-              || (bridge != null
-                  ? bridge.first == peer
-                  : floods || topic.member(peer) != null || topic.fanout.contains(peer));
+          Member member = topic.member(peer);
+          if (peer.direct || (member != null && member.wants == Push.ALL)) {
+            return true;
+          }
+          return bridge != null
+              ? bridge.first == peer
+              : floods || member != null || topic.fanout.contains(peer);
         });
   }
 
@@ -85,14 +88,12 @@ final class Routes {
   void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
     entry.served = serving(Served.NOBODY, targets);
     push(entry, targets, Priority.PUBLISH);
-    List<Neighbour> told = new ArrayList<>();
-    for (Member member : topic.mesh) {
-      if (member.peer.remote && !targets.contains(member.peer)) {
-        told.add(member.peer);
-      }
-    }
-    addStandbys(topic, entry.served, true, told);
-    gossip.announce(topic, entry.id, told);
+    // Subscribers of one data centre need not be connected with one another.
+    gossip.announce(
+        topic,
+        entry.id,
+        context.peers.of(
+            topic.peers, peer -> peer.remote && takes(topic, peer) && !targets.contains(peer)));
   }
 
   /** Sends an accepted message on, but to nobody who has sent it. */
@@ -201,9 +202,10 @@ final class Routes {
   }
 
   /** Each data centre is passed back once. */
-  void onReached(Extension.Reached reached) {
+  void onReached(Neighbour from, Extension.Reached reached) {
     Entry entry = context.cache.get(reached.id());
     if (entry != null
+        && ++from.idsReached <= context.config.limits().peer().maxIds()
         && entry.count(Extension.Reached.class) <= 2 * MAX_BRIDGES
         && entry.count(reached.dataCentre()) == 1) {
       passBack(entry, reached.dataCentre());
@@ -267,11 +269,10 @@ final class Routes {
   private void addStandbys(
       LocalTopic topic, Served served, boolean firstHand, List<Neighbour> told) {
     for (Bridge bridge : bridges(topic)) {
-      Neighbour peer =
-          served.has(bridge.first.mark)
-                  || (!bridge.first.outbound && !served.has(bridge.standby.mark))
-              ? bridge.standby
-              : bridge.first;
+      boolean firstWillDo =
+          !served.has(bridge.first.mark)
+              && (bridge.first.outbound || served.has(bridge.standby.mark));
+      Neighbour peer = firstWillDo ? bridge.first : bridge.standby;
       if ((firstHand || !served.has(peer.dataCentreMark))
           && !served.has(peer.mark)
           && !told.contains(peer)) {

@@ -128,7 +128,7 @@ class RoutesTest {
     router.links.roundTripsMs.putAll(Map.of(peer(5), 90L, peer(6), 80L, peer(7), 85L));
 
     assertThat(router.publishes(1, "t", Bytes.EMPTY).pushed()).containsExactly(1, 2, 3, 4, 6, 8, 9);
-    assertThat(router.repairs().told(Rpc.Control::ihave)).containsExactly(7);
+    assertThat(router.repairs().told(Rpc.Control::ihave)).containsExactly(5, 7);
     router.links.roundTripsMs.put(peer(7), 70L);
     assertThat(router.beats().publishes(2, "t", Bytes.EMPTY).pushed())
         .contains(6)
@@ -140,6 +140,22 @@ class RoutesTest {
     assertThat(router.down(7).publishes(4, "t", Bytes.EMPTY).pushed())
         .contains(5)
         .doesNotContain(6);
+  }
+
+  @Test
+  void aPeerThatItsDataCentreDoesNotServeAsksForAll() {
+    router =
+        TestRouter.with("", "eu")
+            .withKaiku("t", "us", 1, 3)
+            .judges(1, carrying(SMALL), Verdict.ACCEPT);
+    assertThat(asked(Push.ALL)).containsExactly(1, 2);
+
+    assertThat(
+            router
+                .receives(3, extended(new Extension.Feed("t", Push.ALL)))
+                .publishes(1, "t", Bytes.EMPTY)
+                .pushed())
+        .containsExactly(1, 3);
   }
 
   @Test

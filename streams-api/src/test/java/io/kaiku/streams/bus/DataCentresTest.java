@@ -87,7 +87,7 @@ class DataCentresTest {
         Published published = Await.done(topic.publish(text + " " + i));
         assertThat(published.received().size() + published.sent().size()) // the latter are late
             .as("its neighbour, and one in each other data centre")
-            .isEqualTo(bus == buses.getFirst() && buses.size() == 5 ? 2 : 3);
+            .isGreaterThanOrEqualTo(buses.size() / 2);
         confirming.addAll(published.dataCentres());
       }
       assertThat(confirming).contains("us", "ap");

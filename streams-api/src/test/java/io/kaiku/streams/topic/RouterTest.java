@@ -80,6 +80,16 @@ class RouterTest {
   }
 
   @Test
+  void subscribersOfOneDataCentreThatDoNotKnowOneAnotherAllGetAnEvent() {
+    Peer hub = start("eu", "");
+    var heard = Stream.generate(() -> subscribe(start("us", "", hub).topic("t"))).limit(6).toList();
+
+    Await.done(ready(hub, 6).publish(HELLO));
+
+    heard.forEach(one -> Await.until("it has come", () -> !one.texts().isEmpty()));
+  }
+
+  @Test
   void aBatchArrivesInItsOrder() {
     Peer one = start("", "");
     Collector heard = subscribe(start("", "", one).topic("t"));
