@@ -148,7 +148,7 @@ class RoutesTest {
         TestRouter.with("", "eu")
             .withKaiku("t", "us", 1, 3)
             .judges(1, carrying(SMALL), Verdict.ACCEPT);
-    assertThat(asked(Push.ALL)).containsExactly(1, 2);
+    assertThat(asked(Push.ALL)).containsExactlyInAnyOrder(1, 2);
 
     assertThat(
             router

@@ -181,8 +181,8 @@ class RpcCodecTest {
 
   @Test
   void passesOverWhatNewerVersionsSay() throws MalformedException {
-    Bytes idontwant = nested("1a", nested("2a", Bytes.fromHex("0a01aa")));
-    assertThat(CODEC.decode(idontwant).isEmpty()).isTrue();
+    Bytes unknown = nested("1a", nested("7a", Bytes.fromHex("0a01aa")));
+    assertThat(CODEC.decode(unknown).isEmpty()).isTrue();
   }
 
   @Test
