@@ -76,6 +76,9 @@ final class RouterMetrics
     this.throttled = by("reason", "peer.throttled");
     this.earlyGrafts = by("topic", "backoff.violations");
     this.penalties = by("penalty_type", "score.penalty");
+    tools
+        .counters()
+        .count("refused.duplicate", 0); // there may never be one, and dashboards show that
     this.below = Metrics.gauges("gossipsub.peers.below", tags, "threshold");
   }
 

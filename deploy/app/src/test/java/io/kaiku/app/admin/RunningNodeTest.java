@@ -161,7 +161,8 @@ class RunningNodeTest {
     assertThat(text.exitCode()).isZero();
     assertThat(text.lines().getFirst()).isEqualTo("eu-1 (eu) published it");
     assertThat(text.lines()) // below the publisher, or below us-2, which may have been quicker
-        .anyMatch(line -> line.matches("└─ us-1 \\(us\\)  [\\d.,]+ ms(  \\(scores its sender .+)?"));
+        .anyMatch(
+            line -> line.matches("└─ us-1 \\(us\\)  [\\d.,]+ ms(  \\(scores its sender .+)?"));
     assertThat(newest.exitCode()).isZero();
     assertThat(newest.event("trace").path("topic").asText()).isEqualTo("orders");
   }
