@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * The data centres that our messages reach only through others, and whose word a publish waits for:
@@ -19,6 +20,9 @@ import java.util.function.Supplier;
 final class Beyond {
   /** After so long without an answer a data centre is not waited for, until it answers again. */
   private static final long PATIENCE_MS = 1_000;
+
+  /** Peers choose their labels; further ones are neither waited for nor named. */
+  private static final int MAX_DATA_CENTRES = 32;
 
   private static final int MAX_TOPICS = 10_000;
   private static final long ANSWERED = Long.MAX_VALUE;
@@ -43,17 +47,21 @@ final class Beyond {
     long nowMs = clock.nowMs();
     if (nowMs - lookedMs >= PATIENCE_MS / 10) {
       lookedMs = nowMs;
-      connected = known.get();
+      connected =
+          known.get().entrySet().stream()
+              .limit(MAX_DATA_CENTRES)
+              .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
     }
     if (connected.isEmpty()) {
       return Set.of();
     }
     Set<String> others = new HashSet<>(connected.keySet());
     peers.forEach(peer -> others.remove(dataCentreOf.apply(peer)));
+    Map<String, Long> since = of(topic);
     others.removeIf(
         other -> {
-          boolean doubtful = connected.getOrDefault(other, true) && !of(topic).containsKey(other);
-          return doubtful || nowMs - of(topic).merge(other, nowMs, Math::min) >= PATIENCE_MS;
+          boolean doubtful = connected.getOrDefault(other, true) && !since.containsKey(other);
+          return doubtful || nowMs - since.merge(other, nowMs, Math::min) >= PATIENCE_MS;
         });
     return others;
   }

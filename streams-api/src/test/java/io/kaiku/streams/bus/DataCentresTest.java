@@ -82,12 +82,19 @@ class DataCentresTest {
   private void publishEverywhere(String text) {
     for (EventBus bus : buses) {
       EventTopic<String> topic = bus.topic("news", Codec.utf8());
+      int firstHop = bus == buses.getFirst() && buses.size() == 5 ? 2 : 3;
+      Await.until(
+          "one copy goes into each other data centre",
+          () -> {
+            Published probe = Await.done(topic.publish("probe"));
+            return probe.received().size() + probe.sent().size() == firstHop;
+          });
       Set<String> confirming = new HashSet<>();
       for (int i = 0; i < EVENTS; i++) {
         Published published = Await.done(topic.publish(text + " " + i));
         assertThat(published.received().size() + published.sent().size()) // the latter are late
             .as("its neighbour, and one in each other data centre")
-            .isGreaterThanOrEqualTo(buses.size() / 2);
+            .isGreaterThanOrEqualTo(firstHop);
         confirming.addAll(published.dataCentres());
       }
       assertThat(confirming).contains("us", "ap");
