@@ -9,7 +9,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.LinkCodec;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** RPCs on links; of what is published the publisher is told the fate. */
@@ -39,14 +38,13 @@ final class RpcLinkCodec implements LinkCodec<Rpc> {
   }
 
   @Override
-  public List<LinkOp> encode(Rpc rpc, String protocol) {
+  public Frame encode(Rpc rpc, String protocol) {
     Priority priority = rpc.priority();
-    return List.of(
-        new LinkOp.Queue(
-            rpc.framed(),
-            priority.level,
-            priority.ttlMs,
-            rpc.messageId(),
-            priority == Priority.PUBLISH));
+    return new Frame(
+        rpc.framed(),
+        priority.level,
+        priority.ttlMs,
+        rpc.messageId(),
+        priority == Priority.PUBLISH);
   }
 }

@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.node.carrier.LinkCodec.LinkOp;
+import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.LinkQueue.Pace;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +43,7 @@ final class Link {
   boolean resuming;
 
   /** What is larger than the window, and was not confirmed before the last substream ended. */
-  LinkOp.@Nullable Queue suspect;
+  @Nullable Frame suspect;
 
   private int attempt;
   private int failures;

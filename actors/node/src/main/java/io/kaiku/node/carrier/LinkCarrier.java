@@ -8,7 +8,7 @@ import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.node.carrier.LinkCodec.LinkOp;
+import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.LinkQueue.Pace;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LinkCarrier<M> implements Carrier<M> {
 
-  /** Classes of messages; see {@link LinkOp.Queue#priority}. */
+  /** Classes of messages; see {@link Frame#priority}. */
   public static final int PRIORITIES = 4;
 
   /** The empty message, which asks for a receipt of everything before it. */
@@ -79,7 +79,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   private @Nullable M encodedMessage;
   private String encodedProtocol = "";
-  private List<LinkOp> encoded = List.of();
+  private @Nullable Frame encoded;
 
   /** Creates a carrier for one incarnation of an actor. */
   public LinkCarrier(LinkConfig config, LinkCodec<M> codec) {
@@ -156,20 +156,10 @@ public final class LinkCarrier<M> implements Carrier<M> {
   public void send(PeerId to, M message) {
     Link link = links.get(to);
     if (link == null) { // it is going, and the machine has still to hear of it
-      for (LinkOp op : encode(message, config.protocols().getFirst())) {
-        if (op instanceof LinkOp.Queue what) {
-          lost(to, what, Cause.DISCONNECTED);
-        }
-      }
+      lost(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
     }
-    long nowMs = nowMs();
-    for (LinkOp op : encode(message, link.protocol)) {
-      switch (op) {
-        case LinkOp.Queue what -> link.queue.offer(what, nowMs);
-        case LinkOp.Cancel(Object key) -> link.queue.cancel(key);
-      }
-    }
+    link.queue.offer(encode(message, link.protocol), nowMs());
     link.wake();
   }
 
@@ -275,8 +265,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
   @SuppressWarnings(
       "ReferenceEquality") // the same instance is what fan-out sends; comparing content would cost
   // more
-  private List<LinkOp> encode(M message, String protocol) {
-    if (message != encodedMessage || !protocol.equals(encodedProtocol)) {
+  private Frame encode(M message, String protocol) {
+    if (encoded == null || message != encodedMessage || !protocol.equals(encodedProtocol)) {
       encoded = codec.encode(message, protocol);
       encodedMessage = message;
       encodedProtocol = protocol;
@@ -362,8 +352,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private void resume(Link link) {
     counters().count(link.moving ? "link.moved" : "link.resumed");
     Receipts receipts = link.receipts;
-    List<LinkOp.Queue> unconfirmed =
-        new ArrayList<>(receipts == null ? List.of() : receipts.kept());
+    List<Frame> unconfirmed = new ArrayList<>(receipts == null ? List.of() : receipts.kept());
     if (link.suspect != null && unconfirmed.remove(link.suspect)) {
       lost(link.peer, link.suspect, Cause.OVERFLOW);
     }
@@ -465,7 +454,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
       }
       int window = link.window;
       boolean full = window > 0 && receipts != null && receipts.keptBytes() >= window;
-      LinkOp.Queue what = full || link.moving ? null : link.queue.poll(nowMs);
+      Frame what = full || link.moving ? null : link.queue.poll(nowMs);
       if (what == null) {
         return receipts != null && receipts.asks(true, nowMs) ? QUESTION : null;
       }
@@ -475,6 +464,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
         } else {
           receipts.wrote(what.key());
         }
+      } else if (receipts != null && what.key() != null) {
+        receipts.wrote();
       }
       if (window > 0 && receipts != null) {
         receipts.keep(what);
@@ -509,7 +500,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  private void lost(PeerId peer, LinkOp.Queue what, Cause why) {
+  private void lost(PeerId peer, Frame what, Cause why) {
     counters().count("link.lost." + why.name().toLowerCase(Locale.ROOT));
     if (what.confirmed() && what.key() != null) {
       tell(peer, List.of(new CarrierEvent.Lost(what.key(), why)));

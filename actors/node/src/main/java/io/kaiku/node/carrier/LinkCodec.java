@@ -3,7 +3,6 @@ package io.kaiku.node.carrier;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,54 +22,45 @@ public interface LinkCodec<M> {
   @Nullable M decode(PeerId from, String protocol, Bytes message) throws MalformedException;
 
   /**
-   * What to do with the queue of a peer to carry this message. Called in the actor, once for
-   * consecutive sends of the same instance over the same protocol: what it returns may be shared by
-   * many peers.
+   * Encodes one message. Called in the actor, once for consecutive sends of the same instance over
+   * the same protocol: what it returns may be shared by many peers.
    *
    * @param protocol the id by which the peer came up; a link that is open has negotiated it or a
    *     more wanted one
    */
-  List<LinkOp> encode(M message, String protocol);
+  Frame encode(M message, String protocol);
 
   /** What each substream of this protocol begins with, behind its length; empty: nothing. */
   default Bytes preamble(String protocol) {
     return Bytes.EMPTY;
   }
 
-  /** One step on the queue of a peer. */
-  sealed interface LinkOp {
-
-    /**
-     * Queue bytes.
-     *
-     * @param framed the message behind its length, as {@link
-     *     io.kaiku.kernel.bytes.Varint#delimited} makes it
-     * @param priority 0 is written first, and the highest number is dropped first; below {@link
-     *     LinkCarrier#PRIORITIES}
-     * @param ttlMs dropped when it has waited longer, in milliseconds
-     * @param key cancels it; null if nothing ever does
-     * @param confirmed whether the shell hears of its fate; needs a key
-     */
-    record Queue(Bytes framed, int priority, long ttlMs, @Nullable Object key, boolean confirmed)
-        implements LinkOp {
-      /** Checks priority and key. */
-      public Queue {
-        if (priority < 0 || priority >= LinkCarrier.PRIORITIES) {
-          throw new IllegalArgumentException(
-              "priority is 0 to " + (LinkCarrier.PRIORITIES - 1) + ", not " + priority);
-        }
-        if (confirmed && key == null) {
-          throw new IllegalArgumentException("only what has a key can be confirmed");
-        }
+  /**
+   * What waits in the queue of a peer.
+   *
+   * @param framed the message behind its length, as {@link io.kaiku.kernel.bytes.Varint#delimited}
+   *     makes it
+   * @param priority 0 is written first, and the highest number is dropped first; below {@link
+   *     LinkCarrier#PRIORITIES}
+   * @param ttlMs dropped when it has waited longer, in milliseconds
+   * @param key cancels it; null if nothing ever does
+   * @param confirmed whether the shell hears of its fate; needs a key
+   */
+  record Frame(Bytes framed, int priority, long ttlMs, @Nullable Object key, boolean confirmed) {
+    /** Checks priority and key. */
+    public Frame {
+      if (priority < 0 || priority >= LinkCarrier.PRIORITIES) {
+        throw new IllegalArgumentException(
+            "priority is 0 to " + (LinkCarrier.PRIORITIES - 1) + ", not " + priority);
       }
-
-      /** Bytes that nobody cancels and nobody waits for. */
-      public static Queue of(Bytes framed, int priority, long ttlMs) {
-        return new Queue(framed, priority, ttlMs, null, false);
+      if (confirmed && key == null) {
+        throw new IllegalArgumentException("only what has a key can be confirmed");
       }
     }
 
-    /** Drop what waits under a key. */
-    record Cancel(Object key) implements LinkOp {}
+    /** Bytes that nobody cancels and nobody waits for. */
+    public static Frame of(Bytes framed, int priority, long ttlMs) {
+      return new Frame(framed, priority, ttlMs, null, false);
+    }
   }
 }

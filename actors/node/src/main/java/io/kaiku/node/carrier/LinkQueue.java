@@ -1,6 +1,6 @@
 package io.kaiku.node.carrier;
 
-import io.kaiku.node.carrier.LinkCodec.LinkOp.Queue;
+import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -23,11 +23,11 @@ final class LinkQueue {
 
   private static final class Entry {
     /** Null once it is lost: what is skipped later must not keep its bytes alive. */
-    @Nullable Queue what;
+    @Nullable Frame what;
 
     final long sinceMs;
 
-    Entry(Queue what, long sinceMs) {
+    Entry(Frame what, long sinceMs) {
       this.what = what;
       this.sinceMs = sinceMs;
     }
@@ -35,7 +35,7 @@ final class LinkQueue {
 
   private final int maxBytes;
   private final int maxFrames;
-  private final BiConsumer<Queue, Cause> lost;
+  private final BiConsumer<Frame, Cause> lost;
   private final List<Deque<Entry>> classes = new ArrayList<>();
   private final Map<Object, List<Entry>> byKey = new HashMap<>();
   private long bytes;
@@ -50,7 +50,7 @@ final class LinkQueue {
    * @param lost told of everything that is not written, under the lock of the queue: it must only
    *     pass it on
    */
-  LinkQueue(int maxBytes, int maxFrames, BiConsumer<Queue, Cause> lost) {
+  LinkQueue(int maxBytes, int maxFrames, BiConsumer<Frame, Cause> lost) {
     this.maxBytes = maxBytes;
     this.maxFrames = maxFrames;
     this.lost = lost;
@@ -60,7 +60,7 @@ final class LinkQueue {
   }
 
   /** Queues; what has to give way, perhaps this very message, is lost by overflow. */
-  synchronized void offer(Queue what, long nowMs) {
+  synchronized void offer(Frame what, long nowMs) {
     int size = what.framed().size();
     if (size > maxBytes) {
       lost.accept(what, Cause.OVERFLOW);
@@ -88,10 +88,10 @@ final class LinkQueue {
   }
 
   /** Takes what is to be written next, past what has expired. */
-  synchronized @Nullable Queue poll(long nowMs) {
+  synchronized @Nullable Frame poll(long nowMs) {
     for (Deque<Entry> waiting : classes) {
       for (Entry next = waiting.poll(); next != null; next = waiting.poll()) {
-        Queue what = next.what;
+        Frame what = next.what;
         if (what == null) {
           dead--;
           continue;
@@ -108,8 +108,8 @@ final class LinkQueue {
   }
 
   /** Puts messages back before those that wait, and lets the time of all begin anew. */
-  synchronized void again(List<Queue> unconfirmed, long nowMs) {
-    List<Queue> all = new ArrayList<>(unconfirmed);
+  synchronized void again(List<Frame> unconfirmed, long nowMs) {
+    List<Frame> all = new ArrayList<>(unconfirmed);
     takeAll(all::add);
     all.forEach(what -> offer(what, nowMs));
   }
@@ -129,7 +129,7 @@ final class LinkQueue {
     takeAll(what -> lost.accept(what, cause));
   }
 
-  private void takeAll(Consumer<Queue> taker) {
+  private void takeAll(Consumer<Frame> taker) {
     for (Deque<Entry> waiting : classes) {
       for (Entry entry : waiting) {
         if (entry.what != null) {
@@ -218,7 +218,7 @@ final class LinkQueue {
 
   /** Leaves the entry in its class, where it is skipped: removing it there would cost a search. */
   private void kill(Entry entry, Cause cause) {
-    Queue what = entry.what;
+    Frame what = entry.what;
     if (what == null) {
       return;
     }
@@ -231,7 +231,7 @@ final class LinkQueue {
     lost.accept(what, cause);
   }
 
-  private void forget(Entry entry, Queue what) {
+  private void forget(Entry entry, Frame what) {
     bytes -= what.framed().size();
     frames--;
     Object key = what.key();

@@ -1,6 +1,6 @@
 package io.kaiku.node.carrier;
 
-import io.kaiku.node.carrier.LinkCodec.LinkOp;
+import io.kaiku.node.carrier.LinkCodec.Frame;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -12,8 +12,14 @@ import java.util.List;
  * the other direction of the substream. Thread-safe.
  */
 final class Receipts {
-  /** It is asked after so many messages that somebody waits for, and when nothing more waits. */
+  /** It is asked after so many messages, and when nothing more waits. */
   private static final int PER_QUESTION = 64;
+
+  /** Messages that nobody waits for are asked about so often: silence shows a dead link. */
+  private static final long WATCH_MS = 1_000;
+
+  /** A peer that reads on and does not answer is not kept book of for longer. */
+  private static final long FORGET_MS = 10_000;
 
   private static final long MAX_PATIENCE_MS = 1_000;
   private static final long SLACK_MS = 200;
@@ -23,9 +29,15 @@ final class Receipts {
   private final Deque<Question> questions = new ArrayDeque<>();
   private List<Object> unasked = new ArrayList<>();
   private long heardMs;
+  private long askedMs;
+
+  /** Messages since the last question, and questions whose answers mean nothing any more. */
+  private int written;
+
+  private long forgotten;
 
   /** What may have to be written again, and how much of it no question covers yet. */
-  private final Deque<LinkOp.Queue> kept = new ArrayDeque<>(0);
+  private final Deque<Frame> kept = new ArrayDeque<>(0);
 
   private int keptUnasked;
   private long keptBytes;
@@ -33,13 +45,19 @@ final class Receipts {
   /** How long an answer takes while nothing else waits, or -1 before the first. */
   private long usualMs = -1;
 
-  /** Something was written that somebody waits for. */
+  /** A message was written that somebody waits for. */
   synchronized void wrote(Object key) {
     unasked.add(key);
+    written++;
+  }
+
+  /** A message was written that nobody waits for. */
+  synchronized void wrote() {
+    written++;
   }
 
   /** Something was written that is kept until it is confirmed. */
-  synchronized void keep(LinkOp.Queue what) {
+  synchronized void keep(Frame what) {
     kept.add(what);
     keptUnasked++;
     keptBytes += what.framed().size();
@@ -50,7 +68,7 @@ final class Receipts {
   }
 
   /** What is kept, the oldest first. */
-  synchronized List<LinkOp.Queue> kept() {
+  synchronized List<Frame> kept() {
     return List.copyOf(kept);
   }
 
@@ -60,13 +78,21 @@ final class Receipts {
    * @param idle whether nothing more waits to be written
    */
   synchronized boolean asks(boolean idle, long nowMs) {
-    if (Math.max(unasked.size(), keptUnasked) < (idle ? 1 : PER_QUESTION)) {
+    boolean wanted =
+        !unasked.isEmpty() || keptUnasked > 0 || (written > 0 && nowMs - askedMs >= WATCH_MS);
+    if (idle ? !wanted : Math.max(written, keptUnasked) < PER_QUESTION) {
       return false;
     }
     if (questions.isEmpty()) {
       heardMs = nowMs;
     }
     questions.add(new Question(unasked, keptUnasked, nowMs));
+    while (kept.isEmpty() && waitedMs(nowMs) > FORGET_MS) {
+      questions.remove();
+      forgotten++;
+    }
+    askedMs = nowMs;
+    written = 0;
     keptUnasked = 0;
     unasked = new ArrayList<>();
     return true;
@@ -75,7 +101,9 @@ final class Receipts {
   /** The peer has answered the oldest questions; what it has taken by that. */
   synchronized List<Object> answered(int count, long nowMs) {
     List<Object> taken = new ArrayList<>();
-    for (int i = 0; i < count && !questions.isEmpty(); i++) {
+    long stale = Math.min(forgotten, count);
+    forgotten -= stale;
+    for (long i = stale; i < count && !questions.isEmpty(); i++) {
       Question first = questions.remove();
       taken.addAll(first.keys());
       for (int frame = 0; frame < first.kept(); frame++) {

@@ -3,7 +3,7 @@ package io.kaiku.node.carrier;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.node.carrier.LinkCodec.LinkOp.Queue;
+import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,11 +68,11 @@ class LinkQueueTest {
 
   @Test
   void whatHasWaitedTooLongIsNotWritten() {
-    queue.offer(Queue.of(Bytes.utf8("old"), 0, 10), 0);
-    queue.offer(Queue.of(Bytes.utf8("fresh"), 0, 1_000), 0);
+    queue.offer(Frame.of(Bytes.utf8("old"), 0, 10), 0);
+    queue.offer(Frame.of(Bytes.utf8("fresh"), 0, 1_000), 0);
 
     assertThat(queue.poll(10).framed().utf8()).isEqualTo("old");
-    queue.offer(Queue.of(Bytes.utf8("other"), 0, 10), 0);
+    queue.offer(Frame.of(Bytes.utf8("other"), 0, 10), 0);
     assertThat(queue.poll(11).framed().utf8()).isEqualTo("fresh");
     assertThat(queue.poll(11)).isNull();
     assertThat(lost).containsExactly("other EXPIRED");
@@ -80,15 +80,15 @@ class LinkQueueTest {
 
   @Test
   void aTimeToLiveWithoutEndDoesNotOverflow() {
-    queue.offer(Queue.of(Bytes.utf8("kept"), 0, Long.MAX_VALUE), 1_700_000_000_000L);
+    queue.offer(Frame.of(Bytes.utf8("kept"), 0, Long.MAX_VALUE), 1_700_000_000_000L);
 
     assertThat(queue.poll(1_700_000_100_000L)).isNotNull();
   }
 
   @Test
   void cancelsByKey() {
-    queue.offer(new Queue(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
-    queue.offer(new Queue(Bytes.utf8("b"), 2, TTL_MS, "id", false), 0);
+    queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
+    queue.offer(new Frame(Bytes.utf8("b"), 2, TTL_MS, "id", false), 0);
     offer("c", 1);
 
     queue.cancel("id");
@@ -101,7 +101,7 @@ class LinkQueueTest {
 
   @Test
   void whatWasTakenCannotBeCancelled() {
-    queue.offer(new Queue(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
+    queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
     drain();
 
     queue.cancel("id");
@@ -112,7 +112,7 @@ class LinkQueueTest {
   @Test
   void clearingLosesEverythingOnce() {
     offer("a", 0);
-    queue.offer(new Queue(Bytes.utf8("b"), 1, TTL_MS, "id", true), 0);
+    queue.offer(new Frame(Bytes.utf8("b"), 1, TTL_MS, "id", true), 0);
     queue.cancel("id");
 
     queue.clear(Cause.DISCONNECTED);
@@ -138,7 +138,7 @@ class LinkQueueTest {
           case 0, 1, 2, 3 -> {
             Object key = random.nextBoolean() ? random.nextInt(10) : null;
             Bytes bytes = Bytes.wrap(new byte[1 + random.nextInt(80)]);
-            any.offer(new Queue(bytes, random.nextInt(4), random.nextInt(50), key, false), step);
+            any.offer(new Frame(bytes, random.nextInt(4), random.nextInt(50), key, false), step);
             offered++;
           }
           case 4 -> any.cancel(random.nextInt(10));
@@ -157,12 +157,12 @@ class LinkQueueTest {
   }
 
   private void offer(String text, int priority) {
-    queue.offer(Queue.of(Bytes.utf8(text), priority, TTL_MS), 0);
+    queue.offer(Frame.of(Bytes.utf8(text), priority, TTL_MS), 0);
   }
 
   private List<String> drain() {
     List<String> texts = new ArrayList<>();
-    for (Queue next = queue.poll(0); next != null; next = queue.poll(0)) {
+    for (Frame next = queue.poll(0); next != null; next = queue.poll(0)) {
       texts.add(next.framed().utf8());
     }
     return texts;

@@ -32,6 +32,26 @@ class ReceiptsTest {
   }
 
   @Test
+  void whatNobodyWaitsForIsAskedAboutOnceASecond() {
+    receipts.wrote();
+    assertThat(receipts.asks(true, 5_000)).isTrue();
+    receipts.wrote();
+    assertThat(receipts.asks(true, 5_999)).isFalse();
+    assertThat(receipts.asks(true, 6_000)).isTrue();
+    assertThat(receipts.asks(true, 9_000)).isFalse();
+    assertThat(receipts.silentMs(9_000)).isEqualTo(4_000);
+  }
+
+  @Test
+  void whatIsNeverAnsweredIsForgotten() {
+    write("a", 0);
+    write("b", 11_000);
+
+    assertThat(receipts.answered(1, 11_001)).isEmpty();
+    assertThat(receipts.answered(1, 11_002)).containsExactly("b");
+  }
+
+  @Test
   void isPatientUntilItKnowsThePeer() {
     assertThat(receipts.patienceMs()).isEqualTo(1_000);
     write("a", 0);

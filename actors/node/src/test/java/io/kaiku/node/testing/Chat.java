@@ -17,6 +17,7 @@ import io.kaiku.node.protocol.MachineActor;
 import io.kaiku.node.protocol.MachineShell;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.streams.hostile.bad.Frame;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
@@ -105,6 +106,8 @@ public final class Chat implements ProtocolModule<Chat.Ask> {
     public void asked(Ask request) {
       if (request instanceof Bye(Runnable flushed)) {
         carrier.flush(flushed);
+      } else if (request instanceof Say(PeerId to, String text) && text.startsWith("cancel ")) {
+        carrier.cancel(to, text.substring(7));
       } else {
         driver.command(request);
       }
@@ -185,13 +188,11 @@ public final class Chat implements ProtocolModule<Chat.Ask> {
     }
 
     @Override
-    public List<LinkOp> encode(String text, String protocol) {
-      if (text.startsWith("cancel ")) {
-        return List.of(new LinkOp.Cancel(text.substring(7)));
-      }
+    public Frame encode(String text, String protocol) {
+
       int priority = text.equals("hello") ? 0 : 1;
       Bytes framed = Varint.delimited(Bytes.utf8(text));
-      return List.of(new LinkOp.Queue(framed, priority, 10_000, text, !text.equals("hello")));
+      return new Frame(framed, priority, 10_000, text, !text.equals("hello"));
     }
   }
 }
