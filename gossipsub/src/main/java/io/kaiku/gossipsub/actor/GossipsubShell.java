@@ -242,9 +242,9 @@ final class GossipsubShell
               id,
               peers,
               carrier::patienceMs,
-              locals.beyond.expected(topic, peers, router::dataCentreOf));
+              locals.beyond.expected(topic, id, peers, router::dataCentreOf));
       case GossipsubEvent.Reached(String topic, Bytes id, String dataCentre) -> {
-        if (locals.beyond.reached(topic, dataCentre)) {
+        if (locals.beyond.reached(topic, id, dataCentre)) {
           locals.publications.reached(id, dataCentre);
         }
       }

@@ -9,6 +9,7 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -187,21 +188,21 @@ public final class Publications {
    *
    * @param patienceMs how long the news that a peer has it may take, in milliseconds; 0: it is not
    *     waited for
-   * @param beyond data centres whose word is waited for, too
+   * @param beyond data centres whose word is waited for, too, and for how long
    */
   public synchronized void published(
       long token,
       Bytes id,
       List<PeerId> peers,
       ToLongFunction<PeerId> patienceMs,
-      Set<String> beyond) {
+      Map<String, Long> beyond) {
     Publication publication = all.get(token);
     if (publication == null) {
       return;
     }
     publication.id = id;
-    publication.expected = beyond;
-    long longestMs = beyond.isEmpty() ? 0 : LAST_CHANCE_MS;
+    publication.expected = beyond.keySet();
+    long longestMs = beyond.isEmpty() ? 0 : Collections.max(beyond.values());
     for (PeerId peer : peers) {
       publication.open.add(peer);
       long peerMs = patienceMs.applyAsLong(peer);

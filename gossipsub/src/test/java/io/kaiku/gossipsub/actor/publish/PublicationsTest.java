@@ -13,7 +13,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -62,7 +62,7 @@ class PublicationsTest {
           case Resend resend -> resend.token();
           case GossipsubCommand other -> throw new AssertionError(other);
         };
-    publications.published(token, id, List.of(peers), peer -> 100, Set.of());
+    publications.published(token, id, List.of(peers), peer -> 100, Map.of());
   }
 
   private void assertNothingNext() {
@@ -118,7 +118,7 @@ class PublicationsTest {
     var answer = publish("a");
     Publish next = (Publish) next();
     publications.published(
-        next.token(), ID, List.of(BOB, CAROL), peer -> peer.equals(BOB) ? 0 : 100, Set.of());
+        next.token(), ID, List.of(BOB, CAROL), peer -> peer.equals(BOB) ? 0 : 100, Map.of());
     publications.carried(ID, CAROL, new CarrierEvent.Received(ID));
     assertThat(answer.join())
         .isEqualTo(new Published("t", ID, List.of(CAROL), List.of(BOB), List.of()));
@@ -142,7 +142,7 @@ class PublicationsTest {
     assertThat(wakes).isEqualTo(before + 1);
     Resend again = (Resend) next();
     assertThat(again.id()).isEqualTo(ID);
-    publications.published(again.token(), ID, List.of(CAROL), peer -> 100, Set.of());
+    publications.published(again.token(), ID, List.of(CAROL), peer -> 100, Map.of());
     publications.carried(ID, CAROL, new CarrierEvent.Received(ID));
     assertThat(answer.join().received()).containsExactly(CAROL);
     assertThat(((Publish) next()).message().data()).isEqualTo(Bytes.utf8("b"));
