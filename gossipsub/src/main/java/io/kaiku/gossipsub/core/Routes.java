@@ -124,7 +124,7 @@ final class Routes {
         } else if (peer.kaiku) {
           told.add(peer); // also if it has declined: what it had may have been a forgery
         }
-        if (eager && peer.remote) {
+        if (eager && peer.remote && !peer.slow) {
           entry.served = entry.served.and(List.of(peer.dataCentreMark));
         }
       }
@@ -136,7 +136,8 @@ final class Routes {
     }
     push(entry, pushed, Priority.FORWARD);
     boolean firstHand = from != null && served.beginsWith(from.mark);
-    addStandbys(topic, entry.served, firstHand, told);
+    addStandbys(
+        topic, entry.served, firstHand || enters, lacks.and(peer -> !pushed.contains(peer)), told);
     gossip.announce(topic, entry.id, told);
     if (enters && !firstHand) {
       passBack(entry, dataCentre);
@@ -230,8 +231,13 @@ final class Routes {
     return peer.reaches(context.thresholds.publish()) && !partials.wantsParts(topic, peer);
   }
 
-  /** Data centres come before peers, for which there may be no room. */
-  private Served serving(Served before, List<Neighbour> targets) {
+  /**
+   * Data centres come before peers, for which there may be no room. One whose bridge is slow is not
+   * named, so others serve it.
+   */
+  private Served serving(Served before, List<Neighbour> pushed) {
+    List<Neighbour> targets = new ArrayList<>(pushed);
+    targets.removeIf(peer -> peer.remote && peer.slow);
     Set<Integer> marks = new LinkedHashSet<>();
     marks.add(mark);
     if (!dataCentre.isEmpty()) {
@@ -265,16 +271,23 @@ final class Routes {
     }
   }
 
-  /** A data centre that was served is told by those next to the publisher; any other by all. */
+  /**
+   * A data centre that was served is told by witnesses: those next to the publisher, and those
+   * where the message enters another. Any other is told by all.
+   */
   private void addStandbys(
-      LocalTopic topic, Served served, boolean firstHand, List<Neighbour> told) {
+      LocalTopic topic,
+      Served served,
+      boolean witness,
+      Predicate<Neighbour> lacks,
+      List<Neighbour> told) {
     for (Bridge bridge : bridges(topic)) {
       boolean firstWillDo =
           !served.has(bridge.first.mark)
               && (bridge.first.outbound || served.has(bridge.standby.mark));
       Neighbour peer = firstWillDo ? bridge.first : bridge.standby;
-      if ((firstHand || !served.has(peer.dataCentreMark))
-          && !served.has(peer.mark)
+      if ((witness || !served.has(peer.dataCentreMark))
+          && lacks.test(peer)
           && !told.contains(peer)) {
         told.add(peer);
       }

@@ -143,6 +143,17 @@ class RoutesTest {
   }
 
   @Test
+  void aDataCentreWhoseBridgeIsSlowIsLeftToOthersToo() {
+    router = TestRouter.with("", "eu").withKaiku("t", "us", 1, 1).withKaiku("t", "ap", 2, 2);
+    router.links.slow.add(peer(1));
+
+    assertThat(router.beats().publishes(1, "t", Bytes.EMPTY).pushed()).containsExactly(1, 2);
+    Served served = router.sentTo(2).getFirst().served();
+    assertThat(served.has(Served.markOf("ap"))).isTrue();
+    assertThat(served.has(Served.markOf("us")) || served.has(1)).isFalse();
+  }
+
+  @Test
   void aPeerThatItsDataCentreDoesNotServeAsksForAll() {
     router =
         TestRouter.with("", "eu")

@@ -1,0 +1,165 @@
+package io.kaiku.gossipsub.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.simkit.Latency;
+import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SimNetwork;
+import io.kaiku.simkit.SimPeer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.function.BiPredicate;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Three data centres of a few nodes, each with a service that knows only those. The service in eu
+ * publishes while paths swallow everything, and nobody's connection says so.
+ */
+class BrokenPathsSimTest {
+  private static final int LAYOUTS = 40;
+  private static final List<String> PLACES = List.of("eu", "us", "ap");
+  private static final String PROTOCOL = Gossipsub.PROTOCOLS.getFirst();
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 6})
+  void eventsGoRoundAPathThatIsCut(int nodes) {
+    Seeds.each(
+        LAYOUTS,
+        seed -> {
+          var world = new Places(seed, nodes);
+          world.cut = (one, other) -> placeOf(one).equals("eu") && placeOf(other).equals("us");
+          assertThat(world.slowestMsOf(6_000)).isLessThan(4_000);
+
+          world.cut = (one, other) -> false;
+          assertThat(world.slowestMsOf(1_000)).isLessThan(200);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 6})
+  void eventsGoRoundANodeThatStandsStill(int nodes) {
+    Seeds.each(
+        PLACES.size() * nodes,
+        seed -> {
+          var world = new Places(seed, nodes);
+          world.frozen = PLACES.size() + (int) (seed % (PLACES.size() * nodes));
+          world.cut = (one, other) -> one == world.frozen;
+          assertThat(world.slowestMsOf(6_000)).isLessThan(4_000);
+        });
+  }
+
+  private static String placeOf(int peer) {
+    return PLACES.get(peer % PLACES.size());
+  }
+
+  /** The first three peers are the services. */
+  private static final class Places {
+    BiPredicate<Integer, Integer> cut = (one, other) -> false;
+    int frozen = -1;
+
+    private final SimNetwork<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> net;
+    private final List<PeerId> ids = new ArrayList<>();
+    private final Map<Bytes, Long> publishedMs = new HashMap<>();
+    private LongSummaryStatistics took = new LongSummaryStatistics();
+    private final boolean servicesHaveLabels;
+    private final int everyMs;
+    private final Bytes payload;
+    private final MessageAuthor author;
+
+    Places(long seed, int nodes) {
+      var random = new SplittableRandom(seed);
+      servicesHaveLabels = random.nextBoolean();
+      everyMs = random.nextBoolean() ? 5 : 200;
+      payload = Bytes.wrap(new byte[random.nextBoolean() ? 16 : 1_024]);
+      net = SimNetwork.seeded(seed, this::spawn);
+      net.protocol(PROTOCOL)
+          .latency(Latency.uniform(1, 20))
+          .told(this::told)
+          .add(PLACES.size() * (1 + nodes));
+      author = GossipWorld.author(ids.getFirst());
+      for (int one = 1; one < ids.size(); one++) {
+        var peer = net.peer(one);
+        net.command(peer, new GossipsubCommand.Subscribe(List.of("t")));
+        for (var other : net.peers().subList(0, one)) {
+          boolean service = other.index() < PLACES.size();
+          boolean dials = !service && random.nextBoolean();
+          if (!service || placeOf(one).equals(placeOf(other.index()))) {
+            net.after(
+                random.nextInt(5_000),
+                () -> net.connect(dials ? peer : other, dials ? other : peer));
+          }
+        }
+      }
+      net.runForMs(10_000);
+      assertThat(slowestMsOf(1_000)).isLessThan(2_000);
+    }
+
+    /** Publishes for a while; all must get all. */
+    long slowestMsOf(long durationMs) {
+      publishedMs.clear();
+      took = new LongSummaryStatistics();
+      for (long ms = 0; ms < durationMs; ms += everyMs) {
+        var message = author.write("t", payload, SignaturePolicy.STRICT_SIGN, false);
+        publishedMs.put(message.id(MessageIdFunction.ORIGIN), net.nowMs());
+        net.command(net.peer(0), new GossipsubCommand.Publish(ms, message, false));
+        net.runForMs(everyMs);
+      }
+      long due = (long) publishedMs.size() * (ids.size() - (frozen < 0 ? 0 : 1));
+      net.runUntil(() -> took.getCount() >= due, 10_000);
+      assertThat(took.getCount()).as("deliveries").isEqualTo(due);
+      return took.getMax();
+    }
+
+    private String labelOf(int peer) {
+      return peer >= PLACES.size() || servicesHaveLabels ? placeOf(peer) : "";
+    }
+
+    private Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> spawn(
+        PeerId id, RandomGenerator random) {
+      int self = ids.size();
+      ids.add(id);
+      var settings =
+          GossipsubSettings.parse(
+              ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"), labelOf(self), false);
+      var router = new Gossipsub(id, settings.router(), new TestLinks(), random);
+      return (in, nowMs, out) -> {
+        if (in instanceof In.PeerUp(var peer, var link)) {
+          out.send(peer, Gossipsub.hello(PROTOCOL, labelOf(self)).orElseThrow());
+        }
+        if (!(in instanceof In.Received(var from, var rpc) && isCut(self, ids.indexOf(from)))) {
+          router.handle(in, nowMs, out);
+        }
+      };
+    }
+
+    private boolean isCut(int one, int other) {
+      return cut.test(one, other) || cut.test(other, one);
+    }
+
+    private void told(
+        SimPeer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> peer, GossipsubEvent event) {
+      if (event instanceof GossipsubEvent.Validate validate) {
+        net.command(
+            peer, new GossipsubCommand.Judge(validate.ticket(), GossipsubCommand.Verdict.ACCEPT));
+      } else if (event instanceof GossipsubEvent.Delivered delivered) {
+        took.accept(net.nowMs() - publishedMs.get(delivered.id()));
+      }
+    }
+  }
+}
