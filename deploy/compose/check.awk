@@ -19,7 +19,7 @@ END {
   else {
     printf "%d events published in eu, %d deliveries in us and ap\n", published, delivered
     printf "missed: %d, and %d while there was no path\n", missed, apart
-    for (phase in missedIn) printf "  %d after \"%s\"\n", missedIn[phase], phase
+    for (phase in missedIn) printf "  %d from %.1f to %.1f s after \"%s\"\n", missedIn[phase], from[phase], to[phase], phase
     printf "came twice: %d\n", twice
     printf "first event in both: %.1f s after the start (20 at most)\n", up
     printf "all in time again: %.1f s after the crash (3 at most), %.1f s after the heal (2 at most)\n", \
@@ -36,7 +36,11 @@ function judge(number,    i, phase, place, since) {
   for (place = 1; place <= places; place++) {
     if ((place, number) in took) delivered++
     else if (phase == "alone") apart++
-    else { missed++; missedIn[phase]++ }
+    else {
+      missed++
+      if (!missedIn[phase]++ || since < from[phase]) from[phase] = since
+      if (since > to[phase]) to[phase] = since
+    }
     if ((!((place, number) in took) || took[place, number] > 5e5) && since > whole[phase]) whole[phase] = since
   }
 }
