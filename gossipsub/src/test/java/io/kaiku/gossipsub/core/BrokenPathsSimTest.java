@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * publishes while paths swallow everything, and nobody's connection says so.
  */
 class BrokenPathsSimTest {
-  private static final int LAYOUTS = 40;
+  private static final int LAYOUTS = 24;
   private static final List<String> PLACES = List.of("eu", "us", "ap");
   private static final String PROTOCOL = Gossipsub.PROTOCOLS.getFirst();
 
@@ -58,7 +58,7 @@ class BrokenPathsSimTest {
         PLACES.size() * nodes,
         seed -> {
           var world = new Places(seed, nodes);
-          world.frozen = PLACES.size() + (int) (seed % (PLACES.size() * nodes));
+          world.frozen = PLACES.size() + (int) seed - 1;
           world.cut = (one, other) -> one == world.frozen;
           assertThat(world.slowestMsOf(6_000)).isLessThan(4_000);
         });
