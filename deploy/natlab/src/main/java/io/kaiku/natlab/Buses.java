@@ -92,6 +92,40 @@ final class Buses {
     }
   }
 
+  /** Case NW9 in a private network. */
+  @Command(name = "cable", description = "A cable between two services of one LAN is pulled.")
+  static final class Cable implements Runnable {
+    @Override
+    public void run() {
+      String host = Lab.site(1, "full-cone");
+      Lab.sh("\"$LAB\" neighbour 1");
+      PeerProcess one =
+          Lab.java(
+              "neighbour1", Service.class, "eu", "kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/4001\"]");
+      one.await("its start", PeerProcess.is("state"));
+      List<PeerProcess> both =
+          List.of(
+              one,
+              Lab.java(
+                  host,
+                  Service.class,
+                  "us",
+                  "kaiku.node.listen = []",
+                  "/ip4/192.168.1.3/tcp/4001"));
+      both.forEach(service -> service.command("publish 1"));
+      flow(both);
+
+      for (String end : List.of(host, "neighbour1")) {
+        Lab.sh(
+            "ip netns exec "
+                + end
+                + " nft 'add table cut; add chain cut in { type filter hook input priority 0;"
+                + " policy drop; }'");
+      }
+      Lab.step("both notice", () -> both.forEach(service -> until(service, "connected", 0)));
+    }
+  }
+
   static void advertises(PeerProcess service, String host, boolean does) {
     Lab.until(
         service,

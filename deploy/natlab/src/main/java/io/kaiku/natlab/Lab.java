@@ -29,6 +29,7 @@ import picocli.CommandLine.Command;
       Matrix.class,
       Buses.DataCentres.class,
       Buses.Faults.class,
+      Buses.Cable.class,
       Routers.Stun.class,
       Routers.Mapping.class,
       Dialing.class

@@ -47,6 +47,13 @@ public enum Engine {
   private static final ChannelOption<Integer> LONGEST_RETRY =
       new IntegerUnixChannelOption("TCP_RTO_MAX_MS", /* IPPROTO_TCP */ 6, /* TCP_RTO_MAX_MS */ 44);
 
+  private static final ChannelOption<Integer> FIRST_PROBE =
+      new IntegerUnixChannelOption("TCP_KEEPIDLE", /* IPPROTO_TCP */ 6, /* TCP_KEEPIDLE */ 4);
+  private static final ChannelOption<Integer> NEXT_PROBE =
+      new IntegerUnixChannelOption("TCP_KEEPINTVL", /* IPPROTO_TCP */ 6, /* TCP_KEEPINTVL */ 5);
+  private static final ChannelOption<Integer> SILENCE =
+      new IntegerUnixChannelOption(
+          "TCP_USER_TIMEOUT", /* IPPROTO_TCP */ 6, /* TCP_USER_TIMEOUT */ 18);
   private static final ChannelOption<Integer> TTL =
       new IntegerUnixChannelOption("IP_TTL", /* IPPROTO_IP */ 0, /* IP_TTL */ 2);
   private static final ChannelOption<Integer> LEAST_TTL =
@@ -162,6 +169,19 @@ public enum Engine {
       } catch (ChannelException olderKernel) {
         return;
       }
+    }
+  }
+
+  /**
+   * Has the kernel end a connection whose other host takes and acknowledges nothing for so long.
+   * The kernel of a process that stands still does, while its buffer has room. NIO has no such
+   * option.
+   */
+  public void giveUpAfter(Channel connected, long silenceMs) {
+    if (this != NIO) {
+      connected.config().setOption(FIRST_PROBE, Math.clamp(silenceMs / 2_000, 1, Short.MAX_VALUE));
+      connected.config().setOption(NEXT_PROBE, 1);
+      connected.config().setOption(SILENCE, Math.clamp(silenceMs, 1, Integer.MAX_VALUE));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.netty.socket;
 
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -180,6 +181,12 @@ public final class TcpMedium implements Medium {
   @Override
   public void connected(Channel channel) {
     engine.retryEverySecond(channel);
+    // Pings are patient in private networks, for processes pause; a pulled cable need not wait.
+    if (channel.isActive()
+        && channel.remoteAddress() instanceof InetSocketAddress remote
+        && addressOf(remote).scope() == AddressScope.PRIVATE) {
+      engine.giveUpAfter(channel, config.deadlines().keepAliveMs() / 2);
+    }
   }
 
   /**
