@@ -17,7 +17,6 @@ import io.kaiku.node.protocol.MachineActor;
 import io.kaiku.node.protocol.MachineShell;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.streams.hostile.bad.Frame;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
