@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * publishes while paths swallow everything, and nobody's connection says so.
  */
 class BrokenPathsSimTest {
-  private static final int LAYOUTS = 24;
+  private static final int LAYOUTS = 40;
   private static final List<String> PLACES = List.of("eu", "us", "ap");
   private static final String PROTOCOL = Gossipsub.PROTOCOLS.getFirst();
 
