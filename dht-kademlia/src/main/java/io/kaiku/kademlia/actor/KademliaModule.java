@@ -94,6 +94,9 @@ public final class KademliaModule
     return settings.mode() != Mode.CLIENT;
   }
 
+@Override
+public boolean isWithheldAtFirst() { return settings.mode() == Mode.AUTO; }
+
   @Override
   protected Kademlia machine(ProtocolContext context) {
     List<Kademlia.Event.Kept> kept = recall(context.tools().notes());

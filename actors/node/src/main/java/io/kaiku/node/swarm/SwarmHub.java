@@ -80,7 +80,10 @@ public record SwarmHub(
       PeerSettings settings, Tools tools, Peerbook peerstore, Consumer<SwarmActor.Command> actor) {
     PeerConfig config = settings.config();
     LocalPeer self = new LocalPeer(settings.identity(), config.network(), config.announce(), tools);
-    settings.modules().forEach(module -> self.inbound().reserve(module.name(), module.protocols()));
+    for (var module : settings.modules()) {
+self.inbound().reserve(module.name(), module.protocols());
+module.protocols().forEach(id -> self.withhold(id, module.isWithheldAtFirst()));
+}
     PeerTable table = new PeerTable(config.swarm().connections(), settings.dialing());
     Intake intake = new Intake(self, config.swarm().access(), table, tools);
     Transports transports =
