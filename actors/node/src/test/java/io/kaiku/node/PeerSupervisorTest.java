@@ -86,7 +86,28 @@ class PeerSupervisorTest {
         });
   }
 
-  private static final class Quiet implements ProtocolModule<Void> {
+  @Test
+  void whatIsWithheldAtFirstIsNotToldWhateverItsActorDoes() {
+    var shy =
+        new Quiet() {
+          @Override
+          public List<String> protocols() {
+            return List.of("/shy");
+          }
+
+          @Override
+          public boolean isWithheldAtFirst() {
+            return true;
+          }
+        };
+    var self = peers.start(Keys.of(1), shy).self();
+    assertThat(self.protocols()).isEmpty();
+
+    self.withhold("/shy", false);
+    assertThat(self.protocols()).containsExactly("/shy");
+  }
+
+  private static class Quiet implements ProtocolModule<Void> {
     @Override
     public String name() {
       return "quiet";
