@@ -9,6 +9,7 @@ import io.kaiku.kernel.machine.Direction;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 
 /** An authenticated, encrypted and multiplexed connection to one remote peer. */
 public interface Connection {
@@ -141,4 +142,12 @@ public interface Connection {
 
   /** Counters as of now; cheap, and exact only once the connection is closed. */
   Stats stats();
+
+  /**
+   * The thread that writes for it, which connections share: who writes to many saves hand-overs by
+   * doing it there. Tasks must not block, and are rejected once the transport is closed.
+   */
+  default Executor loop() {
+    return Runnable::run;
+  }
 }

@@ -326,7 +326,8 @@ final class MuxedConnection implements Connection, Lane {
     return Objects.requireNonNull(muxer, "muxer");
   }
 
-  private EventLoop loop() {
+  @Override
+  public EventLoop loop() {
     return pipe.channel().eventLoop();
   }
 }

@@ -6,6 +6,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.LinkQueue.Pace;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,9 @@ final class Link {
 
   /** What is larger than the window, and was not confirmed before the last substream ended. */
   @Nullable Frame suspect;
+
+  /** Whether its loop is about to wake it. */
+  volatile boolean due;
 
   private int attempt;
   private int failures;
@@ -84,6 +88,11 @@ final class Link {
   /** Waits for a connection, as for a sign of life. */
   void park() {
     idle = true;
+  }
+
+  /** The thread that writes; null while nothing is open. */
+  @Nullable Executor loop() {
+    return writer == null || substream == null ? null : substream.connection().loop();
   }
 
   /** From any thread. */

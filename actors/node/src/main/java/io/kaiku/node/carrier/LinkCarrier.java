@@ -19,6 +19,7 @@ import io.kaiku.node.protocol.CarrierEvent.Cause;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -26,6 +27,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,6 +67,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private final LinkCodec<M> codec;
   private final Map<PeerId, Link> links = new ConcurrentHashMap<>(); // metrics read it, too
   private final Set<Substream> opened = ConcurrentHashMap.newKeySet();
+  private final Map<Executor, List<Link>> due = new HashMap<>();
   private volatile boolean stopped;
 
   @SuppressWarnings("NullAway.Init") // start comes first
@@ -160,7 +164,35 @@ public final class LinkCarrier<M> implements Carrier<M> {
       return;
     }
     link.queue.offer(encode(message, link.protocol), nowMs());
-    link.wake();
+    Executor loop = link.loop();
+    if (loop != null && !link.due) {
+      link.due = true;
+      due.computeIfAbsent(loop, first -> new ArrayList<>()).add(link);
+    }
+  }
+
+  /** One task for each event loop, however many of its links have something to write. */
+  @Override
+  public void handOver() {
+    if (!due.isEmpty()) {
+      due.forEach(LinkCarrier::wake);
+      due.clear();
+    }
+  }
+
+  private static void wake(Executor loop, List<Link> links) {
+    Runnable all =
+        () -> {
+          for (Link link : links) {
+            link.due = false;
+            link.wake();
+          }
+        };
+    try {
+      loop.execute(all);
+    } catch (RejectedExecutionException closed) {
+      all.run();
+    }
   }
 
   /** Drops what waits for a peer under a key. */
@@ -502,6 +534,17 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   private void lost(PeerId peer, Frame what, Cause why) {
     counters().count("link.lost." + why.name().toLowerCase(Locale.ROOT));
+    if (why == Cause.OVERFLOW && what.key() != null) {
+      host.context()
+          .tools()
+          .log()
+          .warn(
+              host.context().name() + ".slow_peer",
+              peer,
+              () ->
+                  "it takes what it is sent too slowly, so it misses events: see what keeps it or"
+                      + " its network busy");
+    }
     if (what.confirmed() && what.key() != null) {
       tell(peer, List.of(new CarrierEvent.Lost(what.key(), why)));
     }

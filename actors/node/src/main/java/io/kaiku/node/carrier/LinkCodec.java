@@ -57,10 +57,5 @@ public interface LinkCodec<M> {
         throw new IllegalArgumentException("only what has a key can be confirmed");
       }
     }
-
-    /** Bytes that nobody cancels and nobody waits for. */
-    public static Frame of(Bytes framed, int priority, long ttlMs) {
-      return new Frame(framed, priority, ttlMs, null, false);
-    }
   }
 }

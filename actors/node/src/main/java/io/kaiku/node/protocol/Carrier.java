@@ -52,6 +52,9 @@ public interface Carrier<M> {
     throw new IllegalStateException("it carries questions and answers only, not " + message);
   }
 
+  /** A step of the machine is over: what it has sent may have waited for this. */
+  default void handOver() {}
+
   /** Asks; fails when there is no answer. Thread-safe. */
   default CompletionStage<M> ask(PeerId to, M question) {
     throw new IllegalStateException("it carries no questions, not " + question);
@@ -84,7 +87,11 @@ public interface Carrier<M> {
 
     @Override
     public void send(PeerId to, M message) {
-      host.step(() -> carrier.send(to, message));
+      host.step(
+          () -> {
+            carrier.send(to, message);
+            carrier.handOver();
+          });
     }
   }
 

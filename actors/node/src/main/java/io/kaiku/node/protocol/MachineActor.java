@@ -392,6 +392,7 @@ public final class MachineActor<X, C, M, T, E>
         machine.handle(next, nowMs, out);
         observer.saw(next, out.effects(), nowMs);
         out.drain(this::perform);
+        carrier.handOver();
       }
     } finally {
       running = false;

@@ -26,8 +26,10 @@ public interface ProtocolModule<X> {
    */
   List<String> protocols();
 
-/** Whether they are neither advertised nor answered until the module itself says so. */
-default boolean isWithheldAtFirst() { return false; }
+  /** Whether they are neither advertised nor answered until the module itself says so. */
+  default boolean isWithheldAtFirst() {
+    return false;
+  }
 
   /**
    * The behavior of one incarnation; called again for every restart, so it must share no state with

@@ -81,9 +81,9 @@ public record SwarmHub(
     PeerConfig config = settings.config();
     LocalPeer self = new LocalPeer(settings.identity(), config.network(), config.announce(), tools);
     for (var module : settings.modules()) {
-self.inbound().reserve(module.name(), module.protocols());
-module.protocols().forEach(id -> self.withhold(id, module.isWithheldAtFirst()));
-}
+      self.inbound().reserve(module.name(), module.protocols());
+      module.protocols().forEach(id -> self.withhold(id, module.isWithheldAtFirst()));
+    }
     PeerTable table = new PeerTable(config.swarm().connections(), settings.dialing());
     Intake intake = new Intake(self, config.swarm().access(), table, tools);
     Transports transports =

@@ -68,11 +68,11 @@ class LinkQueueTest {
 
   @Test
   void whatHasWaitedTooLongIsNotWritten() {
-    queue.offer(Frame.of(Bytes.utf8("old"), 0, 10), 0);
-    queue.offer(Frame.of(Bytes.utf8("fresh"), 0, 1_000), 0);
+    queue.offer(new Frame(Bytes.utf8("old"), 0, 10, null, false), 0);
+    queue.offer(new Frame(Bytes.utf8("fresh"), 0, 1_000, null, false), 0);
 
     assertThat(queue.poll(10).framed().utf8()).isEqualTo("old");
-    queue.offer(Frame.of(Bytes.utf8("other"), 0, 10), 0);
+    queue.offer(new Frame(Bytes.utf8("other"), 0, 10, null, false), 0);
     assertThat(queue.poll(11).framed().utf8()).isEqualTo("fresh");
     assertThat(queue.poll(11)).isNull();
     assertThat(lost).containsExactly("other EXPIRED");
@@ -80,7 +80,7 @@ class LinkQueueTest {
 
   @Test
   void aTimeToLiveWithoutEndDoesNotOverflow() {
-    queue.offer(Frame.of(Bytes.utf8("kept"), 0, Long.MAX_VALUE), 1_700_000_000_000L);
+    queue.offer(new Frame(Bytes.utf8("kept"), 0, Long.MAX_VALUE, null, false), 1_700_000_000_000L);
 
     assertThat(queue.poll(1_700_000_100_000L)).isNotNull();
   }
@@ -157,7 +157,7 @@ class LinkQueueTest {
   }
 
   private void offer(String text, int priority) {
-    queue.offer(Frame.of(Bytes.utf8(text), priority, TTL_MS), 0);
+    queue.offer(new Frame(Bytes.utf8(text), priority, TTL_MS, null, false), 0);
   }
 
   private List<String> drain() {
