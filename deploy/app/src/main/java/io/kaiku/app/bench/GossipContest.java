@@ -58,7 +58,7 @@ final class GossipContest extends Contest {
     JsonNode spread(Side side, int rate) {
       int count =
           rate > 0
-              ? 2 * rate
+              ? 2 * RATE
               : Math.clamp((16 << 20) / bytes, 40, side.who.name().equals("js") ? 200 : 1_000);
       JsonNode took = of(side).ask("spread " + bytes + ' ' + count + ' ' + rate);
       int lost = count * (PEERS - 1) - took.path("deliveries").asInt();
@@ -97,7 +97,17 @@ final class GossipContest extends Contest {
   Map<Figure, Double> warmUp(Side side) {
     side.server.ask("mesh sign " + edges());
     side.client.ask("mesh nosign " + edges());
-    warm(() -> loads().forEach(load -> load.spread(side, 0)));
+    // Threads that fall asleep between messages run other code than busy ones.
+    warm(
+        () ->
+            loads()
+                .forEach(
+                    load -> {
+                      load.spread(side, 0);
+                      if (load.bytes <= 1_024) {
+                        load.spread(side, 3 * RATE);
+                      }
+                    }));
     return Map.of();
   }
 
