@@ -94,8 +94,10 @@ public final class KademliaModule
     return settings.mode() != Mode.CLIENT;
   }
 
-@Override
-public boolean isWithheldAtFirst() { return settings.mode() == Mode.AUTO; }
+  @Override
+  public boolean isWithheldAtFirst() {
+    return settings.mode() == Mode.AUTO;
+  }
 
   @Override
   protected Kademlia machine(ProtocolContext context) {

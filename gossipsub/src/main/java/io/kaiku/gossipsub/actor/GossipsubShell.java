@@ -15,7 +15,6 @@ import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.Links;
 import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
-import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
 import io.kaiku.kernel.bytes.Bytes;
@@ -95,8 +94,8 @@ final class GossipsubShell
   /** Topics that the router has still to join or to leave. */
   private final Set<String> moving = new LinkedHashSet<>();
 
-  /** The credit of RPCs from other data centres, while peers in ours have no room, by topic. */
-  private final Map<String, List<Credit>> held = new HashMap<>();
+  /** The credit of RPCs that we bridge, by the peer that has no room for more of them. */
+  private final Map<PeerId, List<Credit>> held = new HashMap<>();
 
   @SuppressWarnings("NullAway.Init") // started comes first
   private Carrier.Host<Rpc> host;
@@ -181,7 +180,16 @@ final class GossipsubShell
 
   @Override
   public Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> machine() {
-    return router;
+    return (in, nowMs, out) -> {
+      if (in instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT) {
+        long beganNanos = System.nanoTime();
+        router.handle(in, nowMs, out);
+        heartbeat(nowMs);
+        metrics.heartbeatNanos.accept(System.nanoTime() - beganNanos);
+      } else {
+        router.handle(in, nowMs, out);
+      }
+    };
   }
 
   @Override
@@ -262,25 +270,19 @@ final class GossipsubShell
     }
   }
 
-  private static String isSlow() {
-    return "it takes what it is sent too slowly, so it misses events: see what keeps it or its"
-        + " network busy";
-  }
-
   /** The router itself tells of the topics that we use; others may be watched, too. */
   @Override
   public Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> observer() {
     Set<String> watched = locals.topics.watched();
     return (in, outs, nowMs) -> {
       metrics.saw(in, outs, nowMs);
-      if (in instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT) {
-        heartbeat(nowMs);
-      } else if (in instanceof In.PeerDown<GossipsubCommand, Rpc, GossipsubTimer>) {
+      if (in instanceof In.PeerDown<GossipsubCommand, Rpc, GossipsubTimer>) {
         watched.forEach(this::show);
       } else if (in instanceof In.Received<GossipsubCommand, Rpc, GossipsubTimer> received) {
-        GossipMessage message = received.message().onlyMessage();
-        if (message != null && router.isRemote(received.from()) && isCongested(message.topic())) {
-          hold(message.topic());
+        for (PeerId peer : router.dependentsOf(received.from(), received.message())) {
+          if (carrier.isBusy(peer)) {
+            hold(peer);
+          }
         }
         for (Subscription one : received.message().subscriptions()) {
           if (watched.contains(one.topic())) {
@@ -301,33 +303,26 @@ final class GossipsubShell
     }
   }
 
-  /**
-   * A bridge waits for the peers of its data centre as a publisher would, so a burst is not lost.
-   */
-  private void hold(String topic) {
+  /** A bridge or a deputy waits for full links as a publisher would, so a burst is not lost. */
+  private void hold(PeerId busy) {
     if (held.isEmpty()) {
       host.stepLater(HOLD_MS, this::release);
     }
     credit.hold();
-    held.computeIfAbsent(topic, first -> new ArrayList<>()).add(credit);
+    held.computeIfAbsent(busy, first -> new ArrayList<>()).add(credit);
   }
 
   private void release() {
-    for (var topics = held.entrySet().iterator(); topics.hasNext(); ) {
-      var topic = topics.next();
-      if (!isCongested(topic.getKey())) {
-        topic.getValue().forEach(Credit::release);
-        topics.remove();
+    for (var peers = held.entrySet().iterator(); peers.hasNext(); ) {
+      var peer = peers.next();
+      if (!carrier.isBusy(peer.getKey())) {
+        peer.getValue().forEach(Credit::release);
+        peers.remove();
       }
     }
     if (!held.isEmpty()) {
       host.stepLater(HOLD_MS, this::release);
     }
-  }
-
-  private boolean isCongested(String topic) {
-    return router.peersOf(topic).stream()
-        .anyMatch(peer -> !router.isRemote(peer) && carrier.isBusy(peer));
   }
 
   @Override
@@ -346,10 +341,6 @@ final class GossipsubShell
   public void carried(PeerId peer, CarrierEvent event) {
     if (event.key() instanceof Bytes id) {
       locals.publications.carried(id, peer, event);
-      if (event instanceof CarrierEvent.Lost(Object key, var why)
-          && why == CarrierEvent.Cause.OVERFLOW) {
-        tools.log().warn("gossipsub.slow_peer", peer, GossipsubShell::isSlow);
-      }
     }
     if (blocked) {
       publish();

@@ -22,6 +22,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 
 /**
  * What operators see of a router: the metrics of the common proposal (libp2p/specs, pull request
@@ -36,6 +37,8 @@ final class RouterMetrics
       REFUSED.put(why, "refused." + why.name().toLowerCase(Locale.ROOT));
     }
   }
+
+  final LongConsumer heartbeatNanos = Metrics.timer("gossipsub.heartbeat.duration", Map.of());
 
   private final PeerId self;
   private final Tools tools;

@@ -88,6 +88,13 @@ final class Feeds {
 
   /** Tells the peers of a mesh what has changed for them. */
   void review(LocalTopic topic) {
+    if (context.scores.weightsOf(topic).expectsDeliveries()) {
+      // P3 counts copies: an announcement proves nothing.
+      topic.mesh.stream()
+          .filter(member -> member.peer.kaiku)
+          .forEach(member -> ask(topic, member, Push.COPIES));
+      return;
+    }
     Traffic traffic = topic.traffic;
     if (traffic == null) {
       return;

@@ -146,10 +146,26 @@ public final class Gossipsub
             context.peers.of(local.peers, peer -> partials.exchangesParts(local, peer)));
   }
 
-  /** Whether a connected peer is in another data centre. */
-  public boolean isRemote(PeerId peer) {
-    Neighbour neighbour = context.peers.get(peer);
-    return neighbour != null && neighbour.remote;
+  /**
+   * Those who count on us alone for the message of an RPC: the peers of our data centre if it comes
+   * from another, and the bridges that its publisher has left to us.
+   */
+  public List<PeerId> dependentsOf(PeerId sender, Rpc rpc) {
+    GossipMessage message = rpc.onlyMessage();
+    if (message == null || context.config.dataCentre().isEmpty()) {
+      return List.of();
+    }
+    Neighbour from = context.peers.get(sender);
+    LocalTopic topic = context.topics.joined(message.topic());
+    if (from == null || topic == null) {
+      return List.of();
+    }
+    if (from.remote) {
+      return PeerTable.ids(context.peers.of(topic.peers, peer -> !peer.remote));
+    }
+    return rpc.served().beginsWith(from.mark)
+        ? PeerTable.ids(routes.onward(topic, rpc.served()))
+        : List.of();
   }
 
   /** The data centre of a connected peer; empty if it has named none. */

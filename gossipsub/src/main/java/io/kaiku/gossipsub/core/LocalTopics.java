@@ -42,6 +42,9 @@ final class LocalTopics {
 
     boolean bridgesStale = true;
 
+    /** Null until a message of ours has reached a data centre through others. */
+    @Nullable Deputies deputies;
+
     /** Null until a message has come. */
     Feeds.@Nullable Traffic traffic;
 

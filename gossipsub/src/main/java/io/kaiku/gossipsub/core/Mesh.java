@@ -29,6 +29,9 @@ final class Mesh {
   /** For a peer that has done nothing wrong, and may need us. */
   private static final long SHORT_BACKOFF_MS = 1_000;
 
+  /** For a Kaiku peer that finds the mesh full: if those in it fail, we need each other soon. */
+  private static final long FULL_BACKOFF_MS = 5_000;
+
   private static final int OPPORTUNISTIC_PEERS = 2;
 
   /** Sixteen of them fit into what rust-libp2p reads. */
@@ -137,7 +140,9 @@ final class Mesh {
     if (running != null || from.direct || from.score() < 0) {
       expel(topic, from, false);
     } else if (topic.mesh.size() >= params.dHigh() && !from.outbound) {
-      expel(topic, from, true);
+      long usualMs = context.config.timing().pruneBackoffMs();
+      boolean soon = from.kaiku && params.dHigh() > 0;
+      prune(topic, from, soon ? Math.min(FULL_BACKOFF_MS, usualMs) : usualMs, true);
     } else {
       add(topic, from, false);
     }

@@ -3,7 +3,6 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.PeerTable.Neighbour;
-import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -80,9 +79,7 @@ final class Repair {
 
   /** Returns how many ids were too many. */
   private int hear(Neighbour from, LocalTopic topic, List<Bytes> ids) {
-    if (from.kaiku && context.scores.weightsOf(topic).expectsDeliveries()) {
-      credit(from, topic, ids);
-    }
+
     long patienceMs = 0;
     int refused = 0;
     for (Bytes id : ids) {
@@ -99,22 +96,6 @@ final class Repair {
       refused += taken ? 0 : 1;
     }
     return refused;
-  }
-
-  /** For P3 an announcement is as good as a copy where no copy was wanted. */
-  private void credit(Neighbour from, LocalTopic topic, List<Bytes> ids) {
-    Mesh.Member member = topic.member(from);
-    if (member == null) {
-      return;
-    }
-    int mark = Extension.Served.markOf(context.self);
-    boolean lazy = member.gives == Extension.Push.NONE || from.remote;
-    for (Bytes id : ids) {
-      MessageCache.Entry entry = context.cache.get(topic.name, id);
-      if (lazy || (entry != null && entry.served.has(mark))) {
-        context.scores.deliveredInTime(from, topic);
-      }
-    }
   }
 
   /** A message has come; whether its sender was asked for it. */

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Routes {
   /** Data centres that are bridged to; the peers of further ones are treated one by one. */
-  private static final int MAX_BRIDGES = 32;
+  static final int MAX_BRIDGES = 32;
 
   /** Ids in IDONTWANT that are heard of one peer between two heartbeats, and for how many. */
   private static final int MAX_DECLINED = 1_000;
@@ -75,7 +75,8 @@ final class Routes {
           }
           Bridge bridge = peer.remote ? bridgeTo(peer, bridges) : null;
           Member member = topic.member(peer);
-          if (peer.direct || (member != null && member.wants == Push.ALL)) {
+          if (peer.direct
+              || (member != null && isPushed(member.wants, Served.NOBODY, peer.mark, true))) {
             return true;
           }
           return bridge != null
@@ -87,7 +88,14 @@ final class Routes {
   /** Sends a message of ours to its first hop. */
   void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
     entry.served = serving(Served.NOBODY, targets);
-    push(entry, targets, Priority.PUBLISH);
+    if (topic.deputies == null) {
+      push(entry, entry.served, targets, Priority.PUBLISH);
+    } else {
+      topic
+          .deputies
+          .share(entry.served, targets, context.nowMs)
+          .forEach((served, peers) -> push(entry, served, peers, Priority.PUBLISH));
+    }
     // Subscribers of one data centre need not be connected with one another.
     gossip.announce(
         topic,
@@ -107,8 +115,24 @@ final class Routes {
     List<Neighbour> pushed = new ArrayList<>();
     List<Neighbour> told = new ArrayList<>();
     boolean enters = !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
+    boolean firstHand = from != null && served.beginsWith(from.mark);
     if (enters) {
-      pushed.addAll(onEntry(topic, served, lacks));
+      pushed.addAll(
+          context.peers.of(
+              topic.peers,
+              peer ->
+                  peer.dataCentre.equals(dataCentre)
+                      && !served.has(peer.mark)
+                      && lacks.test(peer)));
+    }
+    if (enters || firstHand) {
+      for (Neighbour bridge : onward(topic, served)) {
+        if (lacks.test(bridge)) {
+          pushed.add(bridge);
+        }
+      }
+    }
+    if (enters || !pushed.isEmpty()) {
       entry.served = serving(served, pushed);
     }
     for (Member member : topic.mesh) {
@@ -134,8 +158,7 @@ final class Routes {
           context.peers.of(
               topic.peers, peer -> peer.direct && lacks.test(peer) && !pushed.contains(peer)));
     }
-    push(entry, pushed, Priority.FORWARD);
-    boolean firstHand = from != null && served.beginsWith(from.mark);
+    push(entry, entry.served, pushed, Priority.FORWARD);
     addStandbys(
         topic, entry.served, firstHand || enters, lacks.and(peer -> !pushed.contains(peer)), told);
     gossip.announce(topic, entry.id, told);
@@ -144,15 +167,11 @@ final class Routes {
     }
   }
 
-  /** All in our data centre, and one in each that is not served. */
-  private List<Neighbour> onEntry(LocalTopic topic, Served served, Predicate<Neighbour> lacks) {
-    List<Neighbour> targets =
-        context.peers.of(
-            topic.peers,
-            peer ->
-                peer.dataCentre.equals(dataCentre) && !served.has(peer.mark) && lacks.test(peer));
+  /** The bridges into data centres that are not served. */
+  List<Neighbour> onward(LocalTopic topic, Served served) {
+    List<Neighbour> targets = new ArrayList<>();
     for (Bridge bridge : bridges(topic)) {
-      if (!served.has(bridge.first.dataCentreMark) && lacks.test(bridge.first)) {
+      if (!served.has(bridge.first.dataCentreMark)) {
         targets.add(bridge.first);
       }
     }
@@ -205,6 +224,17 @@ final class Routes {
   /** Each data centre is passed back once. */
   void onReached(Neighbour from, Extension.Reached reached) {
     Entry entry = context.cache.get(reached.id());
+    LocalTopic topic = entry == null ? null : context.topics.get(entry.message.topic());
+    int reachedMark = Served.markOf(reached.dataCentre());
+    if (entry != null
+        && topic != null
+        && entry.from.equals(context.self)
+        && !entry.served.has(reachedMark)) {
+      if (topic.deputies == null) {
+        topic.deputies = new Deputies(context.config.timing().heartbeatMs());
+      }
+      topic.deputies.reached(reachedMark, from);
+    }
     if (entry != null
         && ++from.idsReached <= context.config.limits().peer().maxIds()
         && entry.count(Extension.Reached.class) <= 2 * MAX_BRIDGES
@@ -224,7 +254,12 @@ final class Routes {
   }
 
   private static boolean isPushed(Push wish, Served served, int receiver, boolean hasEntered) {
-    return wish != Push.NONE && !served.has(receiver) && (wish == Push.ALL || !hasEntered);
+    return switch (wish) {
+      case NONE -> false;
+      case USUAL -> !served.has(receiver) && !hasEntered;
+      case ALL -> !served.has(receiver);
+      case COPIES -> true;
+    };
   }
 
   private boolean takes(LocalTopic topic, Neighbour peer) {
@@ -236,8 +271,7 @@ final class Routes {
    * named, so others serve it.
    */
   private Served serving(Served before, List<Neighbour> pushed) {
-    List<Neighbour> targets = new ArrayList<>(pushed);
-    targets.removeIf(peer -> peer.remote && peer.slow);
+    List<Neighbour> targets = pushed.stream().filter(peer -> !peer.remote || !peer.slow).toList();
     Set<Integer> marks = new LinkedHashSet<>();
     marks.add(mark);
     if (!dataCentre.isEmpty()) {
@@ -249,7 +283,7 @@ final class Routes {
       }
     }
     for (Neighbour peer : targets) {
-      if (peer.kaiku) {
+      if (peer.kaiku && marks.size() < Served.MAX_MARKS - MAX_BRIDGES) {
         marks.add(peer.mark);
       }
     }
@@ -257,12 +291,12 @@ final class Routes {
   }
 
   /** One RPC serves all Kaiku peers, and one all others. */
-  private void push(Entry entry, List<Neighbour> targets, Priority priority) {
+  private void push(Entry entry, Served served, List<Neighbour> targets, Priority priority) {
     Rpc ours = null;
     Rpc plain = null;
     for (Neighbour peer : targets) {
       if (peer.kaiku) {
-        ours = ours == null ? Rpc.carrying(entry.message, entry.id, priority, entry.served) : ours;
+        ours = ours == null ? Rpc.carrying(entry.message, entry.id, priority, served) : ours;
         context.outflow.send(peer.id, ours);
       } else {
         plain = plain == null ? Rpc.carrying(entry.message, entry.id, priority) : plain;

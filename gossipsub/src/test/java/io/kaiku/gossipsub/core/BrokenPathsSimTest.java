@@ -64,6 +64,18 @@ class BrokenPathsSimTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 6})
+  void eventsEnterEachDataCentreOnceThoughThePublisherKnowsNobodyThere(int nodes) {
+    Seeds.each(
+        LAYOUTS,
+        seed -> {
+          var world = new Places(seed, nodes);
+          assertThat(world.slowestMsOf(2_000)).isLessThan(200);
+          assertThat(world.crossings / 2.0 / world.publishedMs.size()).isBetween(1.0, 1.2);
+        });
+  }
+
   private static String placeOf(int peer) {
     return PLACES.get(peer % PLACES.size());
   }
@@ -72,6 +84,7 @@ class BrokenPathsSimTest {
   private static final class Places {
     BiPredicate<Integer, Integer> cut = (one, other) -> false;
     int frozen = -1;
+    int crossings;
 
     private final SimNetwork<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> net;
     private final List<PeerId> ids = new ArrayList<>();
@@ -107,12 +120,13 @@ class BrokenPathsSimTest {
         }
       }
       net.runForMs(10_000);
-      assertThat(slowestMsOf(1_000)).isLessThan(2_000);
+      assertThat(slowestMsOf(1_000)).isLessThan(200);
     }
 
     /** Publishes for a while; all must get all. */
     long slowestMsOf(long durationMs) {
       publishedMs.clear();
+      crossings = 0;
       took = new LongSummaryStatistics();
       for (long ms = 0; ms < durationMs; ms += everyMs) {
         var message = author.write("t", payload, SignaturePolicy.STRICT_SIGN, false);
@@ -141,6 +155,10 @@ class BrokenPathsSimTest {
       return (in, nowMs, out) -> {
         if (in instanceof In.PeerUp(var peer, var link)) {
           out.send(peer, Gossipsub.hello(PROTOCOL, labelOf(self)).orElseThrow());
+        }
+        if (in instanceof In.Received(var from, var rpc)
+            && !placeOf(self).equals(placeOf(ids.indexOf(from)))) {
+          crossings += rpc.messages().size();
         }
         if (!(in instanceof In.Received(var from, var rpc) && isCut(self, ids.indexOf(from)))) {
           router.handle(in, nowMs, out);

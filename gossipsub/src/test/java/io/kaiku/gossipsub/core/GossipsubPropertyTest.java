@@ -131,7 +131,7 @@ class GossipsubPropertyTest {
                 Rpc.Priority.CONTROL,
                 List.of(
                     new Extension.Feed(
-                        topic(), List.of(Extension.Push.values()).get(random.nextInt(3))),
+                        topic(), List.of(Extension.Push.values()).get(random.nextInt(4))),
                     new Extension.Reached(id(), "dc 1"),
                     new Extension.Partial(topic(), id(), id(), id())));
         case 7 ->

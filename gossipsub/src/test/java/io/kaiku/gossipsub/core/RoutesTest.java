@@ -154,6 +154,38 @@ class RoutesTest {
   }
 
   @Test
+  void whoFirstReachesADataCentreIsLeftToServeItUntilItFallsSilent() {
+    router.withKaiku("t", "eu", 1, 3);
+    assertThat(leftToServe("us")).containsExactly(1, 2, 3);
+    Bytes id = router.events(GossipsubEvent.Published.class).getFirst().id();
+    Rpc reached = extended(new Extension.Reached(id, "us"));
+
+    router.receives(2, reached).receives(3, reached).beats(10);
+    assertThat(leftToServe("us")).containsExactly(2);
+
+    router.beats(2);
+    assertThat(leftToServe("us")).containsExactly(1, 2, 3);
+  }
+
+  private List<Integer> leftToServe(String dataCentre) {
+    return router
+        .publishes(router.nowMs, "t", Bytes.EMPTY)
+        .sent(rpc -> !rpc.served().has(Served.markOf(dataCentre)));
+  }
+
+  @Test
+  void whereCopiesAreScoredAllAreAskedForAndSent() {
+    router =
+        TestRouter.with("topic.score.mesh-deliveries.threshold = 1", "").withKaiku("t", "", 1, 4);
+    assertThat(asked(Push.COPIES)).containsExactly(4);
+
+    router.receives(3, extended(new Extension.Feed("t", Push.COPIES)));
+    assertThat(router.judges(1, served(LARGE, 1, 2, 3, 4), Verdict.ACCEPT).pushed())
+        .containsExactly(3);
+    assertThat(asked(Push.NONE)).isEmpty();
+  }
+
+  @Test
   void aPeerThatItsDataCentreDoesNotServeAsksForAll() {
     router =
         TestRouter.with("", "eu")

@@ -39,7 +39,9 @@ public sealed interface Extension {
     /** None: the link is choked. */
     NONE,
     /** Also those that were sent into its data centre, where they do not reach it. */
-    ALL
+    ALL,
+    /** Every message, as in plain gossipsub: the receiver scores by copies. */
+    COPIES
   }
 
   /** A message has entered a data centre; goes back the way that the message came. */
@@ -54,7 +56,8 @@ public sealed interface Extension {
   record Served(Bytes marks) implements Extension {
     public static final Served NOBODY = new Served(Bytes.EMPTY);
 
-    static final int MAX_BYTES = 512;
+    public static final int MAX_MARKS = 128;
+    static final int MAX_BYTES = MAX_MARKS * Integer.BYTES;
 
     /** The last four bytes of a PeerId. */
     public static int markOf(PeerId peer) {

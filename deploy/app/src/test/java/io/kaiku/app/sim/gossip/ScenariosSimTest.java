@@ -77,16 +77,28 @@ class ScenariosSimTest {
         .containsKey(how);
   }
 
-  /** GS14. Honest peers that have found one another's meshes full wait for a back-off of 60 s. */
+  /** GS14: after two decay periods of 44 s they are a minority, and later gone. */
   @Test
-  void aCovertFlashDelaysMessagesAndTheMeshesRecover() {
-    List<Double> latencies =
-        passed("covert-flash", "peers = 40, messages = 200, attack.from = 20s").meanLatenciesMs();
-    double before = Collections.max(latencies.subList(10, 20));
+  void afterACovertFlashSybilsLoseTheirPlaces() {
+    List<Double> shares =
+        passed("covert-flash", "peers = 20, messages = 400, attack.from = 30s").sybilShares();
+    assertThat(shares.get(29)).isGreaterThan(0.8);
+    assertThat(shares.subList(30 + 88, shares.size())).allMatch(share -> share < 0.5);
+    assertThat(shares.getLast()).isLessThan(0.05);
+  }
 
-    assertThat(latencies.get(20)).isGreaterThan(2 * before);
-    assertThat(latencies.subList(90, 100).stream().mapToDouble(ms -> ms).sum() / 10)
-        .isLessThan(latencies.get(20) / 2);
+  @Test
+  void withoutP3ACovertFlashDelaysMessagesForSomeSeconds() {
+    List<Double> latencies =
+        passed(
+                "covert-flash",
+                "peers = 40, messages = 230, attack.from = 90s,"
+                    + " gossipsub.topic.score.mesh-deliveries.threshold = 0")
+            .meanLatenciesMs();
+    double before = Collections.max(latencies.subList(80, 90));
+    assertThat(latencies.get(90)).isGreaterThan(2 * before);
+    assertThat(latencies.subList(110, 120).stream().mapToDouble(ms -> ms).sum() / 10)
+        .isLessThan(1.2 * before);
   }
 
   @Test
