@@ -14,7 +14,9 @@ import io.kaiku.node.testing.StubConnection;
 import io.kaiku.node.testing.TestSwarm;
 import java.time.Duration;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
@@ -87,6 +89,24 @@ class LinkCarrierTest {
     assertThat(far.next()).isEqualTo("two");
     expect("written one");
     expect("written two");
+  }
+
+  @Test
+  void whatIsSentWhileTheLoopIsBusyTakesOneTask() throws InterruptedException {
+    StubConnection way = up();
+    FramedEnd far = openLink(way);
+    far.skip("hello");
+    Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+    way.loop = tasks::add;
+
+    actor.tell(new Chat.Say(ALICE.peerId(), "one"));
+    actor.tell(new Chat.Say(ALICE.peerId(), "two"));
+    actor.tell(new Chat.Say(Keys.of(2).peerId(), "last"));
+    expect("lost last DISCONNECTED");
+
+    assertThat(tasks).hasSize(1);
+    tasks.remove().run();
+    far.skip("one", "two");
   }
 
   @Test

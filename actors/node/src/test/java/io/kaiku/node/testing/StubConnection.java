@@ -13,12 +13,16 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** A connection whose substreams a test hands out itself; for tests of units. */
 public final class StubConnection implements Connection {
+
+  /** Where links write. */
+  public volatile Executor loop = Runnable::run;
 
   private static final AtomicLong IDS = new AtomicLong();
 
@@ -129,6 +133,11 @@ public final class StubConnection implements Connection {
   /** How many stages wait until it is closed. */
   public int waiting() {
     return closed.getNumberOfDependents();
+  }
+
+  @Override
+  public Executor loop() {
+    return loop;
   }
 
   @Override
