@@ -79,7 +79,6 @@ final class Repair {
 
   /** Returns how many ids were too many. */
   private int hear(Neighbour from, LocalTopic topic, List<Bytes> ids) {
-
     long patienceMs = 0;
     int refused = 0;
     for (Bytes id : ids) {

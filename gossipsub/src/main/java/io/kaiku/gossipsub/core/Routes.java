@@ -75,8 +75,8 @@ final class Routes {
           }
           Bridge bridge = peer.remote ? bridgeTo(peer, bridges) : null;
           Member member = topic.member(peer);
-          if (peer.direct
-              || (member != null && isPushed(member.wants, Served.NOBODY, peer.mark, true))) {
+          Push wish = member == null ? Push.USUAL : member.wants;
+          if (peer.direct || wish == Push.ALL || wish == Push.COPIES) {
             return true;
           }
           return bridge != null
@@ -117,13 +117,7 @@ final class Routes {
     boolean enters = !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
     boolean firstHand = from != null && served.beginsWith(from.mark);
     if (enters) {
-      pushed.addAll(
-          context.peers.of(
-              topic.peers,
-              peer ->
-                  peer.dataCentre.equals(dataCentre)
-                      && !served.has(peer.mark)
-                      && lacks.test(peer)));
+      pushed.addAll(context.peers.of(topic.peers, lacks.and(peer -> isOursToServe(peer, served))));
     }
     if (enters || firstHand) {
       for (Neighbour bridge : onward(topic, served)) {
@@ -165,6 +159,10 @@ final class Routes {
     if (enters && !firstHand) {
       passBack(entry, dataCentre);
     }
+  }
+
+  private boolean isOursToServe(Neighbour peer, Served served) {
+    return peer.dataCentre.equals(dataCentre) && !served.has(peer.mark);
   }
 
   /** The bridges into data centres that are not served. */
@@ -224,22 +222,26 @@ final class Routes {
   /** Each data centre is passed back once. */
   void onReached(Neighbour from, Extension.Reached reached) {
     Entry entry = context.cache.get(reached.id());
-    LocalTopic topic = entry == null ? null : context.topics.get(entry.message.topic());
-    int reachedMark = Served.markOf(reached.dataCentre());
-    if (entry != null
-        && topic != null
-        && entry.from.equals(context.self)
-        && !entry.served.has(reachedMark)) {
-      if (topic.deputies == null) {
-        topic.deputies = new Deputies(context.config.timing().heartbeatMs());
-      }
-      topic.deputies.reached(reachedMark, from);
+    if (entry == null) {
+      return;
     }
-    if (entry != null
-        && ++from.idsReached <= context.config.limits().peer().maxIds()
+    if (entry.from.equals(context.self)) {
+      appoint(from, entry, Served.markOf(reached.dataCentre()));
+    }
+    if (++from.idsReached <= context.config.limits().peer().maxIds()
         && entry.count(Extension.Reached.class) <= 2 * MAX_BRIDGES
         && entry.count(reached.dataCentre()) == 1) {
       passBack(entry, reached.dataCentre());
+    }
+  }
+
+  private void appoint(Neighbour deputy, Entry ours, int reached) {
+    LocalTopic topic = context.topics.get(ours.message.topic());
+    if (topic != null && !ours.served.has(reached)) {
+      if (topic.deputies == null) {
+        topic.deputies = new Deputies(context.config.timing().heartbeatMs());
+      }
+      topic.deputies.reached(reached, deputy);
     }
   }
 
@@ -267,8 +269,8 @@ final class Routes {
   }
 
   /**
-   * Data centres come before peers, for which there may be no room. One whose bridge is slow is not
-   * named, so others serve it.
+   * Data centres come before peers, for which there may be no room: some is left for deputies. One
+   * whose bridge is slow is not named, so others serve it.
    */
   private Served serving(Served before, List<Neighbour> pushed) {
     List<Neighbour> targets = pushed.stream().filter(peer -> !peer.remote || !peer.slow).toList();
