@@ -357,7 +357,7 @@ public final class PeerTable {
 
     @Override
     public List<PeerState> drain() {
-      if (!woken.get()) {
+      if (!due && !woken.get()) {
         return List.of();
       }
       synchronized (PeerTable.this) {

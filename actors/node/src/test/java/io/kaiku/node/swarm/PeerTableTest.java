@@ -47,6 +47,18 @@ class PeerTableTest {
   }
 
   @Test
+  void whatOneFeedIsWokenForCanBeDrainedFromAllOthers() {
+    List<PeerFeed> later = new ArrayList<>();
+    List<PeerState> drained = new ArrayList<>();
+    var unused = table.feed(() -> drained.addAll(later.getFirst().drain()));
+    later.add(table.feed(wakes::incrementAndGet));
+
+    table.add(StubConnection.from(ALICE), 0);
+
+    assertThat(drained).extracting(PeerState::peer).containsExactly(ALICE.peerId());
+  }
+
+  @Test
   void changesOfOnePeerFoldIntoItsLatestStateWithOneWakeUp() {
     PeerFeed feed = table.feed(wakes::incrementAndGet);
 
