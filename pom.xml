@@ -43,6 +43,8 @@
     <classes>unchecked-classes</classes>
     <!-- Made of what users compile against; of everything with -Dmaven.javadoc.skip=false. -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
+    <!-- The JPMS name of a jar. Each library module sets its own, and never changes it; programs share this one. -->
+    <module.name>io.kaiku.deploy</module.name>
     <house>${maven.multiModuleProjectDirectory}</house>
 
     <!-- google-java-format: "check" fails the build, "apply" mends (.ci/format). -->
@@ -109,6 +111,13 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
           <version>3.5.1</version>
+          <configuration>
+            <archive>
+              <manifestEntries>
+                <Automatic-Module-Name>${module.name}</Automatic-Module-Name>
+              </manifestEntries>
+            </archive>
+          </configuration>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>

@@ -13,6 +13,10 @@
   <name>Kaiku dht-kademlia</name>
   <description>The Kademlia DHT.</description>
 
+  <properties>
+    <module.name>io.kaiku.kademlia</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.protobuf</groupId>

@@ -13,6 +13,10 @@
   <name>Kaiku gossipsub</name>
   <description>gossipsub.</description>
 
+  <properties>
+    <module.name>io.kaiku.gossipsub</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

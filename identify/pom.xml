@@ -13,6 +13,10 @@
   <name>Kaiku identify</name>
   <description>identify, identify/push and ping.</description>
 
+  <properties>
+    <module.name>io.kaiku.identify</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

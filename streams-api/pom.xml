@@ -14,6 +14,7 @@
   <description>What users compile against: Peer, substreams, topics and EventBus.</description>
 
   <properties>
+    <module.name>io.kaiku.streams</module.name>
     <maven.javadoc.skip>false</maven.javadoc.skip>
   </properties>
 

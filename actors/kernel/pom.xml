@@ -14,6 +14,7 @@
   <description>PeerId, keys, Multiaddr, envelopes, varints and the Machine contract. Pure.</description>
 
   <properties>
+    <module.name>io.kaiku.kernel</module.name>
     <maven.javadoc.skip>false</maven.javadoc.skip>
   </properties>
 

@@ -13,6 +13,10 @@
   <name>Kaiku netty</name>
   <description>Transports on Netty; the only module that imports io.netty.channel.</description>
 
+  <properties>
+    <module.name>io.kaiku.netty</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

@@ -13,6 +13,10 @@
   <name>Kaiku node</name>
   <description>The supervision tree of a peer: connection and protocol shells, metrics, configuration.</description>
 
+  <properties>
+    <module.name>io.kaiku.node</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

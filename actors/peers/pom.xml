@@ -13,6 +13,10 @@
   <name>Kaiku peers</name>
   <description>Peer exchange: /kaiku/peers/1.0.0.</description>
 
+  <properties>
+    <module.name>io.kaiku.peers</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

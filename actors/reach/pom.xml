@@ -13,6 +13,10 @@
   <name>Kaiku reach</name>
   <description>Observed addresses, and relays with their reservations. Pure.</description>
 
+  <properties>
+    <module.name>io.kaiku.reach</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

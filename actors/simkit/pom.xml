@@ -13,6 +13,10 @@
   <name>Kaiku simkit</name>
   <description>A deterministic world for protocol cores: virtual time, links, loss, seeds. Pure.</description>
 
+  <properties>
+    <module.name>io.kaiku.simkit</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

@@ -13,6 +13,10 @@
   <name>Kaiku swarm</name>
   <description>Peerstore, dial ranking, connection table, limits and gater. Pure.</description>
 
+  <properties>
+    <module.name>io.kaiku.swarm</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

@@ -13,6 +13,10 @@
   <name>Kaiku traversal</name>
   <description>Relays: how peers behind NATs are reached.</description>
 
+  <properties>
+    <module.name>io.kaiku.traversal</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

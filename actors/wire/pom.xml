@@ -13,6 +13,10 @@
   <name>Kaiku wire</name>
   <description>multistream-select, Noise and Yamux as byte machines. Pure.</description>
 
+  <properties>
+    <module.name>io.kaiku.wire</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>
