@@ -67,8 +67,11 @@ public final class TlsProtocol implements SecurityProtocol {
 
   private @Nullable PeerCertificate own;
 
-  /** Where records are put together and taken apart, for all connections in turn. */
-  private final ByteBuffer plain = ByteBuffer.allocateDirect(MAX_PLAINTEXT + OVERHEAD);
+  /**
+   * Plaintext of one record, shared by all connections. The engine refuses to read a record whose
+   * ciphertext is longer than this buffer.
+   */
+  private final ByteBuffer plain = ByteBuffer.allocateDirect(TlsRecords.MAX_LENGTH);
 
   private final ByteBuffer sealed = ByteBuffer.allocateDirect(MAX_PLAINTEXT + 2 * OVERHEAD);
 
@@ -161,11 +164,7 @@ public final class TlsProtocol implements SecurityProtocol {
         ByteBuffer record = finished ? null : records.next(in);
         while (record != null) {
           while (record.hasRemaining() && !finished) {
-            SSLEngineResult result = engine.unwrap(record, plain.clear());
-            if (result.getStatus() != SSLEngineResult.Status.OK) {
-              throw new SSLException("it ended the handshake");
-            }
-            advance(result.getHandshakeStatus(), out);
+            read(record, out);
           }
           record = finished ? null : records.next(in);
         }
@@ -182,6 +181,32 @@ public final class TlsProtocol implements SecurityProtocol {
       ReferenceCountUtil.safeRelease(engine);
     }
 
+    /**
+     * Passes one handshake record to the engine.
+     *
+     * <p>After a record that holds only Finished, as Go sends it, Netty's engine still reports
+     * NEED_UNWRAP: it notices the end of the handshake at the start of its next call. That call is
+     * made here with no input, so that the first application record is left for the channel.
+     */
+    private void read(ByteBuffer record, List<Bytes> out) throws SSLException {
+      SSLEngineResult result = engine.unwrap(record, plain.clear());
+      if (result.getStatus() != SSLEngineResult.Status.OK) {
+        throw new SSLException("it ended the handshake");
+      }
+      if (result.bytesProduced() > 0) {
+        throw new SSLException("application data arrived before the handshake was complete");
+      }
+      advance(result.getHandshakeStatus(), out);
+      if (!finished) {
+        advance(resume(), out);
+      }
+    }
+
+    /** Lets the engine process what it has already read, and returns its new status. */
+    private HandshakeStatus resume() throws SSLException {
+      return engine.unwrap(NOTHING.duplicate(), plain.clear()).getHandshakeStatus();
+    }
+
     /** Does what the engine wants, until it wants to hear more. */
     private void advance(HandshakeStatus status, List<Bytes> out) throws SSLException {
       HandshakeStatus next = status;
@@ -194,8 +219,7 @@ public final class TlsProtocol implements SecurityProtocol {
                     task = engine.getDelegatedTask()) {
                   task.run();
                 }
-                // It may have read all that there is, and goes on now.
-                yield engine.unwrap(NOTHING.duplicate(), plain.clear()).getHandshakeStatus();
+                yield resume();
               }
               case FINISHED -> engine.getHandshakeStatus(); // there may be a ticket to send
               default -> wrap(engine, out);
@@ -207,11 +231,7 @@ public final class TlsProtocol implements SecurityProtocol {
     /** An alert names the reason. */
     private void sayWhy(List<Bytes> out) {
       try {
-        int said;
-        do {
-          said = out.size();
-          wrap(engine, out);
-        } while (out.size() > said);
+        flush(engine, out);
       } catch (SSLException e) {
         return; // then it is not said
       }
@@ -243,6 +263,18 @@ public final class TlsProtocol implements SecurityProtocol {
       out.add(Bytes.copyOf(sealed));
     }
     return result.getHandshakeStatus();
+  }
+
+  /**
+   * Collects everything that the engine has to send. After a bad record the engine first produces
+   * an alert, and throws only in the call after that.
+   */
+  private void flush(SSLEngine engine, List<Bytes> out) throws SSLException {
+    int before;
+    do {
+      before = out.size();
+      wrap(engine, out);
+    } while (out.size() > before);
   }
 
   private static WireException failed(Fault fault, SSLException e) {
@@ -315,7 +347,11 @@ public final class TlsProtocol implements SecurityProtocol {
       try {
         SSLEngineResult result = engine.unwrap(record, plain);
         if (result.getHandshakeStatus() == HandshakeStatus.NEED_WRAP) {
-          wrap(engine, out);
+          flush(engine, out);
+        }
+        // Records after close_notify are ignored (RFC 8446, 6.1); no other may be skipped.
+        if (record.hasRemaining() && result.getStatus() != SSLEngineResult.Status.CLOSED) {
+          throw new SSLException("the engine did not consume a record: " + result.getStatus());
         }
       } catch (SSLException e) {
         throw failed(Fault.FORGED_RECORD, e);

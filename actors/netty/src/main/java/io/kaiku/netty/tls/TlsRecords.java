@@ -16,7 +16,7 @@ final class TlsRecords {
   private static final int HEADER = 5;
 
   /** The longest ciphertext of a record. */
-  private static final int MAX_LENGTH = (1 << 14) + 256;
+  static final int MAX_LENGTH = (1 << 14) + 256;
 
   private static final byte[] NOTHING = new byte[0];
 
