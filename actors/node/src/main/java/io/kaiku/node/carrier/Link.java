@@ -144,9 +144,10 @@ final class Link {
    * How long somebody should wait for the news that the peer has what is sent to it now, in
    * milliseconds; 0 while it lags behind.
    */
-  long patienceMs(long nowMs) {
+  long patienceMs(long minMs, long nowMs) {
     Receipts open = receipts;
-    long patienceMs = open == null ? SILENT_MS : open.patienceMs();
+    long patienceMs =
+        open == null ? Math.max(minMs, Receipts.MAX_TIMEOUT_MS) : open.patienceMs(minMs);
     boolean late =
         queue.waitedMs(nowMs) > patienceMs || (open != null && open.waitedMs(nowMs) > patienceMs);
     return late ? 0 : patienceMs;

@@ -80,6 +80,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private Registration registration;
 
   private Runnable gauge = () -> {};
+  private long minAckTimeoutMs;
 
   private @Nullable M encodedMessage;
   private String encodedProtocol = "";
@@ -101,6 +102,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     host = newHost;
     inbound = new LinkInbound<>(config, codec, newHost, this::signOfLife);
     ProtocolContext context = newHost.context();
+    minAckTimeoutMs = context.swarm().config().minAckTimeout().toMillis();
     registration = context.swarm().handle(config.protocols(), inbound);
     gauge =
         Metrics.gaugeOfBytes(
@@ -224,7 +226,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   /** How long the receipt of what is sent to a peer now may take; see {@link Link#patienceMs}. */
   public long patienceMs(PeerId peer) {
     Link link = links.get(peer);
-    return link == null ? 0 : link.patienceMs(nowMs());
+    return link == null ? 0 : link.patienceMs(minAckTimeoutMs, nowMs());
   }
 
   /**

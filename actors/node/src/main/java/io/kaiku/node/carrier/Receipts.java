@@ -21,8 +21,8 @@ final class Receipts {
   /** A peer that reads on and does not answer is not kept book of for longer. */
   private static final long FORGET_MS = 10_000;
 
-  private static final long MAX_PATIENCE_MS = 1_000;
-  private static final long SLACK_MS = 200;
+  /** Round trips do not raise the acknowledgement timeout beyond this value. */
+  static final long MAX_TIMEOUT_MS = 1_000;
 
   private record Question(List<Object> keys, int kept, long askedMs) {}
 
@@ -142,9 +142,10 @@ final class Receipts {
     return questions.isEmpty() ? 0 : nowMs - heardMs;
   }
 
-  /** How long an answer may take before the peer counts as late. */
-  synchronized long patienceMs() {
-    return usualMs < 0 ? MAX_PATIENCE_MS : Math.min(MAX_PATIENCE_MS, SLACK_MS + 2 * usualMs);
+  /** Returns the acknowledgement timeout, which is at least {@code minMs}. */
+  synchronized long patienceMs(long minMs) {
+    long maxMs = Math.max(minMs, MAX_TIMEOUT_MS);
+    return usualMs < 0 ? maxMs : Math.min(maxMs, minMs + 2 * usualMs);
   }
 
   /** Follows a shorter time at once and a longer one slowly: queues must not make us patient. */

@@ -53,16 +53,25 @@ class ReceiptsTest {
 
   @Test
   void isPatientUntilItKnowsThePeer() {
-    assertThat(receipts.patienceMs()).isEqualTo(1_000);
+    assertThat(receipts.patienceMs(200)).isEqualTo(1_000);
     write("a", 0);
     receipts.answered(1, 30);
-    assertThat(receipts.patienceMs()).isEqualTo(260);
+    assertThat(receipts.patienceMs(200)).isEqualTo(260);
     write("b", 100);
     receipts.answered(1, 5_100);
-    assertThat(receipts.patienceMs()).as("a long answer teaches little").isEqualTo(880);
+    assertThat(receipts.patienceMs(200)).as("a long answer teaches little").isEqualTo(880);
     write("c", 6_000);
     receipts.answered(1, 6_010);
-    assertThat(receipts.patienceMs()).isEqualTo(220);
+    assertThat(receipts.patienceMs(200)).isEqualTo(220);
+  }
+
+  @Test
+  void timeoutIsNeverBelowTheConfiguredMinimum() {
+    assertThat(receipts.patienceMs(30_000)).isEqualTo(30_000);
+    write("a", 0);
+    receipts.answered(1, 30);
+    assertThat(receipts.patienceMs(30_000)).isEqualTo(30_000);
+    assertThat(receipts.patienceMs(500)).isEqualTo(560);
   }
 
   @Test
@@ -72,7 +81,7 @@ class ReceiptsTest {
     write("b", 100);
     write("c", 100);
     receipts.answered(1, 900);
-    assertThat(receipts.patienceMs()).isEqualTo(220);
+    assertThat(receipts.patienceMs(200)).isEqualTo(220);
   }
 
   @Test
