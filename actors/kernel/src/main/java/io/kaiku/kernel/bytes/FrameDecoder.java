@@ -1,6 +1,7 @@
 package io.kaiku.kernel.bytes;
 
 import java.util.Arrays;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class FrameDecoder {
   private static final int FIRST_ALLOCATION = 4096;
 
-  private final int maxFrame;
+  private final IntSupplier maxFrame;
   private Bytes chunk = Bytes.EMPTY;
   private long length;
   private int lengthBytes;
@@ -30,6 +31,15 @@ public final class FrameDecoder {
     if (maxFrame < 0) {
       throw new IllegalArgumentException("maxFrame must not be negative: " + maxFrame);
     }
+    this.maxFrame = () -> maxFrame;
+  }
+
+  /**
+   * Creates a decoder whose limit may change.
+   *
+   * @param maxFrame the largest frame in bytes, read whenever a length prefix is decoded
+   */
+  public FrameDecoder(IntSupplier maxFrame) {
     this.maxFrame = maxFrame;
   }
 
@@ -79,9 +89,10 @@ public final class FrameDecoder {
         throw new MalformedException("length prefix is not in its shortest form");
       }
       length |= (b & 0x7fL) << (7 * lengthBytes++);
-      if (length > maxFrame) {
+      int limit = maxFrame.getAsInt();
+      if (length > limit) {
         throw new MalformedException(
-            "frame of at least " + length + " bytes exceeds the limit of " + maxFrame);
+            "frame of at least " + length + " bytes exceeds the limit of " + limit);
       }
       if (b >= 0) {
         lengthKnown = true;

@@ -17,12 +17,17 @@ public final class ByteBudget {
     }
   }
 
-  private final long maxBytes;
+  private volatile long maxBytes;
   private final AtomicLong used = new AtomicLong();
 
   /** Creates an unused budget of this many bytes. */
   public ByteBudget(long maxBytes) {
     this.maxBytes = maxBytes;
+  }
+
+  /** Replaces the limit. Bytes that are already reserved stay reserved. */
+  void resize(long newMaxBytes) {
+    maxBytes = newMaxBytes;
   }
 
   /** Takes bytes, all or none of them. */

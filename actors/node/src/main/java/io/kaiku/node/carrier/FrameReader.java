@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.Varint;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,10 +84,15 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
    * @param budget shared by the readers of one protocol: bounds what all of them hold together
    */
   public FrameReader(Credit credit, ByteBudget budget, Sink sink) {
+    this(credit, credit::maxFrameBytes, budget, sink);
+  }
+
+  /** Creates a reader whose frame size limit may change; it overrides that of the credit. */
+  FrameReader(Credit credit, IntSupplier maxFrameBytes, ByteBudget budget, Sink sink) {
     this.credit = credit;
     this.budget = budget;
     this.sink = sink;
-    this.decoder = new FrameDecoder(credit.maxFrameBytes());
+    this.decoder = new FrameDecoder(maxFrameBytes);
   }
 
   /**

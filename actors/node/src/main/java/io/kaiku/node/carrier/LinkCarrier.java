@@ -63,7 +63,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   /** A quarter of what relays let through a circuit, so that most of it is confirmed in time. */
   private static final int LIMITED_WINDOW = 32 << 10;
 
-  private final LinkConfig config;
+  private volatile LinkConfig config;
   private final LinkCodec<M> codec;
   private final Map<PeerId, Link> links = new ConcurrentHashMap<>(); // metrics read it, too
   private final Set<Substream> opened = ConcurrentHashMap.newKeySet();
@@ -195,6 +195,16 @@ public final class LinkCarrier<M> implements Carrier<M> {
     } catch (RejectedExecutionException closed) {
       all.run();
     }
+  }
+
+  /**
+   * Raises the size limits of all links to the byte limits of {@code larger}, without reopening
+   * their substreams. Call it in the actor, after {@link #start}.
+   */
+  public void resize(LinkConfig larger) {
+    config = larger;
+    inbound.resize(larger);
+    links.values().forEach(link -> link.queue.resize(larger.maxQueueBytes()));
   }
 
   /** Drops what waits for a peer under a key. */

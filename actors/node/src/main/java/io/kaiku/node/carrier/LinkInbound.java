@@ -32,7 +32,7 @@ final class LinkInbound<M> implements Consumer<Substream> {
   private static final int MAX_STRIKERS = 4_096;
   private static final int MAX_ANSWERS = 1_024;
 
-  private final LinkConfig config;
+  private volatile LinkConfig config;
   private final LinkCodec<M> codec;
   private final Carrier.Host<M> host;
   private final Consumer<PeerId> signOfLife;
@@ -82,6 +82,12 @@ final class LinkInbound<M> implements Consumer<Substream> {
     announce(reading.peer);
     reading.answers.start();
     substream.inbound().subscribe(reading.reader);
+  }
+
+  /** Applies larger size limits, also to substreams that are already open. */
+  void resize(LinkConfig larger) {
+    budget.resize(larger.maxInboundBytes());
+    config = larger;
   }
 
   private void replaced(@Nullable Reading former) {
@@ -147,7 +153,8 @@ final class LinkInbound<M> implements Consumer<Substream> {
     Reading(Substream substream) {
       this.substream = substream;
       this.peer = substream.connection().remotePeer();
-      this.reader = new FrameReader(config.inbound(), budget, this);
+      this.reader =
+          new FrameReader(config.inbound(), () -> config.inbound().maxFrameBytes(), budget, this);
       this.answers = new FrameWriter(substream.outbound(), this::answer);
     }
 

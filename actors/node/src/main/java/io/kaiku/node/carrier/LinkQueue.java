@@ -33,7 +33,7 @@ final class LinkQueue {
     }
   }
 
-  private final int maxBytes;
+  private int maxBytes;
   private final int maxFrames;
   private final BiConsumer<Frame, Cause> lost;
   private final List<Deque<Entry>> classes = new ArrayList<>();
@@ -57,6 +57,11 @@ final class LinkQueue {
     for (int i = 0; i < LinkCarrier.PRIORITIES; i++) {
       classes.add(new ArrayDeque<>());
     }
+  }
+
+  /** Replaces the byte limit. */
+  synchronized void resize(int newMaxBytes) {
+    maxBytes = newMaxBytes;
   }
 
   /** Queues; what has to give way, perhaps this very message, is lost by overflow. */
