@@ -7,6 +7,7 @@ import java.lang.invoke.MethodType;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -27,7 +28,7 @@ import scala.collection.concurrent.TrieMap;
 
 /**
  * Makes the counters and gauges of {@link MetricNames}: in Kamon if it is on the class path, else
- * such as do nothing.
+ * such as do nothing. Every tag value is encoded by {@link TagValues}.
  */
 public final class Metrics {
   private static final int SHORT_ID = 8;
@@ -89,7 +90,7 @@ public final class Metrics {
 
   /**
    * Takes numbers of seconds, each of which is shown under its own value of a tag, until it is
-   * missing; those beyond a few dozen are left out.
+   * missing; only the first 32 distinct values of the tag are ever shown.
    */
   public static Consumer<Map<String, Double>> gaugesOfSeconds(
       String name, Map<String, String> tags, String tag) {
@@ -186,7 +187,7 @@ public final class Metrics {
     }
 
     private Counter register(String name) {
-      return metric.withTags(tags.withTag(tag, name));
+      return metric.withTags(tags.withTag(tag, TagValues.encode(name)));
     }
 
     static Runnable gauge(
@@ -220,8 +221,11 @@ public final class Metrics {
     static Consumer<Map<String, Double>> gauges(
         String name, MeasurementUnit unit, Map<String, String> tags, String tag) {
       Map<String, Gauge> shown = new ConcurrentHashMap<>();
+      // Reporters keep a series after its gauge is removed, so the limit counts removed ones too.
+      Set<String> admitted = ConcurrentHashMap.newKeySet();
       Function<String, Gauge> add =
-          value -> Kamon.gauge(name, unit).withTags(tagSet(tags).withTag(tag, value));
+          value ->
+              Kamon.gauge(name, unit).withTags(tagSet(tags).withTag(tag, TagValues.encode(value)));
       return numbers -> {
         for (String value : List.copyOf(shown.keySet())) {
           Gauge gauge = numbers.containsKey(value) ? null : shown.remove(value);
@@ -231,7 +235,8 @@ public final class Metrics {
         }
         numbers.forEach(
             (value, number) -> {
-              if (shown.containsKey(value) || shown.size() < MAX_VALUES) {
+              if (admitted.contains(value)
+                  || (admitted.size() < MAX_VALUES && admitted.add(value))) {
                 shown.computeIfAbsent(value, add).update(number);
               }
             });
@@ -286,7 +291,7 @@ public final class Metrics {
 
     private static TagSet tagSet(Map<String, String> tags) {
       var set = TagSet.builder();
-      tags.forEach(set::add);
+      tags.forEach((key, value) -> set.add(key, TagValues.encode(value)));
       return set.build();
     }
   }
