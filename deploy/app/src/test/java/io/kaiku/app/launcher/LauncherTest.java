@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -204,6 +205,78 @@ class LauncherTest {
     var said = kaiku(Map.of("KAIKU_JAVA_OPTS", "-Xshare:off"), "node");
 
     assertThat(said.out()).contains("<-Xshare:off>").doesNotContain("AOTCache");
+  }
+
+  @Test
+  void jdk25NeitherStoresNorLoadsMachineCodeInTheCache() throws IOException {
+    var affected = jdk("affected", 25);
+    script(
+        affected.resolve("bin/java"),
+        """
+        for option; do
+          case $option in -XX:AOTCacheOutput=*) printf '<%s>' "$@" > "${option#*=}" ;; esac
+        done
+        printf '<%s>' "$@"
+        """);
+
+    var run = kaiku(Map.of("KAIKU_JAVA_HOME", affected.toString()), "node");
+
+    var options = "<-XX:+UnlockDiagnosticVMOptions><-XX:-AOTAdapterCaching>";
+    assertThat(run.out()).contains(options);
+    assertThat(Files.readString(Path.of(cacheOf(run)))).as("training run").contains(options);
+  }
+
+  @Test
+  void withoutFlockTheLockOfAKilledLauncherIsReleased() throws IOException {
+    Files.deleteIfExists(tools.resolve("flock"));
+    var maven = Files.readString(tools.resolve("mvn"));
+    script(tools.resolve("mvn"), "echo started; exec sleep 60");
+    var killed = start(Map.of(), "node");
+    assertThat(killed.errorReader(StandardCharsets.UTF_8).lines().anyMatch("started"::equals))
+        .isTrue();
+    var children = killed.descendants().toList();
+    killed.destroyForcibly().onExit().join();
+    children.forEach(ProcessHandle::destroyForcibly);
+    Files.writeString(tools.resolve("mvn"), maven);
+    assertThat(lockDirectory()).exists();
+
+    var next = start(Map.of(), "node");
+
+    assertThat(next.onExit()).succeedsWithin(Duration.ofSeconds(60));
+    assertThat(end(next).out()).contains("<node>");
+    assertThat(lockDirectory()).doesNotExist();
+  }
+
+  @Test
+  void withoutFlockALockWithoutAHolderIsReleased() throws IOException {
+    Files.deleteIfExists(tools.resolve("flock"));
+    Files.createDirectories(lockDirectory());
+
+    var launcher = start(Map.of(), "node");
+
+    assertThat(launcher.onExit()).succeedsWithin(Duration.ofSeconds(60));
+    assertThat(end(launcher).out()).contains("<node>");
+  }
+
+  @Test
+  void withoutFlockALiveHolderIsAwaitedWithAMessage() throws IOException {
+    Files.deleteIfExists(tools.resolve("flock"));
+    var holder =
+        Files.createFile(
+            Files.createDirectories(lockDirectory())
+                .resolve(Long.toString(ProcessHandle.current().pid())));
+
+    var launcher = start(Map.of(), "node");
+
+    assertThat(launcher.errorReader(StandardCharsets.UTF_8).readLine())
+        .contains("waiting for another launcher", "kaiku.lock.held");
+    assertThat(builds).doesNotExist();
+    Files.delete(holder);
+    assertThat(end(launcher).out()).contains("<node>");
+  }
+
+  private Path lockDirectory() {
+    return checkout.resolve("deploy/app/target/kaiku.lock.held");
   }
 
   private static String cacheOf(Said said) {
