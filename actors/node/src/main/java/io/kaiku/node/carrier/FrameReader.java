@@ -163,6 +163,9 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
       stop();
       return;
     }
+    // Read before parsing: the last chunk and the end may both arrive while this step runs.
+    Throwable cause = failure;
+    boolean last = completed;
     try {
       if (!parse()) {
         return;
@@ -172,11 +175,10 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
       sink.failed(refused);
       return;
     }
-    Throwable cause = failure;
     if (cause != null) {
       end();
       sink.failed(cause);
-    } else if (completed) {
+    } else if (last) {
       finish();
     } else {
       request();

@@ -79,22 +79,20 @@ public final class FrameWriter {
 
   private void write() {
     while (!over && !cancelled && demand.get() > 0) {
+      // Read before the poll: a message may be queued between an empty poll and finish().
+      boolean last = finishing;
       Bytes next = rest.isEmpty() ? source.poll() : rest;
       if (next == null) {
-        complete();
+        if (last) {
+          over = true;
+          outbound.onComplete();
+        }
         return;
       }
       int size = Math.min(PIECE, next.size());
       rest = size == next.size() ? Bytes.EMPTY : next.slice(size, next.size());
       demand.decrementAndGet();
       outbound.onNext(rest.isEmpty() ? next : next.slice(0, size));
-    }
-  }
-
-  private void complete() {
-    if (finishing) {
-      over = true;
-      outbound.onComplete();
     }
   }
 
