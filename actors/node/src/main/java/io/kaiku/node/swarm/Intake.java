@@ -142,7 +142,11 @@ public final class Intake implements Inbound {
   /** Changes who may come in, and closes the connections that may not be any more. */
   void gate(Consumer<Gater> change) {
     change.accept(gater);
-    for (Connection connection : table.connections()) {
+    List<Connection> open;
+    synchronized (gater) { // see take
+      open = table.connections();
+    }
+    for (Connection connection : open) {
       try {
         checkDial(connection.remoteAddress(), Optional.of(connection.remotePeer()));
       } catch (RefusedException why) {
@@ -242,11 +246,15 @@ public final class Intake implements Inbound {
       throw new RefusedException("kaiku.node.self", OURSELVES);
     }
     checkNetwork(connection.facts().remoteNetwork());
-    check(peer);
-    place.attach(peer, nowMs());
-    tools.counters().count("connection.opened." + connection.direction());
-    places.put(connection.id(), place);
-    table.add(connection, nowMs());
+    // The rules may have changed during the handshake. Under the lock, either this check sees a
+    // change, or gate sees this connection.
+    synchronized (gater) {
+      checkDial(connection.remoteAddress(), Optional.of(peer));
+      place.attach(peer, nowMs());
+      tools.counters().count("connection.opened." + connection.direction());
+      places.put(connection.id(), place);
+      table.add(connection, nowMs());
+    }
     connection
         .closed()
         .thenAccept(
