@@ -1,5 +1,6 @@
 package io.kaiku.node.swarm;
 
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.record.PeerRecord;
@@ -60,8 +61,9 @@ public final class PeerNotes {
     }
     Map<Bytes, Bytes> current = new HashMap<>();
     for (PeerInfo peer : peerstore.snapshot(nowMs)) {
-      if (peer.presence().met() && !peer.addresses().isEmpty()) {
-        current.put(peer.peer().bytes(), note(peer, nowMs));
+      List<Multiaddr> addresses = firstHandAddresses(peer);
+      if (peer.presence().met() && !addresses.isEmpty()) {
+        current.put(peer.peer().bytes(), note(peer, addresses, nowMs));
       }
     }
     current.forEach(
@@ -75,12 +77,17 @@ public final class PeerNotes {
     written.putAll(current);
   }
 
-  private static Bytes note(PeerInfo peer, long nowMs) {
+  /** Omits unsigned addresses from third parties, which a restore would promote to IDENTIFY. */
+  private static List<Multiaddr> firstHandAddresses(PeerInfo peer) {
+    return peer.addresses().stream()
+        .filter(known -> known.provenance() != Provenance.PEER_EXCHANGE)
+        .map(KnownAddress::address)
+        .toList();
+  }
+
+  private static Bytes note(PeerInfo peer, List<Multiaddr> addresses, long nowMs) {
     long metMs =
         peer.presence().connected() ? nowMs - nowMs % HOUR_MS : peer.presence().lastHeardMs();
-    List<KnownAddress> addresses = peer.addresses();
-    return new PeerRecord(
-            peer.peer(), metMs, addresses.stream().map(KnownAddress::address).toList())
-        .encoded();
+    return new PeerRecord(peer.peer(), metMs, addresses).encoded();
   }
 }
