@@ -15,13 +15,16 @@ import org.slf4j.event.Level;
 
 /**
  * Log lines that a remote peer can cause: at most one per class, peer and minute, with the number
- * of those left out; and for all peers together at most a burst per minute. Thread-safe, bounded.
+ * of those left out; and for all peers together at most a burst per minute. Each class has a few
+ * reserved lines, so a flood of one class cannot hide another, and suppressed events are always
+ * counted in a later line. Thread-safe, bounded.
  */
 public final class RateLimitedLog {
 
   private static final long INTERVAL_MS = 60_000;
   private static final int MAX_ENTRIES = 1_024;
   private static final int MAX_LINES_PER_INTERVAL = 200;
+  private static final int RESERVED_LINES_PER_CLASS = 10;
 
   private record Key(String what, Object who, String kind, Level level) {}
 
@@ -36,15 +39,25 @@ public final class RateLimitedLog {
     }
   }
 
+  /** The state of one class of events, over all peers. */
+  private static final class Totals {
+    int linesInInterval;
+
+    /** Suppressed events that no entry counts. */
+    long suppressed;
+
+    long suppressedSinceMs;
+  }
+
+  private record EventClass(String what, Level level) {}
+
   private final Logger logger;
   private final AnchoredClock clock;
-  private final Map<Key, Line> entries =
-      new LinkedHashMap<>(16, 0.75f, true) {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Key, Line> eldest) {
-          return size() > MAX_ENTRIES;
-        }
-      };
+  private final LinkedHashMap<Key, Line> entries = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** Bounded because class names come from code. */
+  private final Map<EventClass, Totals> classes = new LinkedHashMap<>();
+
   private long intervalStartMs;
   private int linesInInterval;
 
@@ -102,6 +115,14 @@ public final class RateLimitedLog {
               line.leftOut = 0;
             }
           });
+      classes.forEach(
+          (eventClass, totals) -> {
+            long suppressed = totals.suppressed;
+            if (suppressed > 0 && nowMs - totals.suppressedSinceMs >= INTERVAL_MS) {
+              all.add(() -> writeSuppressed(eventClass, suppressed));
+              totals.suppressed = 0;
+            }
+          });
     }
     all.forEach(Runnable::run);
   }
@@ -125,25 +146,55 @@ public final class RateLimitedLog {
         .log("{}{}{}", text.contains(who) ? "" : who + ": ", text, more);
   }
 
+  private void writeSuppressed(EventClass eventClass, long count) {
+    logger
+        .atLevel(eventClass.level)
+        .addKeyValue("event", eventClass.what)
+        .log("{} {} events were not logged because of the rate limit", count, eventClass.what);
+  }
+
   /** How many before it were left out, or -1 if this one is, too. */
   private synchronized long admit(Key key, Supplier<@Nullable String> detail) {
     long nowMs = clock.nowMs();
     if (nowMs - intervalStartMs >= INTERVAL_MS) {
       intervalStartMs = nowMs;
       linesInInterval = 0;
+      classes.values().forEach(totals -> totals.linesInInterval = 0);
     }
     Line entry = entries.get(key);
-    if (linesInInterval >= MAX_LINES_PER_INTERVAL
-        || (entry != null && nowMs - entry.writtenAtMs < INTERVAL_MS)) {
-      if (entry != null) {
-        entry.leftOut++;
-        entry.last = detail;
-      }
+    Totals totals = totalsOf(key);
+    boolean overBudget =
+        linesInInterval >= MAX_LINES_PER_INTERVAL
+            && totals.linesInInterval >= RESERVED_LINES_PER_CLASS;
+    if (entry != null && (overBudget || nowMs - entry.writtenAtMs < INTERVAL_MS)) {
+      entry.leftOut++;
+      entry.last = detail;
+      return -1;
+    }
+    if (overBudget) {
+      countSuppressed(key, 1, nowMs);
       return -1;
     }
     linesInInterval++;
+    totals.linesInInterval++;
     entries.put(key, new Line(nowMs, detail));
+    if (entries.size() > MAX_ENTRIES) {
+      Map.Entry<Key, Line> eldest = entries.pollFirstEntry();
+      countSuppressed(eldest.getKey(), eldest.getValue().leftOut, nowMs);
+    }
     return entry == null ? 0 : entry.leftOut;
+  }
+
+  private Totals totalsOf(Key key) {
+    return classes.computeIfAbsent(new EventClass(key.what, key.level), first -> new Totals());
+  }
+
+  private void countSuppressed(Key key, long count, long nowMs) {
+    Totals totals = totalsOf(key);
+    if (totals.suppressed == 0) {
+      totals.suppressedSinceMs = nowMs;
+    }
+    totals.suppressed += count;
   }
 
   /** Remote text must not forge lines. */

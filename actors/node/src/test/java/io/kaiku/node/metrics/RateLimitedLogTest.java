@@ -83,6 +83,33 @@ class RateLimitedLogTest {
   }
 
   @Test
+  void floodOfOneEventDoesNotHideAnother() {
+    for (int i = 1; i <= 300; i++) {
+      log.warn("connection.refused", Keys.of(i).peerId(), () -> "refused");
+    }
+
+    log.warn("gossipsub.slow_peer", BOB, () -> "events dropped");
+
+    assertThat(lines.list.getLast().getFormattedMessage()).isEqualTo(BOB + ": events dropped");
+  }
+
+  @Test
+  void eventsBeyondTheBurstAreCountedInOneSummary() {
+    for (int i = 1; i <= 300; i++) {
+      log.warn("connection.refused", Keys.of(i).peerId(), () -> "refused");
+    }
+
+    nanos.addAndGet(60_000_000_000L);
+    log.summarise();
+    log.summarise();
+
+    assertThat(lines.list).hasSize(201);
+    assertThat(lines.list.getLast().getLevel()).isEqualTo(ch.qos.logback.classic.Level.WARN);
+    assertThat(lines.list.getLast().getFormattedMessage())
+        .isEqualTo("100 connection.refused events were not logged because of the rate limit");
+  }
+
+  @Test
   void remoteTextForgesNoLines() {
     log.note("other", ALICE, () -> "harmless\nERROR all is lost" + "x".repeat(10_000));
 
