@@ -15,7 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class Link {
 
+  /** Failures in a row after which the peer is reported down. Retries continue. */
   private static final int MAX_FAILURES = 6;
+
   private static final long FIRST_BACKOFF_MS = 100;
   private static final long MAX_BACKOFF_MS = 5_000;
   private static final long STABLE_MS = 10_000;
@@ -48,6 +50,11 @@ final class Link {
 
   /** Whether its loop is about to wake it. */
   volatile boolean due;
+
+  /** Resets the peer's inbound substreams; not null while a PeerDown report is pending. */
+  @Nullable Runnable dismissal;
+
+  final DuplicateKeyDetector duplicates = new DuplicateKeyDetector();
 
   private int attempt;
   private int failures;
@@ -174,21 +181,22 @@ final class Link {
 
   void ended(long nowMs) {
     writer = null;
-    if (nowMs - openedAtMs >= STABLE_MS) {
+    if (nowMs - openedAtMs >= STABLE_MS
+        || (substream != null && substream.connection().isClosed())) {
       failures = 0;
     }
   }
 
-  /**
-   * How long to wait before the next attempt, in milliseconds, or -1 to wait for a sign of life.
-   */
+  /** Records a failure and returns the delay before the next attempt, in milliseconds. */
   long failed() {
     failures++;
-    if (failures > MAX_FAILURES) {
-      idle = true;
-      return -1;
-    }
-    return Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS << (failures - 1));
+    idle = isUnreachable();
+    return idle ? MAX_BACKOFF_MS : Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS << (failures - 1));
+  }
+
+  /** Returns whether so many attempts have failed that the peer counts as down. */
+  boolean isUnreachable() {
+    return failures > MAX_FAILURES;
   }
 
   /** Whether a sign of life should begin a new attempt. */

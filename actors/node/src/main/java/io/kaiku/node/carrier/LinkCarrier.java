@@ -1,5 +1,6 @@
 package io.kaiku.node.carrier;
 
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
@@ -37,13 +38,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Out: a bounded queue per peer, from which the connection takes when it can write; a slow peer
  * loses its least important and oldest messages, and slows nobody else. In: messages are handed to
- * the machine under credit. A substream that breaks is opened again, with back-off and at most a
- * few times, after which a sign of life from the peer is awaited.
+ * the machine under credit. A substream that breaks is reopened with exponential back-off for as
+ * long as the peer is connected.
  *
  * <p>A link moves from a relayed connection to a direct one: the old substream is ended and read
- * before the new one begins, so order is kept. Across NATs and relays, where connections break as a
- * matter of course, what a Kaiku peer has not confirmed is written again on the next one
- * (docs/receipts.md).
+ * before the new one begins, so order is kept. When a connection to another host is lost, messages
+ * that a Kaiku peer has not acknowledged are retransmitted on the next one (docs/receipts.md).
  *
  * @param <M> the machine's messages
  */
@@ -100,7 +100,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   @Override
   public void start(Host<M> newHost) {
     host = newHost;
-    inbound = new LinkInbound<>(config, codec, newHost, this::signOfLife);
+    inbound = new LinkInbound<>(config, codec, newHost, this::inboundOpened);
     ProtocolContext context = newHost.context();
     minAckTimeoutMs = context.swarm().config().minAckTimeout().toMillis();
     registration = context.swarm().handle(config.protocols(), inbound);
@@ -356,7 +356,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
     counters().count("link.opened");
     Connection way = substream.connection();
-    boolean keeps = confirms(substream.protocol()) && way.remoteAddress().scope().isFar();
+    // A loopback connection is lost only with its process, so there is nothing to resume.
+    boolean keeps =
+        confirms(substream.protocol()) && way.remoteAddress().scope() != AddressScope.LOOPBACK;
     link.window = !keeps ? 0 : way.limited() ? LIMITED_WINDOW : config.maxQueueBytes() / 2;
     if (confirms(substream.protocol())) {
       Receipts receipts = new Receipts();
@@ -426,7 +428,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
     counters().count("link.open_failed");
     host.context().tools().log().note("link.open_failed", link.peer, () -> String.valueOf(cause));
-    retry(link, () -> {});
+    retry(link);
   }
 
   /**
@@ -445,34 +447,84 @@ public final class LinkCarrier<M> implements Carrier<M> {
       return;
     }
     counters().count("link.broken");
+    if (link.duplicates.substreamEnded(end, nowMs())) {
+      warnOfDuplicate(
+          host.context().localPeer(),
+          "another process is using the key of this peer and is also connected to " + link.peer);
+    }
     abandon(link);
-    retry(
-        link,
-        () -> {
-          dismissal.run();
-          link.queue.clear(Cause.DISCONNECTED);
-          host.broken(link.peer);
-        });
+    link.dismissal = dismissal;
+    retry(link);
   }
 
-  private void retry(Link link, Runnable before) {
+  private void retry(Link link) {
     int attempt = link.begin();
+    boolean wasUnreachable = link.isUnreachable();
     long delayMs = link.failed();
-    if (delayMs < 0) {
-      counters().count("link.given_up");
-      before.run();
-      link.queue.clear(Cause.DISCONNECTED);
-      host.broken(link.peer);
-      return;
+    if (link.isUnreachable()) {
+      if (!wasUnreachable) {
+        counters().count("link.given_up");
+      }
+      if (link.dismissal == null) {
+        link.dismissal = inbound.dismissal(link.peer);
+      }
+      reportDown(link);
     }
     host.stepLater(
         delayMs,
         () -> {
           if (!stopped && isCurrent(link, attempt)) {
-            before.run();
+            reportDown(link);
             open(link);
           }
         });
+  }
+
+  /** Delivers the pending PeerDown of a broken link, and makes the peer send its state again. */
+  private void reportDown(Link link) {
+    Runnable dismissal = link.dismissal;
+    if (dismissal != null) {
+      link.dismissal = null;
+      dismissal.run();
+      link.queue.clear(Cause.DISCONNECTED);
+      host.broken(link.peer);
+    }
+  }
+
+  /**
+   * Runs before the first message of an inbound substream. A pending PeerDown must precede that
+   * message, because the peer sends its state only once per substream.
+   */
+  private void inboundOpened(Connection connection) {
+    Link link = links.get(connection.remotePeer());
+    if (!stopped && link != null) {
+      link.duplicates
+          .substreamOpened(connection, nowMs())
+          .ifPresent(other -> warnOfDuplicate(connection, other));
+      reportDown(link);
+      signOfLife(link.peer);
+    }
+  }
+
+  private void warnOfDuplicate(Connection one, Connection other) {
+    warnOfDuplicate(
+        one.remotePeer(),
+        "two processes are using the same key, at "
+            + one.remoteAddress()
+            + " and "
+            + other.remoteAddress());
+  }
+
+  private void warnOfDuplicate(PeerId peer, String evidence) {
+    counters().count("link.duplicate_key");
+    String text =
+        "duplicate PeerId "
+            + peer
+            + ": "
+            + evidence
+            + ". Events are lost while both run; give each process its own key file and data"
+            + " directory";
+    host.context().tools().log().warn("link.duplicate_key", peer, () -> text);
   }
 
   private boolean isCurrent(Link link, int attempt) {

@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Tools;
@@ -35,7 +36,7 @@ final class LinkInbound<M> implements Consumer<Substream> {
   private volatile LinkConfig config;
   private final LinkCodec<M> codec;
   private final Carrier.Host<M> host;
-  private final Consumer<PeerId> signOfLife;
+  private final Consumer<Connection> signOfLife;
   private final Tools tools;
   private final ByteBudget budget;
   private final Map<PeerId, Reading> readings = new ConcurrentHashMap<>();
@@ -57,10 +58,13 @@ final class LinkInbound<M> implements Consumer<Substream> {
   /**
    * Creates the half.
    *
-   * @param signOfLife run in the actor when a peer has opened a substream
+   * @param signOfLife run in the actor with the connection on which a peer has opened a substream
    */
   LinkInbound(
-      LinkConfig config, LinkCodec<M> codec, Carrier.Host<M> host, Consumer<PeerId> signOfLife) {
+      LinkConfig config,
+      LinkCodec<M> codec,
+      Carrier.Host<M> host,
+      Consumer<Connection> signOfLife) {
     this.config = config;
     this.codec = codec;
     this.host = host;
@@ -79,7 +83,7 @@ final class LinkInbound<M> implements Consumer<Substream> {
       reading.stop(ErrorCode.NO_ERROR);
       return;
     }
-    announce(reading.peer);
+    announce(substream.connection());
     reading.answers.start();
     substream.inbound().subscribe(reading.reader);
   }
@@ -103,18 +107,20 @@ final class LinkInbound<M> implements Consumer<Substream> {
   }
 
   /** However often a peer opens substreams, there is one step about it in the mailbox. */
-  private void announce(PeerId peer) {
+  private void announce(Connection connection) {
+    PeerId peer = connection.remotePeer();
     if (alive.add(peer)) {
       host.step(
           () -> {
             alive.remove(peer);
-            signOfLife.accept(peer);
+            signOfLife.accept(connection);
           });
     }
   }
 
   /** What ends the substream that the peer has open to us at this moment, and no later one. */
   Runnable dismissal(PeerId peer) {
+    alive.remove(peer); // a later substream needs its own step, behind that of the caller
     List<Reading> present = readingsOf(peer);
     return () -> present.forEach(reading -> reading.stop(ErrorCode.NO_ERROR));
   }

@@ -16,6 +16,7 @@ import io.kaiku.kernel.error.ErrorCode;
  *     <td>messages that were queued for a peer and never written</td></tr>
  * <tr><td>{@code link.malformed}, {@code malformed}</td><td>what a peer sent could not be decoded</td></tr>
  * <tr><td>{@code link.inbound_replaced}</td><td>a peer opened a second substream, which took the place of its first</td></tr>
+ * <tr><td>{@code link.duplicate_key}</td><td>two processes were seen using the same PeerId</td></tr>
  * <tr><td>{@code link.inbound_budget}</td><td>reset: all peers together held as many bytes as the protocol may hold</td></tr>
  * <tr><td>{@code requests.refused}</td><td>reset: as many questions as allowed were being answered</td></tr>
  * <tr><td>{@code requests.failed}</td><td>a question of a peer that broke off, or cannot be read</td></tr>

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * never answers identify: after the deadline each protocol of ours is proposed to it in turn, and
  * the answers are taken for what they are.
  *
- * <p>A peer behind a NAT that connects once more may have lost its older connections, of which no
- * packet tells us. Those that stay silent while the new one answers are closed.
+ * <p>A peer on another host that connects once more may have lost its older connections, of which
+ * no packet tells us. Those that stay silent while the new one answers are closed.
  *
  * <p>Lives from the first connection to the last. Killing it costs no connection.
  */
@@ -97,13 +97,13 @@ final class RemoteActor extends AbstractMatchingBehavior<RemoteActor.Command> {
         .filter(
             way ->
                 way.direction() == Direction.INBOUND
-                    && isPublic(way)
+                    && crossesNetwork(way)
                     && !state.connections().contains(way))
         .findFirst()
         .ifPresent(
             newer ->
                 state.connections().stream()
-                    .filter(RemoteActor::isPublic)
+                    .filter(RemoteActor::crossesNetwork)
                     .forEach(old -> doubt(old, newer)));
     state = now;
     if (another) {
@@ -131,8 +131,8 @@ final class RemoteActor extends AbstractMatchingBehavior<RemoteActor.Command> {
     return this;
   }
 
-  private static boolean isPublic(Connection way) {
-    return way.remoteAddress().scope() == AddressScope.PUBLIC;
+  private static boolean crossesNetwork(Connection connection) {
+    return !connection.relayed() && connection.remoteAddress().scope() != AddressScope.LOOPBACK;
   }
 
   private void awaitIdentify() {

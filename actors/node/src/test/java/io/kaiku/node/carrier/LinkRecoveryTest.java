@@ -1,0 +1,156 @@
+package io.kaiku.node.carrier;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.End;
+import io.kaiku.node.testing.Chat;
+import io.kaiku.node.testing.FramedEnd;
+import io.kaiku.node.testing.Keys;
+import io.kaiku.node.testing.PipedSubstream;
+import io.kaiku.node.testing.StubConnection;
+import io.kaiku.node.testing.TestSwarm;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** How a link recovers from failed substreams and lost connections. */
+class LinkRecoveryTest {
+  private static final String PROTOCOL = "/kaiku/chat/1.0.0";
+  private static final String LOOPBACK = "/ip4/127.0.0.1/tcp/4001";
+  private static final End LOST = new End(End.By.NETWORK, ErrorCode.NO_ERROR, "timed out");
+  private static final Identity ALICE = Keys.of(1);
+  private static final String NAME = Chat.name(ALICE.peerId());
+
+  private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+  private final ManualTime time = ManualTime.get(kit.system());
+  private final Chat chat = new Chat(LinkConfig.of(List.of(PROTOCOL), 1_000));
+  private final TestSwarm swarm = new TestSwarm("", chat);
+  private ActorRef<Chat.Ask> actor;
+
+  @BeforeEach
+  void start() throws InterruptedException {
+    actor = kit.spawn(chat.behavior(swarm.context("chat")));
+    expect("started");
+  }
+
+  @AfterEach
+  void stop() {
+    kit.shutdownTestKit();
+  }
+
+  @Test
+  void retriesContinueAfterThePeerIsReportedDown() throws InterruptedException {
+    StubConnection connection = connect(LOOPBACK);
+    expect("up " + NAME);
+    for (int failure = 1; failure <= 40; failure++) {
+      connection.nextOpening().answer().completeExceptionally(new IllegalStateException("reset"));
+      if (failure == 7) {
+        expect("down " + NAME);
+      }
+      advance(Duration.ofSeconds(5));
+    }
+
+    FramedEnd remote = new FramedEnd(accept(connection).theirs());
+
+    expect("up " + NAME);
+    remote.skip("hello");
+    assertThat(swarm.tools.count("link.given_up")).isEqualTo(1);
+  }
+
+  /** The peer sends its state only once per substream, so a later PeerDown would erase it. */
+  @Test
+  void stateSentOnANewSubstreamDuringTheBackoffIsKept() throws InterruptedException {
+    StubConnection connection = connect(LOOPBACK);
+    expect("up " + NAME);
+    PipedSubstream first = accept(connection).theirs();
+    new FramedEnd(first).skip("hello");
+    first.reset(ErrorCode.NO_ERROR);
+
+    new FramedEnd(connection.inbound(PROTOCOL)).send("my topics");
+
+    expect("down " + NAME);
+    expect("up " + NAME);
+    expect(NAME + ": my topics");
+    advance(Duration.ofSeconds(5));
+    new FramedEnd(accept(connection).theirs()).skip("hello");
+    assertThat(chat.log).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "/ip4/8.8.8.8",
+        "/ip4/10.0.0.1",
+        "/ip4/100.64.0.1",
+        "/ip6/fd00::1",
+        "/ip6/fe80::1"
+      })
+  void unacknowledgedAndQueuedMessagesSurviveALostConnection(String host)
+      throws InterruptedException {
+    StubConnection first = connect(host + "/tcp/4001");
+    expect("up " + NAME);
+    PipedSubstream.Pair pipe = accept(first);
+    FramedEnd before = new FramedEnd(pipe.theirs());
+    before.skip("hello", "");
+    actor.tell(new Chat.Say(ALICE.peerId(), "unacknowledged"));
+    before.skip("unacknowledged");
+
+    swarm.table.remove(first, LOST);
+    pipe.ours().closed().toCompletableFuture().complete(LOST);
+    actor.tell(new Chat.Say(ALICE.peerId(), "queued"));
+    advance(Duration.ofSeconds(10));
+    StubConnection second = connect(host + "/tcp/4002");
+
+    expect("again " + NAME);
+    new FramedEnd(accept(second).theirs()).skip("hello", "unacknowledged", "queued");
+  }
+
+  @Test
+  void peerOnLoopbackIsDownAsSoonAsItsConnectionIsLost() throws InterruptedException {
+    StubConnection connection = connect(LOOPBACK);
+    expect("up " + NAME);
+    new FramedEnd(accept(connection).theirs()).skip("hello");
+
+    swarm.table.remove(connection, LOST);
+
+    expect("down " + NAME);
+  }
+
+  private StubConnection connect(String address) {
+    StubConnection connection = new StubConnection(ALICE, Direction.INBOUND, false, address);
+    swarm.intake.connected(
+        connection, swarm.intake.admit(connection.remoteAddress(), () -> {}).orElseThrow());
+    swarm.table.identified(ALICE.peerId(), List.of(PROTOCOL));
+    return connection;
+  }
+
+  private static PipedSubstream.Pair accept(StubConnection connection) throws InterruptedException {
+    PipedSubstream.Pair pipe = PipedSubstream.pair(PROTOCOL, connection, connection);
+    connection.nextOpening().answer().complete(pipe.ours());
+    return pipe;
+  }
+
+  /** Lets the actor drain its mailbox and start its timers, then advances the time. */
+  private void advance(Duration duration) throws InterruptedException {
+    for (int round = 0; round < 3; round++) {
+      actor.tell(new Chat.Ring(0, "idle"));
+      expect("fired idle");
+    }
+    time.timePasses(duration);
+  }
+
+  private void expect(String event) throws InterruptedException {
+    assertThat(chat.log.poll(30, TimeUnit.SECONDS)).isEqualTo(event);
+  }
+}
