@@ -55,6 +55,10 @@ public abstract sealed class KaikuException extends RuntimeException {
       super(setting, messageOf(cause), "correct the setting", cause);
     }
 
+    Misconfigured(String setting, String problem, String remedy, Throwable cause) {
+      super(setting, problem, remedy, cause);
+    }
+
     /** Names the file, what is wrong with it, and the remedy. */
     static Misconfigured of(FileUnusable file) {
       return new Misconfigured(file.setting(), file.problem(), file.remedy());
@@ -156,7 +160,7 @@ public abstract sealed class KaikuException extends RuntimeException {
   }
 
   /** A peer did not answer. */
-  public static final class Unanswered extends KaikuException {
+  public static sealed class Unanswered extends KaikuException {
     /** Names the question. */
     public Unanswered(String setting, String what, Throwable cause) {
       super(
@@ -164,6 +168,29 @@ public abstract sealed class KaikuException extends RuntimeException {
           what + " was not answered: " + messageOf(cause),
           "check that the peer speaks the protocol, or raise the deadline",
           cause);
+    }
+
+    private Unanswered(String setting, String problem, String remedy) {
+      super(setting, problem, remedy);
+    }
+  }
+
+  /**
+   * No peer received an event. This class extends {@link Unanswered} so that an exhaustive {@code
+   * switch} over {@code KaikuException} needs no case for it.
+   *
+   * @deprecated Never thrown: {@code publish} succeeds when no other peer subscribes. Check whether
+   *     {@code received()} and {@code sent()} of its result are empty.
+   */
+  @Deprecated
+  public static final class NotHeard extends Unanswered {
+    /** Creates the exception for a topic and the time that was spent waiting for a peer. */
+    public NotHeard(String topic, long waitedMs, String why) {
+      super(
+          "kaiku.streams.publish.max-wait",
+          "no peer has taken an event of topic " + topic + " within " + waitedMs + " ms: " + why,
+          "check that a peer of the same network subscribes to it and that seeds are reachable, or"
+              + " wait longer");
     }
   }
 
@@ -186,6 +213,14 @@ public abstract sealed class KaikuException extends RuntimeException {
           "kaiku.gossipsub.publish",
           "an event of topic " + topic + " is not taken: " + why,
           "publish more slowly, or raise max-waiting or max-waiting-bytes");
+    }
+
+    /** Reports an event that was dropped from the send queue of every peer. */
+    public BacklogFull(String topic, String problem, String remedy) {
+      super(
+          "kaiku.gossipsub.publish",
+          "an event of topic " + topic + " was lost: " + problem,
+          remedy);
     }
   }
 
@@ -221,15 +256,25 @@ public abstract sealed class KaikuException extends RuntimeException {
   public static final class Overflowed extends KaikuException {
     /** Names the bounds. */
     public Overflowed(String topic, int events, long bytes) {
-      super(
-          "kaiku.streams.subscription",
-          "the subscription to topic "
-              + topic
-              + " has ended: its subscriber did not keep up with a buffer of "
+      this(
+          topic,
+          "its subscriber did not keep up with a buffer of "
               + events
               + " events and "
               + bytes
-              + " bytes",
+              + " bytes");
+    }
+
+    /**
+     * Creates the exception with a description of the exceeded limits.
+     *
+     * @deprecated Use {@link #Overflowed(String, int, long)}.
+     */
+    @Deprecated
+    public Overflowed(String topic, String why) {
+      super(
+          "kaiku.streams.subscription",
+          "the subscription to topic " + topic + " has ended: " + why,
           "read faster, raise the bound, or choose an overflow policy that drops");
     }
   }

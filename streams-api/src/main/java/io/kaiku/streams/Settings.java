@@ -12,9 +12,16 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The settings of a peer: what its builder was told, over files that may be read again. */
 final class Settings {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Settings.class);
+
+  /** The loader of the thread that starts the peer; other threads may not see the same files. */
+  private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
 
   private final Config told;
   private final Config first;
@@ -38,7 +45,7 @@ final class Settings {
    * properties may have.
    */
   synchronized SortedMap<String, String> holding() {
-    Config known = ConfigFactory.defaultReferenceUnresolved().withOnlyPath("kaiku").resolve();
+    Config known = ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath("kaiku").resolve();
     SortedMap<String, String> all = new TreeMap<>();
     holding.forEach(
         (key, value) -> {
@@ -85,7 +92,8 @@ final class Settings {
   }
 
   private Config read() {
-    return told.withFallback(ConfigFactory.load()).resolve();
+    return DeprecatedSettings.translate(
+        told.withFallback(ConfigFactory.load(loader)).resolve(), LOG::warn);
   }
 
   private static Map<String, ConfigValue> values(Config all) {
