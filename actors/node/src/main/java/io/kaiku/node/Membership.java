@@ -3,17 +3,18 @@ package io.kaiku.node;
 import com.typesafe.config.Config;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.error.FileUnusable;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.metrics.Rarely;
 import io.kaiku.swarm.limits.RefusedException;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -68,7 +69,7 @@ public final class Membership {
   }
 
   private static <V> Optional<Source<V>> source(
-      Config node, String key, PeerConfig.Reader<V> reader, String remedy) {
+      Config node, String key, Parser<V> reader, String remedy) {
     String file = node.getString(key);
     return file.isEmpty()
         ? Optional.empty()
@@ -135,7 +136,7 @@ public final class Membership {
   void reload() {
     lock.lock();
     try {
-      sources().forEach(source -> source.take(source.text()));
+      sources().forEach(source -> source.take(source.content()));
     } finally {
       lock.unlock();
     }
@@ -145,13 +146,14 @@ public final class Membership {
     return Stream.concat(keys.stream(), members.stream());
   }
 
-  private static Set<PeerId> parseMembers(String text) throws MalformedException {
+  private static Set<PeerId> parseMembers(Bytes content) throws MalformedException {
     Set<PeerId> peers = new HashSet<>();
-    for (String line : text.lines().toList()) {
-      String id = line.replaceFirst("#.*", "").strip();
-      if (!id.isEmpty()) {
-        peers.add(parsePeer(id));
+    try (TextReader reader = TextReader.of(content)) {
+      for (var line = reader.nextEntry(); line != null; line = reader.nextEntry()) {
+        peers.add(parsePeer(line));
       }
+    } catch (IOException e) {
+      throw new MalformedException(TextReader.describe(e), e);
     }
     if (peers.isEmpty()) {
       throw new MalformedException("it names nobody");
@@ -159,38 +161,50 @@ public final class Membership {
     return peers;
   }
 
-  private static PeerId parsePeer(String id) throws MalformedException {
+  /** Parses a PeerId, or a multiaddr that ends with one, as {@code kaiku node} prints it. */
+  private static PeerId parsePeer(TextReader.Line line) throws MalformedException {
+    String text = line.textBeforeComment();
     try {
-      return PeerId.parse(id);
+      return text.startsWith("/")
+          ? Multiaddr.parse(text)
+              .peerId()
+              .orElseThrow(() -> new MalformedException("it does not end with /p2p/PEERID"))
+          : PeerId.parse(text);
     } catch (MalformedException e) {
-      throw new MalformedException("'" + id + "' is no PeerId: " + e.getMessage());
+      throw new MalformedException(
+          "line " + line.number() + ": '" + text + "' is no PeerId: " + e.getMessage(), e);
     }
+  }
+
+  /** Parses the content of a file. */
+  private interface Parser<V> {
+    V parse(Bytes content) throws MalformedException;
   }
 
   /** What one file says. */
   private static final class Source<V> {
     private final String setting;
     private final Path file;
-    private final PeerConfig.Reader<V> reader;
+    private final Parser<V> reader;
     private final String remedy;
     private final Rarely complaints = new Rarely();
     private volatile V value;
-    private String taken;
-    private String seen;
+    private Bytes taken;
+    private Bytes seen;
 
-    Source(String setting, Path file, PeerConfig.Reader<V> reader, String remedy) {
+    Source(String setting, Path file, Parser<V> reader, String remedy) {
       this.setting = setting;
       this.file = file;
       this.reader = reader;
       this.remedy = remedy;
-      this.taken = text();
+      this.taken = content();
       this.seen = taken;
       this.value = parse(taken);
     }
 
     void look() {
       try {
-        String now = text();
+        Bytes now = content();
         if (now.equals(seen) && !now.equals(taken)) {
           take(now);
         }
@@ -202,30 +216,27 @@ public final class Membership {
       }
     }
 
-    void take(String now) {
+    void take(Bytes now) {
       value = parse(now);
       taken = now;
       LOG.info("{} was read again", file);
     }
 
-    String text() {
+    Bytes content() {
       try {
-        if (Files.size(file) > MAX_BYTES) {
-          throw new IOException("it has more than " + MAX_BYTES + " bytes");
-        }
-        return Files.readString(file);
+        return TextReader.readBytes(file, MAX_BYTES);
       } catch (NoSuchFileException e) {
         throw new FileUnusable(setting, "there is no file " + file, remedy, e);
       } catch (AccessDeniedException e) {
         throw unusable("this user may not read it", e);
       } catch (IOException e) {
-        throw unusable(e.getMessage(), e);
+        throw unusable(TextReader.describe(e), e);
       }
     }
 
-    private V parse(String text) {
+    private V parse(Bytes content) {
       try {
-        return reader.read(text);
+        return reader.parse(content);
       } catch (MalformedException e) {
         throw unusable(e.getMessage(), e);
       }

@@ -2,7 +2,10 @@ package io.kaiku.wire.pnet;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.text.TextReader;
+import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -16,8 +19,10 @@ public final class NetworkKey {
   public static final int MAX_KEYS = 8;
 
   private static final String VERSION = "/key/swarm/psk/1.0.0/";
-  private static final String ENCODING = "/base16/";
-  private static final String DIGITS = "[0-9a-fA-F]{64}";
+  private static final String BASE16 = "/base16/";
+  private static final String BASE64 = "/base64/";
+  private static final String BINARY = "/bin/";
+  private static final int SIZE = 32;
 
   private final Bytes secret;
 
@@ -27,7 +32,7 @@ public final class NetworkKey {
 
   /** A new key. */
   public static NetworkKey generate(RandomGenerator random) {
-    byte[] secret = new byte[32];
+    byte[] secret = new byte[SIZE];
     random.nextBytes(secret);
     return new NetworkKey(Bytes.wrap(secret));
   }
@@ -38,19 +43,26 @@ public final class NetworkKey {
    * @return at least one, in their order
    */
   public static List<NetworkKey> parse(String text) throws MalformedException {
-    List<String> lines = text.lines().map(String::strip).filter(line -> !line.isEmpty()).toList();
+    return parse(Bytes.utf8(text));
+  }
+
+  /**
+   * Reads a file of one or more keys, each in any of the encodings {@code /base16/}, {@code
+   * /base64/} and {@code /bin/}. Blank lines and comments are skipped.
+   *
+   * @return at least one key, in the order of the file
+   */
+  public static List<NetworkKey> parse(Bytes file) throws MalformedException {
     List<NetworkKey> keys = new ArrayList<>();
-    for (int i = 0; i < lines.size(); i += 3) {
-      boolean whole =
-          lines.size() >= i + 3
-              && lines.get(i).equals(VERSION)
-              && lines.get(i + 1).equals(ENCODING)
-              && lines.get(i + 2).matches(DIGITS);
-      if (!whole) {
-        throw new MalformedException(
-            "a network key has three lines: " + VERSION + ", " + ENCODING + " and 64 hex digits");
+    try (TextReader reader = TextReader.of(file)) {
+      for (var header = reader.nextEntry(); header != null; header = reader.nextEntry()) {
+        if (!header.textBeforeComment().equals(VERSION)) {
+          throw malformed("line " + header.number() + " is not " + VERSION);
+        }
+        keys.add(new NetworkKey(readSecret(reader)));
       }
-      keys.add(new NetworkKey(Bytes.fromHex(lines.get(i + 2))));
+    } catch (IOException e) {
+      throw new MalformedException(TextReader.describe(e), e);
     }
     if (keys.isEmpty() || keys.size() > MAX_KEYS) {
       throw new MalformedException("1 to " + MAX_KEYS + " keys are wanted, not " + keys.size());
@@ -58,9 +70,58 @@ public final class NetworkKey {
     return List.copyOf(keys);
   }
 
+  private static Bytes readSecret(TextReader reader) throws IOException, MalformedException {
+    TextReader.Line line = requireEntry(reader);
+    String encoding = line.textBeforeComment();
+    Bytes secret =
+        switch (encoding) {
+          case BASE16, BASE64 -> decode(encoding, requireEntry(reader));
+          case BINARY -> reader.nextBytes(SIZE);
+          default ->
+              throw malformed(
+                  "line " + line.number() + " is not " + BASE16 + ", " + BASE64 + " or " + BINARY);
+        };
+    if (secret.size() != SIZE) {
+      throw malformed("the key after line " + line.number() + " has " + secret.size() + " bytes");
+    }
+    return secret;
+  }
+
+  private static Bytes decode(String encoding, TextReader.Line line) throws MalformedException {
+    String digits = line.textBeforeComment();
+    try {
+      return encoding.equals(BASE16)
+          ? Bytes.fromHex(digits)
+          : Bytes.wrap(Base64.getDecoder().decode(digits));
+    } catch (IllegalArgumentException e) { // not kept as the cause, because it may quote the key
+      throw malformed("line " + line.number() + " is not valid " + encoding);
+    }
+  }
+
+  private static TextReader.Line requireEntry(TextReader reader)
+      throws IOException, MalformedException {
+    TextReader.Line line = reader.nextEntry();
+    if (line == null) {
+      throw malformed("the file ends inside a key");
+    }
+    return line;
+  }
+
+  private static MalformedException malformed(String problem) {
+    return new MalformedException(
+        problem
+            + " (a network key has three lines: "
+            + VERSION
+            + ", an encoding such as "
+            + BASE16
+            + ", and "
+            + SIZE
+            + " bytes in that encoding)");
+  }
+
   /** The text of its file. */
   public String encoded() {
-    return VERSION + "\n" + ENCODING + "\n" + secret.hex() + "\n";
+    return VERSION + "\n" + BASE16 + "\n" + secret.hex() + "\n";
   }
 
   byte[] secret() {
