@@ -4,18 +4,32 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The secret of those who may change things over HTTP. Its file is read each time, so that another
  * token holds as soon as it is written.
+ *
+ * <p>The token is the first line that is neither blank nor a comment. A generated token may itself
+ * start with {@code #}, so a first line of one long word is the token unless such a word follows.
+ *
+ * @param option the option that names the file, for error messages
  */
-record Token(@Nullable Path file) {
+record Token(@Nullable Path file, String option) {
   private static final int SHORTEST = 16;
+  private static final int MAX_BYTES = 1 << 20;
+  private static final Pattern LONG_WORD =
+      Pattern.compile("(?=.*\\p{Alnum})\\S{" + SHORTEST + ",}");
+
+  Token(@Nullable Path file) {
+    this(file, "--admin-token-file");
+  }
 
   /** Refuses a file without a token. */
   void check() {
@@ -25,7 +39,7 @@ record Token(@Nullable Path file) {
           file
               + " has no token of at least "
               + SHORTEST
-              + " characters in its first line; write one with: openssl rand -hex 32 > "
+              + " characters (comments do not count); write one with: openssl rand -hex 32 > "
               + file);
     }
   }
@@ -50,14 +64,30 @@ record Token(@Nullable Path file) {
         && MessageDigest.isEqual(token, authorization.substring(7).strip().getBytes(UTF_8));
   }
 
-  private static byte[] read(Path file) {
-    try (var lines = Files.lines(file)) {
-      return lines.findFirst().orElse("").strip().getBytes(UTF_8);
-    } catch (IOException | java.io.UncheckedIOException e) {
+  private byte[] read(Path file) {
+    try (var reader = TextReader.open(file, MAX_BYTES)) {
+      return parse(reader).getBytes(UTF_8);
+    } catch (IOException | MalformedException e) {
       throw new CommandException(
           ExitCode.USAGE,
-          "cannot read " + file + " (" + e.getMessage() + "); correct --admin-token-file",
+          "cannot read " + file + " (" + TextReader.describe(e) + "); correct " + option,
           e);
     }
+  }
+
+  private static String parse(TextReader reader) throws IOException, MalformedException {
+    var first = reader.nextLine();
+    if (first == null) {
+      return "";
+    }
+    var entry = first.isEntry() ? first : reader.nextEntry();
+    if (isLongWord(first) && (entry == null || !isLongWord(entry))) {
+      return first.text();
+    }
+    return entry == null ? "" : entry.text();
+  }
+
+  private static boolean isLongWord(TextReader.Line line) {
+    return LONG_WORD.matcher(line.bytes().utf8().strip()).matches();
   }
 }

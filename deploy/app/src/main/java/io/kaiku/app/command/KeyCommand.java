@@ -55,7 +55,7 @@ public final class KeyCommand implements Runnable {
       @Parameters(paramLabel = "FILE", description = "The key file.") Path file,
       @Mixin Password password,
       @Mixin Console console) {
-    show(file, password.keys(file).load(), console);
+    show(file, password.load(file), console);
     return ExitCode.OK;
   }
 

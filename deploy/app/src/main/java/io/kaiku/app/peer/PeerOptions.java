@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
@@ -38,7 +39,9 @@ public final class PeerOptions {
   @Option(
       names = "--key",
       paramLabel = "FILE",
-      description = "The key file that gives the PeerId (default: a new PeerId each time).")
+      description =
+          "The key file that gives the PeerId: from `kaiku key new`, openssl or ssh-keygen"
+              + " (default: a new PeerId each time).")
   private @Nullable Path key;
 
   @Mixin private final Password password = new Password();
@@ -73,7 +76,7 @@ public final class PeerOptions {
   @Option(
       names = "--members",
       paramLabel = "FILE",
-      description = "Only the peers in this file can connect: a PeerId a line.")
+      description = "Only the peers in this file can connect: one PeerId or multiaddr a line.")
   private @Nullable Path members;
 
   @Option(
@@ -154,10 +157,17 @@ public final class PeerOptions {
       description = "What people who look at the network see instead of the PeerId.")
   private @Nullable String name;
 
+  private boolean createsKey;
+
   /** What the options say of the peer; {@code otherwise} is where it listens if they do not. */
   public PeerBuilder peer(String... otherwise) {
     var builder = peerAsConfigured();
     return listen.isEmpty() ? builder.listen(otherwise) : builder;
+  }
+
+  /** The same, with the default addresses as a list. */
+  public PeerBuilder peer(List<String> otherwise) {
+    return peer(otherwise.toArray(String[]::new));
   }
 
   /** The same for who only dials this address: behind a relay that takes a port to punch from. */
@@ -171,6 +181,17 @@ public final class PeerOptions {
     return networkKey != null && members == null
         ? new String[] {tcp}
         : new String[] {tcp, "/ip4/0.0.0.0/udp/" + port + "/quic-v1"};
+  }
+
+  /**
+   * Lets the peer create a missing key file when it starts, which is after its settings and data
+   * directory have been checked.
+   *
+   * @return whether the key file is missing
+   */
+  public boolean createKeyIfMissing() {
+    createsKey = key != null && !Files.exists(key);
+    return createsKey;
   }
 
   /** Makes the key file if there is none yet, and returns who has it then. */
@@ -226,7 +247,7 @@ public final class PeerOptions {
       builder.stun(stun.toArray(String[]::new));
     }
     if (dht != null) {
-      switch (dht) {
+      switch (dht.toLowerCase(Locale.ROOT)) {
         case "server" -> builder.dht(true);
         case "client" -> builder.dht(false);
         case "auto" -> builder.dht();
@@ -241,7 +262,10 @@ public final class PeerOptions {
     if (name != null) {
       builder.name(name);
     }
-    return key == null ? builder : builder.identity(password.keys(key).load());
+    if (key == null) {
+      return builder;
+    }
+    return createsKey ? password.keyFile(builder, key) : builder.identity(password.load(key));
   }
 
   /** Whom it is told of. */

@@ -1,0 +1,70 @@
+package io.kaiku.app.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class TokenFileTest {
+  private static final String TOKEN = "sesame-sesame-sesame-1234";
+
+  @TempDir private Path directory;
+
+  @ParameterizedTest
+  @CsvSource({
+    "UTF-8,      '# admin token of eu-1\n'",
+    "UTF-8,      '#admin token of eu-1\r\n\r\n  '",
+    "UTF-8,      '####################\n# admin token of eu-1\n'",
+    "UTF-8,      '#the-previous-token-1234\n'",
+    "UTF-8,      '\uFEFF'",
+    "UTF-16LE,   '\uFEFF# admin token of eu-1\r\n'",
+    "ISO-8859-1, '# admin token of Zürich\n'"
+  })
+  void commentsAndMarksAreNotTheToken(Charset charset, String before) throws IOException {
+    var token = new Token(Files.writeString(directory.resolve("t"), before + TOKEN, charset));
+
+    token.check();
+    assertThat(token.authorization()).isEqualTo("Bearer " + TOKEN);
+    assertThat(token.isIn("Bearer " + TOKEN)).isTrue();
+    assertThat(token.isIn("Bearer " + before.lines().findFirst().orElseThrow())).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        TOKEN + "\nanother-line-that-is-ignored",
+        "correct horse battery staple\n",
+        "sesame#sesame # sesame-1234\n",
+        "#x7Gq-generated-token\n",
+        "#x7Gq-generated-token\n# a comment\n",
+        "#x7Gq-generated-token\nrotated by the operator in May\n"
+      })
+  void theFirstLineIsTheTokenUnlessItIsAComment(String text) throws IOException {
+    var token = new Token(Files.writeString(directory.resolve("t"), text));
+
+    assertThat(token.isIn("Bearer " + text.lines().findFirst().orElseThrow())).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "# admin token of eu-1", "####################"})
+  void aFileWithOnlyACommentHasNoToken(String comment) throws IOException {
+    var token = new Token(Files.writeString(directory.resolve("t"), comment + "\n"));
+
+    assertThatThrownBy(token::check).hasMessageContaining("has no token");
+    assertThat(token.isIn("Bearer " + comment)).isFalse();
+  }
+
+  @Test
+  void anErrorNamesTheCauseAndTheOption() {
+    assertThatThrownBy(new Token(directory.resolve("missing"), "--other-file")::check)
+        .hasMessageEndingWith("(no such file); correct --other-file");
+  }
+}
