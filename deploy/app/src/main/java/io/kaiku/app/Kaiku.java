@@ -9,8 +9,11 @@ import io.kaiku.app.bench.PerfCommand;
 import io.kaiku.app.bench.TrainCommand;
 import io.kaiku.app.bench.WorkerCommand;
 import io.kaiku.app.bench.floor.FloorCommand;
+import io.kaiku.app.cli.ArgumentFiles;
+import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.Defaults;
 import io.kaiku.app.cli.Errors;
+import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.app.command.CompletionCommand;
 import io.kaiku.app.command.DhtCommand;
 import io.kaiku.app.command.DiscoverCommand;
@@ -92,11 +95,43 @@ final class Kaiku {
 
   private Kaiku() {}
 
+  /** Runs one command and returns its exit code. */
+  static int execute(String[] typed) {
+    String[] arguments;
+    try {
+      arguments = expand(typed);
+    } catch (CommandException e) {
+      return Errors.report(e, parser(typed), typed);
+    }
+    return commandLine(arguments).execute(arguments);
+  }
+
+  /** Returns the arguments with argument files expanded. */
+  static String[] expand(String... typed) {
+    return ArgumentFiles.expand(typed, Kaiku::parser);
+  }
+
   /**
    * The command line for these arguments. It knows one command only if they begin with its name: to
    * read the options of all takes longer than most commands.
    */
   static CommandLine commandLine(String[] arguments) {
+    var commandLine = parser(arguments);
+    var defaults = new Defaults(ProcessInput.environment(), Kaiku::isVariable);
+    defaults.install(commandLine);
+    commandLine
+        .registerConverter(String.class, ProcessInput::text)
+        .setExecutionStrategy(
+            parsed -> {
+              defaults.logWarnings();
+              return new CommandLine.RunLast().execute(parsed);
+            });
+    Errors.handle(commandLine, arguments);
+    return commandLine;
+  }
+
+  /** Returns a command line that reads nothing but its arguments. */
+  private static CommandLine parser(String[] arguments) {
     var commandLine = new CommandLine(new Kaiku());
     var first = arguments.length == 0 ? "" : arguments[0];
     var only = NEED_ALL.contains(first) ? null : COMMANDS.get(first);
@@ -105,9 +140,7 @@ final class Kaiku {
     } else {
       commandLine.addSubcommand(first, only);
     }
-    commandLine.setDefaultValueProvider(new Defaults(System.getenv(), Kaiku::isVariable));
-    Errors.handle(commandLine, arguments);
-    return commandLine;
+    return commandLine.setExpandAtFiles(false).setCaseInsensitiveEnumValuesAllowed(true);
   }
 
   /** Whether an option of any command is set by this environment variable. */

@@ -1,7 +1,9 @@
 package io.kaiku.app.cli;
 
 import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigValueType;
 import io.kaiku.kernel.error.Spelling;
 import java.nio.file.Path;
 import java.util.List;
@@ -10,9 +12,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine;
 import picocli.CommandLine.IDefaultValueProvider;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -26,9 +31,11 @@ import picocli.CommandLine.ParameterException;
  */
 public final class Defaults implements IDefaultValueProvider {
   private static final String PREFIX = "KAIKU_";
+  private static final Pattern QUOTED = Pattern.compile("([\"']).*\\1", Pattern.DOTALL);
 
   private final Map<String, String> environment;
   private final Predicate<String> isReadElsewhere;
+  private final Set<String> quotedVariables = new TreeSet<>();
   private String path = "";
   private Config file = ConfigFactory.empty();
 
@@ -40,6 +47,13 @@ public final class Defaults implements IDefaultValueProvider {
   public Defaults(Map<String, String> environment, Predicate<String> isReadElsewhere) {
     this.environment = environment;
     this.isReadElsewhere = isReadElsewhere;
+  }
+
+  /** Makes a command line and its subcommands take their defaults from this provider. */
+  public void install(CommandLine commandLine) {
+    // Without toggling, picocli sets a flag to the opposite of its default, so that --json would
+    // turn off what KAIKU_JSON=true turns on.
+    commandLine.setDefaultValueProvider(this).setToggleBooleanFlags(true);
   }
 
   @Override
@@ -64,23 +78,71 @@ public final class Defaults implements IDefaultValueProvider {
     return PREFIX + name(option).replace('-', '_').toUpperCase(Locale.ROOT);
   }
 
+  /**
+   * Logs a warning for each variable whose value is enclosed in quotes. Call it after parsing,
+   * because the options decide the log format.
+   */
+  public void logWarnings() {
+    for (var variable : quotedVariables) {
+      LoggerFactory.getLogger(Defaults.class)
+          .warn(
+              "The quotes in {}={} are part of the value; remove them unless that is intended"
+                  + " (docker --env-file does not remove quotes)",
+              variable,
+              environment.get(variable));
+    }
+  }
+
+  /** Maps the usual spellings of a boolean to true or false, and returns other text unchanged. */
+  static String normalizeBoolean(String text) {
+    return switch (text.strip().toLowerCase(Locale.ROOT)) {
+      case "1", "true", "yes", "on" -> "true";
+      case "0", "false", "no", "off" -> "false";
+      default -> text;
+    };
+  }
+
   private List<String> values(OptionSpec option) {
     var value = environment.getOrDefault(variable(option), "").strip();
     if (!value.isEmpty()) {
-      return option.isMultiValue() ? List.of(value.split("[\\s,]+")) : List.of(value);
+      var values = parse(option, value);
+      if (Stream.concat(Stream.of(value), values.stream()).anyMatch(QUOTED.asMatchPredicate())) {
+        quotedVariables.add(variable(option));
+      }
+      return values;
     }
     refuseMisspelt(option);
     var options = file(option.command());
-    if (!options.hasPath(name(option))) {
+    var name = name(option);
+    if (!options.hasPath(name)) {
       return List.of();
     }
-    if (option.isMultiValue()) {
-      return options.getStringList(name(option));
+    var setting = options.getValue(name);
+    try {
+      boolean isList =
+          setting.valueType() == ConfigValueType.LIST
+              || setting.valueType() == ConfigValueType.OBJECT; // topic.0, topic.1, ...
+      return option.isMultiValue() && isList
+          ? options.getStringList(name)
+          : parse(option, options.getString(name));
+    } catch (ConfigException.WrongType e) {
+      throw new ParameterException(
+          option.command().commandLine(),
+          setting.origin().description()
+              + ": kaiku.options."
+              + name
+              + " must be "
+              + (option.isMultiValue() ? "a list of strings" : "a single value"),
+          e);
     }
-    return List.of(
-        option.type() == boolean.class // which HOCON also calls on, off, yes and no
-            ? String.valueOf(options.getBoolean(name(option)))
-            : options.getString(name(option)));
+  }
+
+  /** Parses text from the environment or the file. Commas or white space separate list items. */
+  private static List<String> parse(OptionSpec option, String text) {
+    if (option.isMultiValue()) {
+      return Stream.of(text.split("[\\s,]+")).filter(item -> !item.isEmpty()).toList();
+    }
+    return List.of(option.typeInfo().isBoolean() ? normalizeBoolean(text) : text);
   }
 
   /** A variable that no option reads, and that is nearly the one of this option. */
@@ -106,9 +168,7 @@ public final class Defaults implements IDefaultValueProvider {
             });
   }
 
-  /**
-   * Picocli asks for the default of a flag when it meets the flag, which may be before the file.
-   */
+  /** Returns the options in the file of {@code --config}, reading it when its path is new. */
   private Config file(CommandSpec command) {
     var option = command.findOption("--config");
     if (option != null) {

@@ -17,8 +17,11 @@ import picocli.CommandLine.UnmatchedArgumentException;
 public final class Errors {
   private final boolean json;
 
-  private Errors(boolean json) {
-    this.json = json;
+  private Errors(String[] arguments) {
+    this.json =
+        Arrays.asList(arguments).contains("--json")
+            || Boolean.parseBoolean(
+                Defaults.normalizeBoolean(System.getenv().getOrDefault("KAIKU_JSON", "")));
   }
 
   /** A command whose standard output carries bytes, so that errors go elsewhere, even as JSON. */
@@ -26,13 +29,15 @@ public final class Errors {
 
   /** Hears what goes wrong in any command of this command line. */
   public static void handle(CommandLine commandLine, String[] arguments) {
-    boolean json =
-        Arrays.asList(arguments).contains("--json")
-            || Boolean.parseBoolean(System.getenv("KAIKU_JSON"));
-    var errors = new Errors(json);
+    var errors = new Errors(arguments);
     commandLine
         .setParameterExceptionHandler((e, line) -> errors.wrongCommandLine(e))
         .setExecutionExceptionHandler((e, line, result) -> errors.failed(e, line));
+  }
+
+  /** Prints a failure that occurred before the arguments were parsed, and returns the exit code. */
+  public static int report(CommandException failure, CommandLine commandLine, String[] arguments) {
+    return new Errors(arguments).failed(failure, commandLine);
   }
 
   /** What has really gone wrong, without the wrappings of futures. */
@@ -85,7 +90,7 @@ public final class Errors {
 
   private void say(Problem problem, CommandLine line) {
     if (!json) {
-      System.err.println("kaiku: " + problem.text());
+      System.err.println("kaiku: " + Output.escapeControls(problem.text()));
       return;
     }
     var fields = Fields.event("error").put("exitCode", problem.exitCode());
@@ -95,7 +100,7 @@ public final class Errors {
     fields.put("message", problem.sentence());
     var output =
         line.getCommand() instanceof BytesOnStdout
-            ? new Output(new PrintStream(System.err, true, StandardCharsets.UTF_8), true)
+            ? new Output(new PrintStream(System.err, true, StandardCharsets.UTF_8), true, false)
             : Output.standard(true);
     output.event(fields, () -> "");
   }
@@ -142,7 +147,9 @@ public final class Errors {
 
     /** The sentence with the setting it hangs on. */
     String text() {
-      return setting.isEmpty() ? sentence : sentence + " (" + setting + ")";
+      // A name such as "start" or "maxBytes" is a method of the Java API, and no help here.
+      boolean isJavaName = setting.matches("[a-z][A-Za-z]*");
+      return setting.isEmpty() || isJavaName ? sentence : sentence + " (" + setting + ")";
     }
 
     private static int exitCode(KaikuException cause) {
@@ -176,6 +183,9 @@ public final class Errors {
         case "kaiku.node.members-file" -> "--members";
         case "kaiku.netty.websocket.certificate-file" -> "--certificate";
         case "kaiku.netty.websocket.key-file" -> "--certificate-key";
+        case "kaiku.dht.mode" -> "--dht";
+        case "kaiku.node.network" -> "--network";
+        case "key" -> "KEY";
         case "dataCentre" -> "--data-centre";
         case "ready" -> "--wait";
         case "protocols" -> "PROTOCOL";

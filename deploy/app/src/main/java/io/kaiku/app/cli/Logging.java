@@ -10,6 +10,7 @@ import ch.qos.logback.core.Context;
 import ch.qos.logback.core.encoder.Encoder;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -44,11 +45,12 @@ public final class Logging extends ContextAwareBase implements Configurator {
 
   /** Logs text, or JSON; only before the first logger is made. */
   static void format(String name) {
-    if (!name.equals("text") && !name.equals("json")) {
+    var format = name.toLowerCase(Locale.ROOT);
+    if (!format.equals("text") && !format.equals("json")) {
       throw new CommandException(
           ExitCode.USAGE, "there is no log format " + name + "; use --log-format text or json");
     }
-    json = name.equals("json");
+    json = format.equals("json");
   }
 
   /** Keeps the newest lines from now on. */

@@ -5,7 +5,10 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Locale;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Where a command says what it has to say: one JSON object a line, or text for people. Thread-safe.
@@ -13,10 +16,16 @@ import java.util.function.Supplier;
 public final class Output {
   private static final int BUFFER = 64 << 10;
 
+  /** Control characters other than tab and line ends, and bidirectional overrides and isolates. */
+  private static final Pattern CONTROLS =
+      Pattern.compile("(?!\\r\\n)[\\p{Cc}\\u202A-\\u202E\\u2066-\\u2069&&[^\\t\\n]]");
+
   private final PrintStream out;
   private final boolean json;
+  private final boolean terminal;
 
-  Output(PrintStream out, boolean json) {
+  Output(PrintStream out, boolean json, boolean terminal) {
+    this.terminal = terminal;
     this.out = out;
     this.json = json;
   }
@@ -24,7 +33,21 @@ public final class Output {
   /** The standard output. */
   static Output standard(boolean json) {
     var bytes = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), BUFFER);
-    return new Output(new PrintStream(bytes, false, StandardCharsets.UTF_8), json);
+    return new Output(
+        new PrintStream(bytes, false, StandardCharsets.UTF_8), json, Console.isTerminal());
+  }
+
+  /**
+   * Replaces the characters that a terminal would interpret with JSON escape sequences, so that
+   * text from a remote peer cannot move the cursor, change the title or hide output.
+   */
+  public static String escapeControls(String text) {
+    return CONTROLS
+        .matcher(text)
+        .replaceAll(
+            control ->
+                Matcher.quoteReplacement(
+                    String.format(Locale.ROOT, "\\u%04x", (int) control.group().charAt(0))));
   }
 
   public boolean isJson() {
@@ -40,7 +63,7 @@ public final class Output {
   public synchronized void event(Fields fields, Supplier<String> text) {
     var line = json ? fields.json() : text.get();
     if (!line.isEmpty()) {
-      out.println(line);
+      out.println(terminal ? escapeControls(line) : line);
       out.flush();
     }
   }
@@ -53,7 +76,7 @@ public final class Output {
     if (json) {
       event(fields, text);
     } else {
-      System.err.println("kaiku: " + text.get());
+      System.err.println("kaiku: " + escapeControls(text.get()));
     }
   }
 

@@ -6,17 +6,18 @@ import io.kaiku.app.cli.Errors;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.app.peer.LivePeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.flow.Blocking;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.Topic;
-import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileDescriptor;
@@ -37,6 +38,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -57,8 +59,9 @@ public final class PubCommand implements Callable<Integer> {
   @Parameters(
       index = "1..*",
       paramLabel = "EVENT",
+      converter = AsTyped.class,
       description = "The events, one a line (default: the lines of stdin).")
-  private List<String> events = new ArrayList<>();
+  private List<Bytes> events = new ArrayList<>();
 
   @Option(
       names = "--wait",
@@ -133,17 +136,11 @@ public final class PubCommand implements Callable<Integer> {
 
   /** Returns when all lines are published, or when an event has found nobody. */
   private void publishAll(Topic to) throws IOException {
-    var lines =
-        new BufferedInputStream(
-            events.isEmpty()
-                ? new FileInputStream(FileDescriptor.in)
-                : new ByteArrayInputStream(
-                    String.join("\n", events).getBytes(StandardCharsets.UTF_8)),
-            64 << 10);
-    for (var line = line(lines); line != null && !unheard; line = line(lines)) {
+    var lines = TextReader.ofPayloads(input(), MAX_LINE);
+    for (var line = lines.nextLine(); line != null && !unheard; line = lines.nextLine()) {
       places.acquireUninterruptibly();
       var unused =
-          to.publish(line)
+          to.publish(line.bytes())
               .whenComplete(
                   (handed, failure) -> {
                     answered(handed, failure);
@@ -153,26 +150,29 @@ public final class PubCommand implements Callable<Integer> {
     places.acquireUninterruptibly(AT_A_TIME);
   }
 
-  /**
-   * The bytes up to the next line feed, without it and a carriage return before it; null at the
-   * end.
-   */
-  private static @Nullable Bytes line(InputStream in) throws IOException {
-    var line = new ByteArrayOutputStream();
-    int next = in.read();
-    if (next < 0) {
-      return null;
+  /** Returns stdin, or the arguments as lines. */
+  private InputStream input() {
+    if (events.isEmpty()) {
+      return new FileInputStream(FileDescriptor.in);
     }
-    for (; next >= 0 && next != '\n'; next = in.read()) {
-      if (line.size() == MAX_LINE) {
-        throw new IOException(
-            "a line of more than " + MAX_LINE + " bytes is no event; split the input into lines");
+    var lines = new ByteArrayOutputStream();
+    // The reader removes one byte order mark, so this one keeps the first argument intact.
+    lines.writeBytes("\uFEFF".getBytes(StandardCharsets.UTF_8));
+    for (int i = 0; i < events.size(); i++) {
+      if (i > 0) {
+        lines.write('\n');
       }
-      line.write(next);
+      lines.writeBytes(events.get(i).toArray());
     }
-    var bytes = Bytes.wrap(line.toByteArray());
-    int size = bytes.size();
-    return size > 0 && bytes.at(size - 1) == '\r' ? bytes.slice(0, size - 1) : bytes;
+    return new ByteArrayInputStream(lines.toByteArray());
+  }
+
+  /** Converts an argument to its bytes, which need not be UTF-8. */
+  static final class AsTyped implements ITypeConverter<Bytes> {
+    @Override
+    public Bytes convert(String argument) {
+      return ProcessInput.bytes(argument);
+    }
   }
 
   private synchronized void answered(@Nullable Handed handed, @Nullable Throwable failure) {

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.Errors;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.streams.Peer;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
@@ -45,9 +46,8 @@ final class Reload implements Supplier<SortedMap<String, Boolean>> {
   @Override
   public synchronized SortedMap<String, Boolean> get() {
     var again = isRelay ? new RelayCommand() : new NodeCommand();
-    var line =
-        new CommandLine(again)
-            .setDefaultValueProvider(new Defaults(System.getenv(), variable -> true));
+    var line = new CommandLine(again).setExpandAtFiles(false);
+    new Defaults(ProcessInput.environment(), variable -> true).install(line);
     line.parseArgs(arguments.toArray(String[]::new));
     var changed = new TreeMap<>(peer.reload());
     changed.keySet().removeIf(key -> key.startsWith(OPTIONS));
@@ -75,6 +75,11 @@ final class Reload implements Supplier<SortedMap<String, Boolean>> {
           }
         });
     return all.entrySet().stream().map(one -> one.getKey() + " = " + one.getValue()).toList();
+  }
+
+  /** Returns whether any seed is configured, including by the latest reload. */
+  synchronized boolean hasSeeds() {
+    return holding.get("seed") instanceof List<?> seeds && !seeds.isEmpty();
   }
 
   private boolean take(String option, NodeCommand again) {

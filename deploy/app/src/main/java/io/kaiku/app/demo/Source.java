@@ -1,12 +1,9 @@
 package io.kaiku.app.demo;
 
-import java.io.BufferedReader;
+import io.kaiku.kernel.text.TextReader;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -24,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Source {
   private static final int AHEAD = 256;
+  private static final int MAX_LINE_BYTES = 4 << 20;
   private static final String[] ITEMS = {
     "espresso", "teapot", "notebook", "lamp", "bicycle bell", "umbrella", "chess set", "kettle"
   };
@@ -34,21 +32,37 @@ final class Source {
   private volatile @Nullable IOException failure;
   private boolean over;
 
-  private Source(Stream<String> input) {
+  private Source(Input input) {
     Thread.ofPlatform().daemon().name("demo-input").start(() -> read(input));
   }
 
   /** Opens {@code -} as the standard input, and null as the bundled orders. */
   static Source open(@Nullable String input) throws IOException {
     if (input == null) {
-      return new Source(orders());
+      return new Source(
+          sink -> {
+            for (var orders = orders().iterator(); orders.hasNext(); ) {
+              sink.put(Optional.of(orders.next()));
+            }
+          });
     }
     var in =
         input.equals("-")
             ? new FileInputStream(FileDescriptor.in)
             : Files.newInputStream(Path.of(input));
     return new Source(
-        new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).lines());
+        sink -> {
+          try (var lines = TextReader.ofPayloads(in, MAX_LINE_BYTES)) {
+            for (var line = lines.nextLine(); line != null; line = lines.nextLine()) {
+              sink.put(Optional.of(line.bytes().utf8()));
+            }
+          }
+        });
+  }
+
+  /** Produces the events, blocking while the queue is full. */
+  private interface Input {
+    void copyTo(BlockingQueue<Optional<String>> sink) throws IOException, InterruptedException;
   }
 
   /** One JSON object each, the same in every demo. */
@@ -93,14 +107,12 @@ final class Source {
     return over;
   }
 
-  private void read(Stream<String> input) {
+  private void read(Input input) {
     try {
       try {
-        for (var next = input.iterator(); next.hasNext(); ) {
-          events.put(Optional.of(next.next()));
-        }
-      } catch (UncheckedIOException e) {
-        failure = e.getCause();
+        input.copyTo(events);
+      } catch (IOException e) {
+        failure = e;
       }
       events.put(Optional.empty());
     } catch (InterruptedException e) {

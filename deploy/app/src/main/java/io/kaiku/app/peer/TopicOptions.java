@@ -4,6 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
+import java.util.Locale;
 import picocli.CommandLine.Option;
 
 /** The options of commands that take part in topics. */
@@ -27,7 +28,7 @@ public final class TopicOptions {
   }
 
   private TopicRules rules() {
-    return switch (policy) {
+    return switch (policy.toLowerCase(Locale.ROOT)) {
       case "sign" -> TopicRules.signed();
       case "nosign" -> TopicRules.unsigned();
       case "hop-by-hop" -> TopicRules.hopByHop();

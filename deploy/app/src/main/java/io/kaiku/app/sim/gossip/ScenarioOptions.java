@@ -6,12 +6,14 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ConfigFile;
 import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Fit;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -141,7 +143,7 @@ public final class ScenarioOptions {
         name + " is no file, and none of dht, " + NAMES);
     Config said =
         ConfigFactory.parseString(changes)
-            .withFallback(ours ? builtIn(name) : ConfigFactory.parseFile(Path.of(name).toFile()));
+            .withFallback(ours ? builtIn(name) : fromFile(Path.of(name)));
     Config defaults =
         builtIn("steady")
             .withFallback(
@@ -159,6 +161,15 @@ public final class ScenarioOptions {
       }
     }
     return all;
+  }
+
+  private static Config fromFile(Path file) {
+    try {
+      return ConfigFile.parse(file);
+    } catch (IOException e) {
+      throw new IllegalArgumentException(
+          "the file " + file + " cannot be used: " + TextReader.describe(e), e);
+    }
   }
 
   private static Config builtIn(String name) {

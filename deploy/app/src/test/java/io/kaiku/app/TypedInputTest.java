@@ -1,0 +1,63 @@
+package io.kaiku.app;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.app.testing.KaikuProcess;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Input that passes through a real shell, locale and standard input. */
+@Tag("system")
+class TypedInputTest {
+  private static final String PUBLISH =
+      """
+      export LC_ALL=C KAIKU_LOG_FORMAT=JSON KAIKU_DATA_CENTRE="$(printf '"Z\\303\\274rich"')"
+      echo 'my private notes' > notes
+      exec "$1" -XX:TieredStopAtLevel=1 -cp "$2" io.kaiku.app.Main pub t --seed "$3" \
+        @notes "$(printf 'Z\\303\\274rich')" "$(printf 'Z\\374rich')"
+      """;
+
+  @TempDir private Path directory;
+
+  @Test
+  void eventsArriveAsTyped() throws Exception {
+    try (var sub =
+        KaikuProcess.start(
+            "sub", "t", "--json", "--count", "5", "--listen", KaikuProcess.LOOPBACK)) {
+      var log = directory.resolve("log");
+      var java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+      var classPath = System.getProperty("java.class.path");
+      var pub =
+          new ProcessBuilder("sh", "-c", PUBLISH, "sh", java, classPath, sub.address())
+              .directory(directory.toFile())
+              .redirectErrorStream(true)
+              .redirectOutput(log.toFile())
+              .start();
+      try {
+        assertThat(pub.waitFor(120, TimeUnit.SECONDS)).isTrue();
+        assertThat(pub.exitValue()).as(Files.readString(log, UTF_8)).isZero();
+      } finally {
+        pub.destroyForcibly();
+      }
+      var piped =
+          KaikuProcess.runWith("\uFEFF{\"id\":1}\r\n# c\r\n", "pub", "t", "--seed", sub.address());
+
+      assertThat(piped.exitCode()).isZero();
+      assertThat(sub.events().stream().filter(KaikuProcess.is("message")))
+          .extracting(message -> message.path("data").asText())
+          .containsExactlyInAnyOrder("@notes", "Zürich", "WvxyaWNo", "{\"id\":1}", "# c");
+      assertThat(Files.readAllLines(log, UTF_8))
+          .filteredOn(line -> line.contains("KAIKU_DATA_CENTRE"))
+          .singleElement()
+          .satisfies(
+              line ->
+                  assertThat(KaikuProcess.json(line).path("message").asText())
+                      .startsWith("The quotes in KAIKU_DATA_CENTRE=\"Zürich\" are part of"));
+    }
+  }
+}
