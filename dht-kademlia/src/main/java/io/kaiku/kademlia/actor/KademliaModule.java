@@ -341,7 +341,7 @@ public final class KademliaModule
     public Frames answer(Message question) {
       return question.type() == Message.Type.ADD_PROVIDER
           ? Frames.NONE
-          : Frames.one(Message.MAX_BYTES);
+          : Frames.one(Message.MAX_RESPONSE_BYTES);
     }
 
     @Override
@@ -359,7 +359,7 @@ public final class KademliaModule
 
     @Override
     public Message readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
-      return frames.isEmpty() ? Message.NONE : Message.decode(frames.getFirst());
+      return frames.isEmpty() ? Message.NONE : Message.decodeResponse(frames.getFirst());
     }
   }
 }

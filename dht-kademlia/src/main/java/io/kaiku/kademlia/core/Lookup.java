@@ -352,7 +352,9 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
         }
       }
     }
-    if (goal.question.type() == Message.Type.GET_VALUE && answer.value() != null) {
+    if (goal.question.type() == Message.Type.GET_VALUE
+        && answer.value() != null
+        && answer.key().equals(goal.question.key())) {
       from.value = answer.value();
       found(answer.value(), out);
     }

@@ -10,6 +10,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.proto.ProtoLimits;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -42,8 +43,14 @@ public record Message(
   public static final Message NONE =
       new Message(Type.PING, Bytes.EMPTY, null, List.of(), List.of());
 
-  /** The longest message that we read. */
+  /** The longest request that we read. */
   public static final int MAX_BYTES = 64 << 10;
+
+  /**
+   * How much of a response we read. go-libp2p sends up to 4 MiB: first 20 closer peers of up to 8
+   * KiB each, then every provider that fits.
+   */
+  public static final int MAX_RESPONSE_BYTES = 256 << 10;
 
   /** The longest message that we send, for rust-libp2p reads no more. */
   static final int MAX_SENT_BYTES = (16 << 10) - 16;
@@ -55,8 +62,17 @@ public record Message(
   public static final int MAX_VALUE_BYTES = 8 << 10;
 
   private static final List<Type> TYPES = List.of(Type.values());
+
+  /** How many providers, and how many closer peers, are kept from a message. */
   private static final int MAX_PEERS = 256;
+
+  /** How many addresses are kept for each peer of a message. */
   private static final int MAX_ADDRESSES = 64;
+
+  /**
+   * Bounds the objects that parsing creates. The shortest useful field, an address, is 10 bytes.
+   */
+  private static final int MAX_FIELDS = MAX_RESPONSE_BYTES / 8;
 
   /** Addresses of one peer that are passed on. */
   private static final int SENT_ADDRESSES = 8;
@@ -64,14 +80,15 @@ public record Message(
   private static final ProtoLimits PEER =
       ProtoLimits.message("Peer")
           .maxBytes(MAX_BYTES)
-          .bytes(1, 128)
-          .repeatedBytes(2, MAX_ADDRESSES, 2 * Multiaddr.MAX_SIZE)
+          .bytes(1, MAX_BYTES)
+          .repeatedBytes(2, MAX_FIELDS, MAX_BYTES)
           .scalar(3)
           .build();
 
   private static final ProtoLimits LIMITS =
       ProtoLimits.message("Message")
-          .maxBytes(MAX_BYTES)
+          .maxBytes(MAX_RESPONSE_BYTES)
+          .maxFields(MAX_FIELDS)
           .scalar(1)
           .bytes(2, MAX_KEY_BYTES)
           .nested(
@@ -82,8 +99,8 @@ public record Message(
                   .bytes(2, MAX_BYTES)
                   .bytes(5, 64)
                   .build())
-          .repeated(8, MAX_PEERS, PEER)
-          .repeated(9, MAX_PEERS, PEER)
+          .repeated(8, MAX_FIELDS, PEER)
+          .repeated(9, MAX_FIELDS, PEER)
           .scalar(10)
           .build();
 
@@ -174,21 +191,41 @@ public record Message(
     return question;
   }
 
-  /** Decodes a message; peers and addresses in it that make no sense are left out. */
+  /** Decodes a response, which may have been truncated to {@link #MAX_RESPONSE_BYTES}. */
+  public static Message decodeResponse(Bytes bytes) throws MalformedException {
+    return decode(bytes.size() == MAX_RESPONSE_BYTES ? completeFields(bytes) : bytes);
+  }
+
+  /** Returns the message without the field that the truncation has cut. */
+  private static Bytes completeFields(Bytes truncated) {
+    var in = ProtoBytes.toByteString(truncated).newCodedInput();
+    int end = 0;
+    try {
+      while (!in.isAtEnd() && in.skipField(in.readTag())) {
+        end = in.getTotalBytesRead();
+      }
+    } catch (IOException e) {
+      // The field that begins at `end` is incomplete.
+    }
+    return truncated.slice(0, end);
+  }
+
+  /** Decodes a message. Invalid peers and addresses, and those beyond the limits, are skipped. */
   public static Message decode(Bytes bytes) throws MalformedException {
     var message = LIMITS.parse(bytes, DhtMessage.parser());
     int type = message.getType();
     if (type < 0 || type >= TYPES.size()) {
       throw new MalformedException("no message of the DHT has the type " + type);
     }
-    var key = ProtoBytes.fromByteString(message.getKey()).compact();
+    // rust-libp2p sends the key of a GET_VALUE response in the record only.
+    var key = message.getKey().isEmpty() ? message.getRecord().getKey() : message.getKey();
     var value = message.getRecord().getValue();
-    if (message.hasRecord() && !message.getRecord().getKey().equals(message.getKey())) {
+    if (message.hasRecord() && !message.getRecord().getKey().equals(key)) {
       throw new MalformedException("the record is of another key");
     }
     return new Message(
         TYPES.get(type),
-        key,
+        ProtoBytes.fromByteString(key),
         message.hasRecord() ? ProtoBytes.fromByteString(value).compact() : null,
         contacts(message.getProviderPeersList()),
         contacts(message.getCloserPeersList()));
@@ -196,7 +233,7 @@ public record Message(
 
   private static List<Contact> contacts(List<DhtPeer> peers) {
     var contacts = new ArrayList<Contact>();
-    for (var peer : peers) {
+    for (var peer : peers.subList(0, Math.min(peers.size(), MAX_PEERS))) {
       try {
         var id = PeerId.fromBytes(ProtoBytes.fromByteString(peer.getId()).compact());
         contacts.add(new Contact(id, addresses(id, peer.getAddrsList())));
@@ -209,7 +246,7 @@ public record Message(
 
   private static List<Multiaddr> addresses(PeerId peer, List<ByteString> encoded) {
     var addresses = new LinkedHashSet<Multiaddr>();
-    for (var bytes : encoded) {
+    for (var bytes : encoded.subList(0, Math.min(encoded.size(), MAX_ADDRESSES))) {
       try {
         var address = Multiaddr.fromBytes(ProtoBytes.fromByteString(bytes).compact());
         if (address.peerId().filter(other -> !other.equals(peer)).isEmpty()) {
