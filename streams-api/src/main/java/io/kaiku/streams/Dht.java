@@ -187,10 +187,12 @@ public final class Dht {
   }
 
   /**
-   * Says that we have what a key names, now and as long as this peer lives.
+   * Says that we have what a key names, now and as long as this peer lives. While this peer has no
+   * address that the DHT accepts, go-libp2p and js-libp2p servers drop the record; it is announced
+   * again as soon as there is one.
    *
    * @param key such as {@link #keyOf} makes
-   * @return how many peers were told
+   * @return how many servers received the record, without those that dropped it
    */
   public CompletionStage<Integer> provide(Bytes key) {
     var told = new CompletableFuture<Integer>();

@@ -91,7 +91,9 @@ public final class Kademlia
     /** Look for peers that the table lacks. */
     REFRESH,
     /** See whether those of the table that were silent for long are still there. */
-    PROBE
+    PROBE,
+    /** Announce the next batch of the keys that were provided without an address. */
+    ANNOUNCE
   }
 
   /** How often the table is refreshed once it is filled, in milliseconds. */
@@ -107,6 +109,11 @@ public final class Kademlia
 
   /** How often we say again what we provide, in milliseconds. */
   static final long REPROVIDE_MS = 22L * 3_600_000;
+
+  /** Keys that were provided without an address are announced with so many lookups per second. */
+  private static final int ANNOUNCE_BATCH = 8;
+
+  private static final long ANNOUNCE_MS = 1_000;
 
   private static final Key ZERO = Key.at(Bytes.wrap(new byte[32]));
 
@@ -126,6 +133,11 @@ public final class Kademlia
 
   /** What we provide. */
   private final Map<Key, Provided> provided = new TreeMap<>();
+
+  /** The provided keys whose last announcement had no address, which most servers ignore. */
+  private final TreeMap<Key, Bytes> addressless = new TreeMap<>();
+
+  private boolean isAnnounceScheduled;
 
   /**
    * Up to where in the key space we have said again what we provide, as a share of it, and when.
@@ -243,6 +255,7 @@ public final class Kademlia
       case In.Fired<Command, Message, Timer>(Timer timer) -> {
         switch (timer) {
           case REFRESH -> refresh(nowMs, out);
+          case ANNOUNCE -> announceAddressless(nowMs, out);
           case PROBE -> {
             table.silentFor(SILENT_MS, nowMs).forEach(contact -> probe(contact, out));
             records.expire(nowMs);
@@ -257,6 +270,10 @@ public final class Kademlia
       begun = true;
       out.after(jitter(refreshMs), Timer.REFRESH);
       out.after(jitter(FIRST_REFRESH_MS), Timer.PROBE);
+    }
+    if (!isAnnounceScheduled && canAnnounce()) {
+      isAnnounceScheduled = true;
+      out.after(ANNOUNCE_MS, Timer.ANNOUNCE);
     }
     records.changes().forEach(out::emit);
   }
@@ -277,7 +294,10 @@ public final class Kademlia
         }
       }
       case Command.Provide(var what, var told) -> provide(what, told, nowMs, out);
-      case Command.Withdraw(var what) -> provided.remove(Key.of(what));
+      case Command.Withdraw(var what) -> {
+        provided.remove(Key.of(what));
+        addressless.remove(Key.of(what));
+      }
       case Command.Own now -> {
         if (!now.contact.equals(own.contact)) {
           own = now;
@@ -312,7 +332,7 @@ public final class Kademlia
 
   private void provide(
       Bytes what, Predicate<Lookup.Event> told, long nowMs, Outbox<Message, Timer, Event> out) {
-    seek(Lookup.Goal.tell(provided(what, nowMs)), told, out);
+    seek(Lookup.Goal.announce(provided(what, nowMs)), told, out);
   }
 
   private Message provided(Bytes what, long nowMs) {
@@ -320,8 +340,31 @@ public final class Kademlia
     if (what.equals(Validators.recordKey(self))) {
       return Message.put(what, own.record);
     }
+    if (own.contact.addresses().isEmpty()) {
+      addressless.put(Key.of(what), what);
+    } else {
+      addressless.remove(Key.of(what));
+    }
     records.provide(what, own.contact, nowMs);
     return Message.provide(what, own.contact);
+  }
+
+  private boolean canAnnounce() {
+    return !addressless.isEmpty() && !own.contact.addresses().isEmpty() && table.size() > 0;
+  }
+
+  /** Announces keys that were provided without an address, with one lookup for each region. */
+  private void announceAddressless(long nowMs, Outbox<Message, Timer, Event> out) {
+    isAnnounceScheduled = false;
+    int bits = regionBits();
+    for (int i = 0; i < ANNOUNCE_BATCH && canAnnounce(); i++) {
+      Key first = addressless.firstKey();
+      var messages = new ArrayList<Message>();
+      while (!addressless.isEmpty() && first.commonPrefixLength(addressless.firstKey()) >= bits) {
+        messages.add(provided(addressless.pollFirstEntry().getValue(), nowMs));
+      }
+      seek(Lookup.Goal.tell(messages), Kademlia::ignore, out);
+    }
   }
 
   /**

@@ -69,10 +69,18 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
       return new Goal(Message.ask(Message.Type.FIND_NODE, middle), 0, messages);
     }
 
-    /** Who takes a value says it back; nobody says that he knows a provider now. */
-    private boolean isTakenBy(Message answer) {
-      var type = then.getFirst().type();
-      return type == Message.Type.ADD_PROVIDER || type == answer.type();
+    /**
+     * Announces a provider. go-libp2p and js-libp2p silently drop a provider without addresses, so
+     * such a record is read back to learn which servers have stored it.
+     */
+    static Goal announce(Message record) {
+      return isAddressless(record)
+          ? tell(List.of(record, Message.ask(Message.Type.GET_PROVIDERS, record.key())))
+          : tell(record);
+    }
+
+    private static boolean isAddressless(Message record) {
+      return record.providers().stream().anyMatch(provider -> provider.addresses().isEmpty());
     }
   }
 
@@ -281,7 +289,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
       case In.Answered<Begin, Message, Long>(long question, var answer) -> {
         var candidate = asked.remove(question);
         if (telling.remove(question) != null) {
-          took += goal.isTakenBy(answer) ? 1 : 0;
+          took += confirmsStorage(goal.then.get(told - 1), answer) ? 1 : 0;
           tell(out);
         } else if (searching && candidate != null) {
           if (answer.type() == goal.question.type()) {
@@ -309,6 +317,16 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
       }
       default -> throw in.unexpected();
     }
+  }
+
+  /** Returns whether a response shows that the server has stored the record of the goal. */
+  private boolean confirmsStorage(Message request, Message response) {
+    return switch (request.type()) {
+      case ADD_PROVIDER -> !Goal.isAddressless(request); // the protocol has no acknowledgement
+      case GET_PROVIDERS ->
+          response.providers().stream().anyMatch(provider -> provider.peer().equals(self));
+      default -> request.type() == response.type();
+    };
   }
 
   private void begin(Outbox<Message, Long, Event> out) {
