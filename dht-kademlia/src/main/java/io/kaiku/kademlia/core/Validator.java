@@ -5,7 +5,8 @@ import io.kaiku.kernel.bytes.MalformedException;
 
 /**
  * What is right in one namespace of keys (specs kad-dht/README.md, "Entry validation"). Both
- * methods must always say the same of the same bytes, and neither may block.
+ * methods must always say the same of the same bytes, and neither may block. If one throws an
+ * unchecked exception, the value is rejected.
  */
 public interface Validator {
   /**

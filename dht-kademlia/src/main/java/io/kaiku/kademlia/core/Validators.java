@@ -8,6 +8,8 @@ import io.kaiku.kernel.record.SignedRecord;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The namespaces in which values are stored: a key is {@code /namespace/…}. There are always {@code
@@ -93,26 +95,53 @@ public final class Validators {
       throw new MalformedException(
           "a value has at most " + Message.MAX_VALUE_BYTES + " bytes, not " + value.size());
     }
-    of(key).check(key, value);
+    Validator validator = of(key);
+    guarded(
+        key,
+        () -> {
+          validator.check(key, value);
+          return true;
+        });
   }
 
   /** Whether of two valid values this one counts. */
   public boolean prefers(Bytes key, Bytes candidate, Bytes known) {
     try {
       return isBetter(key, candidate, known);
-    } catch (MalformedException noSuchNamespace) {
+    } catch (MalformedException notComparable) {
       return false;
     }
   }
 
   /** Whether a valid value takes the place of another one of its key. */
   boolean isBetter(Bytes key, Bytes candidate, Bytes known) throws MalformedException {
-    return !candidate.equals(known) && of(key).isBetter(key, candidate, known);
+    Validator validator = of(key);
+    return !candidate.equals(known)
+        && guarded(key, () -> validator.isBetter(key, candidate, known));
+  }
+
+  /**
+   * Calls a validator. It may be application code and its input comes from remote peers, so an
+   * exception rejects the value instead of crashing the DHT.
+   */
+  private static <T> T guarded(Bytes key, Callable<T> validation) throws MalformedException {
+    try {
+      return validation.call();
+    } catch (MalformedException rejected) {
+      throw rejected;
+    } catch (Exception | AssertionError | LinkageError | StackOverflowError e) {
+      throw new MalformedException("the validator of /" + namespaceOf(key) + "/ threw " + e, e);
+    }
+  }
+
+  /** Returns the namespace of a key, or null if the key is not of the form /namespace/name. */
+  private static @Nullable String namespaceOf(Bytes key) {
+    var parts = key.utf8().split("/", 3);
+    return parts.length == 3 && parts[0].isEmpty() ? parts[1] : null;
   }
 
   private Validator of(Bytes key) throws MalformedException {
-    var parts = key.utf8().split("/", 3);
-    var validator = parts.length == 3 && parts[0].isEmpty() ? byNamespace.get(parts[1]) : null;
+    var validator = byNamespace.get(namespaceOf(key));
     if (validator == null) {
       throw new MalformedException(
           "values are stored under keys such as /pk/…, in one of the namespaces "
