@@ -304,6 +304,7 @@ public final class Dht {
           answered[0] = true; // if only by ourselves
           listener.accept(event);
         }
+        case Lookup.Event.Aborted(Throwable cause) -> result.completeExceptionally(cause);
         default -> listener.accept(event);
       }
       if (event instanceof Lookup.Event.Ended ended) {

@@ -252,7 +252,7 @@ public final class KademliaModule
         };
     var child =
         life.children()
-            .child(
+            .task(
                 "lookup-" + lookups.incrementAndGet(),
                 () ->
                     MachineActor.child(
@@ -268,12 +268,16 @@ public final class KademliaModule
                                 peers,
                                 peer -> context.swarm().peer(peer).isPresent()),
                         life.shared(),
-                        goesOn));
+                        goesOn),
+                cause -> {
+                  var unused = told.test(new Lookup.Event.Aborted(cause));
+                });
     child.ifPresentOrElse(
         lookup -> lookup.tell(new Lookup.Begin()),
         () -> {
           context.tools().counters().count("dht.too_many_lookups");
-          var unused = told.test(new Lookup.Event.Ended(List.of(), 0));
+          var cause = new IllegalStateException("too many lookups are running");
+          var unused = told.test(new Lookup.Event.Aborted(cause));
         });
   }
 

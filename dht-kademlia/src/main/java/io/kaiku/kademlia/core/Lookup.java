@@ -118,6 +118,9 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
         nearest = List.copyOf(nearest);
       }
     }
+
+    /** Reported by the runtime in place of {@link Ended}: the lookup crashed, or never started. */
+    record Aborted(Throwable cause) implements Event {}
   }
 
   /**

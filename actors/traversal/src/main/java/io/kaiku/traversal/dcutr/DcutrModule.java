@@ -336,14 +336,15 @@ public final class DcutrModule implements ProtocolModule<Command> {
       PeerId peer = begin.plan().peer();
       List<PendingDial> dials = new ArrayList<>();
       children
-          .child(
+          .task(
               "upgrade-" + peer,
               () ->
                   MachineActor.child(
                       Punch.Command.class,
                       context,
                       () -> new Punch(begin.plan()),
-                      event -> perform(event, begin.theirs(), dials)))
+                      event -> perform(event, begin.theirs(), dials)),
+              cause -> dials.forEach(PendingDial::cancel))
           .ifPresent(
               child -> {
                 punches.put(begin.ours(), new Child(peer, child, new AtomicInteger()));
