@@ -1,5 +1,8 @@
 package io.kaiku.reach.relay;
 
+import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.IpPrefix;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -7,7 +10,7 @@ import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.reach.relay.RelayMessage.Refused;
 import io.kaiku.reach.relay.RelayMessage.Status;
-import java.net.InetAddress;
+import java.net.Inet6Address;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +28,7 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
    * What a relay grants.
    *
    * @param reservations altogether
-   * @param perAddress reservations of peers at one IP address
+   * @param perAddress reservations of peers at one IP address, or in one public IPv6 /48
    * @param circuits that one peer may be part of
    * @param ttlSeconds after which a reservation has to be renewed
    * @param limit of each circuit
@@ -50,7 +53,7 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
 
   private final PeerId self;
   private final Grants grants;
-  private final Map<PeerId, Optional<InetAddress>> connected = new LinkedHashMap<>();
+  private final Map<PeerId, Optional<IpPrefix>> connected = new LinkedHashMap<>();
 
   /** When they end. */
   private final Map<PeerId, Long> reservations = new LinkedHashMap<>();
@@ -76,7 +79,7 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
       In<Void, RelayMessage, Void> in, long nowMs, Outbox<RelayMessage, Void, Void> out) {
     switch (in) {
       case In.PeerUp<Void, RelayMessage, Void>(PeerId peer, var link) ->
-          connected.put(peer, link.address().ip());
+          connected.put(peer, prefixOf(link.address()));
       case In.PeerDown<Void, RelayMessage, Void>(PeerId peer) -> {
         connected.remove(peer);
         reservations.remove(peer);
@@ -133,13 +136,24 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
 
   /** Whether too many peers at its address have a reservation. */
   private boolean isCrowded(PeerId peer) {
-    Optional<InetAddress> ip = addressOf(peer);
+    Optional<IpPrefix> ip = addressOf(peer);
     return ip.isPresent()
         && reservations.keySet().stream().filter(other -> addressOf(other).equals(ip)).count()
             >= grants.perAddress();
   }
 
-  private Optional<InetAddress> addressOf(PeerId peer) {
+  /** Returns the addresses that count as one: a single owner can use all of a public IPv6 /48. */
+  private static Optional<IpPrefix> prefixOf(Multiaddr address) {
+    return address
+        .ip()
+        .map(
+            ip ->
+                ip instanceof Inet6Address && address.scope() == AddressScope.PUBLIC
+                    ? IpPrefix.siteOf(ip)
+                    : IpPrefix.of(ip, Byte.SIZE * ip.getAddress().length));
+  }
+
+  private Optional<IpPrefix> addressOf(PeerId peer) {
     return connected.getOrDefault(peer, Optional.empty());
   }
 
