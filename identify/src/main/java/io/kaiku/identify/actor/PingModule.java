@@ -3,6 +3,7 @@ package io.kaiku.identify.actor;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.PeerQuota;
@@ -11,6 +12,7 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Swarm;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -74,7 +76,8 @@ public final class PingModule implements ProtocolModule<Void> {
   }
 
   /**
-   * Pings a peer, which is dialed if it is not connected.
+   * Pings a peer, which is dialed if it is not connected. A limited relay connection is used while
+   * there is no better one.
    *
    * @param peer started with this module
    * @param interval from the end of one ping to the beginning of the next
@@ -137,6 +140,10 @@ public final class PingModule implements ProtocolModule<Void> {
         if (peer.protocol(this).isClosed()) {
           throw new InterruptedException();
         }
+        if (open != null && isSuperseded(open.substream.connection(), peer.swarm())) {
+          open.close(peer.tools().alarms(), settings.deadlineMs());
+          open = null;
+        }
         Result result = null;
         while (result == null) {
           boolean fresh = open == null;
@@ -160,6 +167,14 @@ public final class PingModule implements ProtocolModule<Void> {
     }
   }
 
+  /** Returns whether a connection is limited and the peer now has one that is not. */
+  private static boolean isSuperseded(Connection connection, Swarm swarm) {
+    return connection.limited()
+        && swarm.peer(connection.remotePeer()).stream()
+            .flatMap(state -> state.connections().stream())
+            .anyMatch(other -> !other.limited());
+  }
+
   private static boolean isDoneWithin(Duration time, CompletableFuture<?> stage)
       throws InterruptedException {
     try {
@@ -174,7 +189,16 @@ public final class PingModule implements ProtocolModule<Void> {
 
   private static Pings open(PeerHandle peer, PeerId remote)
       throws InterruptedException, FailedException {
-    var opening = peer.swarm().open(remote, List.of(PROTOCOL)).toCompletableFuture();
+    Swarm swarm = peer.swarm();
+    var opening =
+        swarm
+            .dial(remote)
+            .thenCompose(
+                connection ->
+                    connection.limited()
+                        ? swarm.openConnected(remote, List.of(PROTOCOL))
+                        : swarm.open(remote, List.of(PROTOCOL)))
+            .toCompletableFuture();
     try {
       return new Pings(opening.get());
     } catch (ExecutionException failed) {

@@ -1,0 +1,35 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.testing.Await;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+
+class RelayedPingTest {
+  @Test
+  void aPeerBehindALimitedRelayAnswersPings() {
+    try (Peer relay = Peer.builder().listen("127.0.0.1:0").relay(true).startBlocking();
+        Peer bob = notListening().relays(relay.addresses().getFirst().toString()).startBlocking();
+        Peer alice = notListening().startBlocking()) {
+      Await.until("bob has a reservation", () -> !bob.addresses().isEmpty());
+      Await.done(alice.connect(bob.addresses().getFirst()));
+      List<PingResult> results = new CopyOnWriteArrayList<>();
+
+      Await.done(alice.ping(bob.id(), 3, Duration.ZERO, results::add));
+
+      assertThat(results).hasSize(3).hasOnlyElementsOfType(PingResult.Pong.class);
+      assertThat(Await.done(alice.peers()))
+          .filteredOn(peer -> peer.id().equals(bob.id()))
+          .flatExtracting(RemotePeer::connections)
+          .isNotEmpty()
+          .allMatch(RemotePeer.Link::limited);
+    }
+  }
+
+  private static PeerBuilder notListening() {
+    return Peer.builder().config("kaiku.node.listen = []");
+  }
+}
