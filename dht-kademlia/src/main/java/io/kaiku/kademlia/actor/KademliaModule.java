@@ -349,6 +349,11 @@ public final class KademliaModule
     }
 
     @Override
+    public boolean truncatesResponses() {
+      return true;
+    }
+
+    @Override
     public List<Bytes> encode(Message message) {
       return message.equals(Message.NONE) ? List.of() : List.of(message.encoded(Instant.now()));
     }

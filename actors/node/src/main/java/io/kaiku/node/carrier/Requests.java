@@ -63,6 +63,14 @@ public final class Requests<M> implements Carrier<M> {
      */
     Frames answer(M question);
 
+    /**
+     * Whether a response that is longer than {@link #answer} allows is truncated to that size
+     * instead of rejected. Only for responses of one frame.
+     */
+    default boolean truncatesResponses() {
+      return false;
+    }
+
     /** Whether this question is asked by this protocol, for machines that have several. */
     default boolean asks(M question) {
       return true;
@@ -179,7 +187,8 @@ public final class Requests<M> implements Carrier<M> {
     return open(to, protocol)
         .thenCompose(
             substream -> {
-              var answer = read(substream, protocol.answer(question));
+              var answer =
+                  read(substream, protocol.answer(question), protocol.truncatesResponses());
               write(substream, protocol.encode(question));
               return answer.thenCompose(frames -> readAnswer(protocol, substream, frames));
             });
@@ -243,7 +252,7 @@ public final class Requests<M> implements Carrier<M> {
       return;
     }
     var unused =
-        read(substream, protocol.question())
+        read(substream, protocol.question(), false)
             .whenComplete(
                 (frames, cause) -> {
                   if (frames != null) {
@@ -307,10 +316,16 @@ public final class Requests<M> implements Carrier<M> {
     writer.start();
   }
 
-  private CompletionStage<List<Bytes>> read(Substream substream, Frames expected) {
+  private CompletionStage<List<Bytes>> read(
+      Substream substream, Frames expected, boolean truncates) {
     Reading reading = new Reading(substream, expected, bounds.deadlineMs());
     endAfterDeadline(substream, reading::timeout);
-    substream.inbound().subscribe(reading.reader);
+    substream
+        .inbound()
+        .subscribe(
+            truncates
+                ? new FrameTruncator(expected.maxFrameBytes(), reading.reader)
+                : reading.reader);
     return reading.result;
   }
 
