@@ -251,6 +251,7 @@ final class GossipsubShell
               peers,
               carrier::patienceMs,
               locals.beyond.expected(topic, id, peers, router::dataCentreOf));
+      case GossipsubEvent.Unclaimed(String topic) -> metrics.unclaimed(topic);
       case GossipsubEvent.Reached(String topic, Bytes id, String dataCentre) -> {
         if (locals.beyond.reached(topic, id, dataCentre)) {
           locals.publications.reached(id, dataCentre);
@@ -342,7 +343,8 @@ final class GossipsubShell
     if (event.key() instanceof Bytes id) {
       locals.publications.carried(id, peer, event);
     }
-    if (blocked) {
+    // Losses arrive one by one; publishing between them would overtake the later resends.
+    if (blocked && !(event instanceof CarrierEvent.Lost)) {
       publish();
     }
   }

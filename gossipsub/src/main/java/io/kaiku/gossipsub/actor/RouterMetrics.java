@@ -13,6 +13,7 @@ import io.kaiku.kernel.machine.Observer;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.metrics.Rarely;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -23,6 +24,8 @@ import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * What operators see of a router: the metrics of the common proposal (libp2p/specs, pull request
@@ -30,6 +33,7 @@ import java.util.function.LongConsumer;
  */
 final class RouterMetrics
     implements Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
+  private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
   private static final Map<Refusal, String> REFUSED = new EnumMap<>(Refusal.class);
 
   static {
@@ -44,6 +48,7 @@ final class RouterMetrics
   private final Tools tools;
   private final Map<String, String> tags;
   private final List<Counters> all = new ArrayList<>();
+  private final Rarely unclaimedLog = new Rarely();
   private final Counters received;
   private final Counters delivered;
   private final Counters published;
@@ -119,6 +124,22 @@ final class RouterMetrics
     rpcsIn.count("publish");
     duplicates.count(topic);
     tools.counters().count("refused.duplicate");
+  }
+
+  /** Records a local message that was dropped because no remote peer subscribed to its topic. */
+  void unclaimed(String topic) {
+    if (topic.equals(PubSub.OVERLAY)) {
+      return;
+    }
+    tools.counters().count("publish.unclaimed");
+    long count = unclaimedLog.pass(1, tools.clock().nowMs());
+    if (count > 0) {
+      LOG.info(
+          "{} published events reached no remote peer because none subscribed in time; latest"
+              + " topic: {}",
+          count,
+          topic);
+    }
   }
 
   void refused(GossipsubEvent.Refused event) {

@@ -40,7 +40,7 @@ public sealed interface GossipsubCommand {
    * Sends a message of ours again, whose peers have all gone before they had it; answered as {@link
    * Publish}.
    */
-  record Resend(long token, String topic, Bytes id) implements GossipsubCommand {}
+  record Resend(long token, Bytes id, GossipMessage message) implements GossipsubCommand {}
 
   /** Who may still come to hear what nobody has heard; so long its publish is not answered. */
   record Expect(Company company) implements GossipsubCommand {}

@@ -44,6 +44,9 @@ public sealed interface GossipsubEvent {
   record Published(long token, Bytes id, String topic, List<PeerId> peers)
       implements GossipsubEvent {}
 
+  /** A local message that no peer subscribed to in time was dropped from the pending queue. */
+  record Unclaimed(String topic) implements GossipsubEvent {}
+
   /** A message cannot be published; {@code remedy} says why and what to do. */
   record PublishRefused(long token, String topic, String remedy) implements GossipsubEvent {}
 

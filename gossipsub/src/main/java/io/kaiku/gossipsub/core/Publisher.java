@@ -98,15 +98,16 @@ final class Publisher {
   }
 
   void resend(GossipsubCommand.Resend command, long nowMs) {
-    LocalTopic topic = context.topics.use(command.topic(), nowMs);
+    LocalTopic topic = context.topics.use(command.message().topic(), nowMs);
     context.topics.touch(topic);
     MessageCache.Entry entry = context.cache.get(topic.name, command.id());
-    if (entry == null) {
-      context.outflow.emit(
-          new GossipsubEvent.Published(command.token(), command.id(), topic.name, List.of()));
-    } else {
-      offer(topic, new Unheard(command.token(), entry, nowMs));
+    if (entry == null) { // send queues hold a message for longer than the cache does
+      entry =
+          new MessageCache.Entry(
+              command.id(), command.message(), context.self, Extension.Served.NOBODY, nowMs);
+      context.cache.put(entry);
     }
+    offer(topic, new Unheard(command.token(), entry, nowMs));
   }
 
   /** Says for whom publishes that nobody hears wait. */
@@ -129,6 +130,7 @@ final class Publisher {
       changed(topic);
       while (!topic.unheard.isEmpty() && nowMs - topic.unheard.element().sinceMs > UNHEARD_TTL_MS) {
         answer(topic, forgetFirst(topic), List.of());
+        context.outflow.emit(new GossipsubEvent.Unclaimed(topic.name));
       }
       answerInVain(topic, nowMs);
     }
@@ -156,11 +158,23 @@ final class Publisher {
     topic.unheard.add(message);
     waiting.add(topic);
     unheardBytes += message.entry.message.encodedSize();
-    while (unheardBytes > context.config.limits().maxPendingBytes()) {
-      LocalTopic first = waiting.iterator().next();
-      answer(first, forgetFirst(first), List.of());
-    }
     answerInVain(topic, message.sinceMs);
+    while (unheardBytes > context.config.limits().maxPendingBytes()) {
+      evictOldest(waiting.iterator().next());
+    }
+  }
+
+  /** Drops a pending message before its time; a publish that is still waiting for a peer fails. */
+  private void evictOldest(LocalTopic topic) {
+    Unheard oldest = forgetFirst(topic);
+    context.outflow.emit(
+        oldest.answered
+            ? new GossipsubEvent.Unclaimed(topic.name)
+            : new GossipsubEvent.PublishRefused(
+                oldest.token,
+                topic.name,
+                "the buffer for messages that wait for a first subscriber is full: wait until the"
+                    + " topic is ready, or raise kaiku.gossipsub.limits.max-pending-bytes"));
   }
 
   private Unheard forgetFirst(LocalTopic topic) {

@@ -172,6 +172,7 @@ final class GossipWorld {
       }
       case GossipsubEvent.PublishRefused refused -> throw new AssertionError(refused);
       case GossipsubEvent.TopicChanged ignored -> {}
+      case GossipsubEvent.Unclaimed ignored -> {}
       default -> throw new AssertionError(event);
     }
   }

@@ -365,11 +365,34 @@ class GossipsubMessageTest {
   void aMessageWhosePeersWentBeforeTheyHadItIsSentAgain() {
     router.joins("t").withPeers("t", 1, 1).publishes(5, "t", DATA);
     Bytes id = router.events(Published.class).getFirst().id();
-    router.down(1).does(new GossipsubCommand.Resend(5, "t", id));
+    GossipMessage message = router.events(Delivered.class).getFirst().message();
+    router.beats(8); // the message cache has dropped it by now
+    router.down(1).does(new GossipsubCommand.Resend(5, id, message));
     assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
     assertThat(router.events(Delivered.class)).as("heard here before").isEmpty();
     router.up(2).receives(2, sub("t"));
     assertThat(router.sentTo(2).stream().flatMap(rpc -> rpc.messages().stream())).hasSize(1);
+  }
+
+  @Test
+  void reportsAMessageThatExpiresWithoutASubscriber() {
+    router.publishes(5, "t", DATA).beats(11);
+    assertThat(router.events(GossipsubEvent.Unclaimed.class))
+        .containsExactly(new GossipsubEvent.Unclaimed("t"));
+  }
+
+  @Test
+  void refusesAPublishThatIsEvictedWhileItWaitsForASubscriber() {
+    TestRouter small = TestRouter.with("limits.max-pending-bytes = 1MiB", "");
+    Bytes large = Bytes.wrap(new byte[600_000]);
+    small.does(new GossipsubCommand.Expect(Company.NETWORK)).publishes(5, "t", large);
+
+    small.publishes(6, "t", large);
+
+    assertThat(small.events(Published.class)).isEmpty();
+    assertThat(small.events(PublishRefused.class))
+        .extracting(PublishRefused::token)
+        .containsExactly(5L);
   }
 
   @Test

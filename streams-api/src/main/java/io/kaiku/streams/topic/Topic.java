@@ -90,7 +90,8 @@ public final class Topic {
    *
    * @return who has it; fails with {@link KaikuException.BacklogFull}, {@link
    *     KaikuException.PublishRefused} or {@link KaikuException.Stopped}. A failure that nobody
-   *     looks at is logged.
+   *     looks at is logged. {@code BacklogFull} also reports a message that was dropped from the
+   *     send queue of every remote peer; local subscribers have received it in that case.
    */
   public CompletionStage<Handed> publish(Bytes data) {
     return publish(data, topics.maxBlockMs());
@@ -258,6 +259,7 @@ public final class Topic {
     String why = String.valueOf(cause.getMessage());
     return switch (cause) {
       case PublishException.TooMany many -> new KaikuException.BacklogFull(name, why);
+      case PublishException.Lost lost -> new KaikuException.BacklogFull(name, why);
       case PublishException.Stopping stop -> new KaikuException.Stopped("a publish to " + name);
       default -> new KaikuException.PublishRefused(name, why);
     };

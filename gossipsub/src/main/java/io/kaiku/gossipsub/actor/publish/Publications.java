@@ -18,6 +18,8 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -40,6 +42,9 @@ public final class Publications {
   /** How much longer a first peer is waited for than further ones, in milliseconds. */
   private static final long LAST_CHANCE_MS = 1_000;
 
+  private static final Comparator<Publication> PUBLISH_ORDER =
+      Comparator.comparingLong(publication -> publication.token);
+
   private final int maxWaiting;
   private final long maxWaitingBytes;
   private final Tools tools;
@@ -52,7 +57,7 @@ public final class Publications {
   private long bytes;
 
   private final Deque<Publication> outside = new ArrayDeque<>();
-  private final Map<String, Deque<Publication>> lanes = new LinkedHashMap<>();
+  private final Map<String, Queue<Publication>> lanes = new LinkedHashMap<>();
   private final Map<Bytes, List<Publication>> onTheirWay = new HashMap<>();
   private final TreeSet<Publication> deadlines =
       new TreeSet<>(
@@ -88,6 +93,10 @@ public final class Publications {
     final List<String> beyond = new ArrayList<>(0);
 
     Set<String> expected = Set.of();
+
+    /** Why the last peer that lost the message did so; null if no peer has lost it. */
+    CarrierEvent.@Nullable Cause loss;
+
     long deadlineMs;
     boolean begun;
     boolean lastChance;
@@ -100,6 +109,11 @@ public final class Publications {
 
     boolean isWritten() {
       return !received.isEmpty() || !written.isEmpty();
+    }
+
+    /** Whether the message was dropped on the way to every peer that it was queued for. */
+    boolean isLost() {
+      return loss != null && open.isEmpty() && !isWritten() && beyond.isEmpty();
     }
   }
 
@@ -168,7 +182,7 @@ public final class Publications {
   }
 
   /** Each topic in its turn. */
-  private GossipsubCommand next(String topic, Deque<Publication> lane) {
+  private GossipsubCommand next(String topic, Queue<Publication> lane) {
     lanes.remove(topic);
     Publication first = lane.remove();
     if (!lane.isEmpty()) {
@@ -176,7 +190,7 @@ public final class Publications {
     }
     Bytes id = first.id;
     if (id != null) {
-      return new GossipsubCommand.Resend(first.token, topic, id);
+      return new GossipsubCommand.Resend(first.token, id, first.message);
     }
     boolean again = first.begun;
     first.begun = true;
@@ -201,6 +215,7 @@ public final class Publications {
       return;
     }
     publication.id = id;
+    publication.loss = null;
     publication.expected = beyond.keySet();
     long longestMs = beyond.isEmpty() ? 0 : Collections.max(beyond.values());
     for (PeerId peer : peers) {
@@ -251,26 +266,33 @@ public final class Publications {
   }
 
   private void settled(Publication publication, PeerId peer, CarrierEvent what) {
-    boolean departed = false;
     switch (what) {
       case CarrierEvent.Received received -> publication.received.add(peer);
       case CarrierEvent.Written written -> publication.written.add(peer);
       // It was cancelled because the peer has said that it has it.
       case CarrierEvent.Lost lost when lost.cause() == CarrierEvent.Cause.CANCELLED ->
           publication.received.add(peer);
-      case CarrierEvent.Lost lost -> departed = lost.cause() == CarrierEvent.Cause.DISCONNECTED;
+      case CarrierEvent.Lost lost -> publication.loss = lost.cause();
     }
-    if (!publication.awaited.remove(peer) || !publication.awaited.isEmpty()) {
+    publication.awaited.remove(peer);
+    if (!publication.awaited.isEmpty()) {
       return;
     }
-    boolean nobodyHasIt = publication.open.isEmpty() && !publication.isWritten();
-    if (departed && nobodyHasIt && !stopping) {
+    boolean lost = publication.isLost();
+    if (lost && publication.loss == CarrierEvent.Cause.DISCONNECTED && !stopping) {
       forget(publication);
-      lanes.computeIfAbsent(publication.topic, first -> new ArrayDeque<>()).addFirst(publication);
+      enqueue(publication);
       wake.run();
-    } else if (publication.beyond.containsAll(publication.expected)) {
+    } else if (lost || publication.beyond.containsAll(publication.expected)) {
       answer(publication);
     }
+  }
+
+  /** Lanes are sorted by token, so a message that is sent again regains its original position. */
+  private void enqueue(Publication publication) {
+    lanes
+        .computeIfAbsent(publication.topic, first -> new PriorityQueue<>(PUBLISH_ORDER))
+        .add(publication);
   }
 
   /**
@@ -288,7 +310,7 @@ public final class Publications {
         publication.id = null;
         publication.open.clear();
         publication.awaited.clear();
-        lanes.computeIfAbsent(publication.topic, first -> new ArrayDeque<>()).add(publication);
+        enqueue(publication);
       }
     }
   }
@@ -316,7 +338,7 @@ public final class Publications {
     stop();
     int unsent = 0;
     for (Publication publication : List.copyOf(all.values())) {
-      if (publication.id == null) {
+      if (publication.id == null || publication.isLost()) {
         unsent++;
         leave(publication);
         fail(publication, new PublishException.Stopping(publication.topic));
@@ -339,7 +361,7 @@ public final class Publications {
       outside.remove();
       all.put(next.token, next);
       bytes += next.message.data().size();
-      lanes.computeIfAbsent(next.topic, first -> new ArrayDeque<>()).add(next);
+      enqueue(next);
       next.entered.complete(null);
       any = true;
     }
@@ -373,7 +395,14 @@ public final class Publications {
   private void answer(Publication publication) {
     leave(publication);
     Bytes id = publication.id;
-    if (id != null) {
+    if (publication.isLost()) {
+      tools.counters().count("publish.lost");
+      fail(
+          publication,
+          publication.loss == CarrierEvent.Cause.DISCONNECTED
+              ? new PublishException.Stopping(publication.topic)
+              : new PublishException.Lost(publication.loss == CarrierEvent.Cause.EXPIRED));
+    } else if (id != null) {
       List<PeerId> sent = new ArrayList<>(publication.written);
       sent.addAll(publication.open);
       var published =

@@ -27,6 +27,15 @@ public abstract sealed class PublishException extends Exception {
     }
   }
 
+  /** The message was dropped from the send queue of every peer that it was queued for. */
+  public static final class Lost extends PublishException {
+    Lost(boolean expired) {
+      super(
+          "no remote peer received it, because "
+              + (expired ? "it expired in a send queue" : "a send queue overflowed"));
+    }
+  }
+
   /** The peer stops. */
   public static final class Stopping extends PublishException {
     Stopping(String topic) {

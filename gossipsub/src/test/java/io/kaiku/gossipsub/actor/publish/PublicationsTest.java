@@ -15,7 +15,11 @@ import io.kaiku.node.protocol.CarrierEvent.Cause;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PublicationsTest {
   private static final PeerId BOB = peer(1);
@@ -146,6 +150,55 @@ class PublicationsTest {
     publications.carried(ID, CAROL, new CarrierEvent.Received(ID));
     assertThat(answer.join().received()).containsExactly(CAROL);
     assertThat(((Publish) next()).message().data()).isEqualTo(Bytes.utf8("b"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a b c", "c b a", "b a c"})
+  void resendsKeepThePublishOrder(String lossOrder) {
+    List<Bytes> ids = Stream.of("a", "b", "c").map(Bytes::utf8).toList();
+    for (Bytes id : ids) {
+      submit("t", id.utf8());
+      hand(id, BOB);
+    }
+
+    for (String name : lossOrder.split(" ", -1)) {
+      Bytes id = Bytes.utf8(name);
+      publications.carried(id, BOB, new CarrierEvent.Lost(id, Cause.DISCONNECTED));
+    }
+
+    assertThat(List.of(next(), next(), next()))
+        .extracting(command -> ((Resend) command).id())
+        .isEqualTo(ids);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"OVERFLOW, overflowed", "EXPIRED, expired"})
+  void failsWhenEveryPeerLostTheMessage(Cause cause, String reason) {
+    var answer = publish("a");
+    hand(ID, BOB, CAROL);
+
+    publications.carried(ID, BOB, new CarrierEvent.Lost(ID, cause));
+    publications.carried(ID, CAROL, new CarrierEvent.Lost(ID, cause));
+
+    assertFailed(answer, PublishException.class);
+    assertThat(answer.exceptionNow()).hasMessageContaining(reason);
+    assertThat(manual.counts()).containsEntry("publish.lost", 1L);
+    assertThat(publications.size()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void failsWhenThePeerStopsBeforeTheResend(boolean stopsFirst) {
+    var answer = publish("a");
+    hand(ID, BOB);
+    if (stopsFirst) {
+      publications.stop();
+    }
+
+    publications.carried(ID, BOB, new CarrierEvent.Lost(ID, Cause.DISCONNECTED));
+    publications.end();
+
+    assertFailed(answer, PublishException.Stopping.class);
   }
 
   @Test
