@@ -140,8 +140,12 @@ final class GossipsubShell
             context.localPeer(),
             settings.router(),
             new LiveLinks(carrier, context.swarm()),
-            new SplittableRandom(tools.random().nextLong()));
-    ReplayNotes.read(tools.notes(), router.replays());
+            new SplittableRandom(tools.random().nextLong()),
+            locals.seen);
+    if (locals.seen == null) {
+      ReplayNotes.read(tools.notes(), router.replays());
+      locals.seen = router.seen();
+    }
     this.judging =
         new Judging(
             settings,
@@ -242,7 +246,7 @@ final class GossipsubShell
         metrics.delivered(delivered);
         boolean own = delivered.from().equals(context.localPeer());
         long nowMs = tools.clock().nowMs();
-        locals.topics.deliver(delivered, incarnation, own, nowMs, tools.counters());
+        locals.topics.deliver(delivered, own, nowMs, tools.counters());
       }
       case GossipsubEvent.Published(long token, var id, var topic, var peers) ->
           locals.publications.published(

@@ -7,6 +7,7 @@ import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.Score;
+import io.kaiku.gossipsub.core.SeenMessages;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
@@ -77,6 +78,10 @@ public final class PubSub {
   final Map<PeerId, Double> rated = new ConcurrentHashMap<>();
 
   volatile Map<PeerId, Score> scores = Map.of();
+
+  /** Passed from each router to its successor; null until the first one has started. */
+  volatile @Nullable SeenMessages seen;
+
   private final Map<String, BiConsumer<PeerId, Extension.Partial>> partTakers =
       new ConcurrentHashMap<>();
   private volatile Semaphore partRoom = new Semaphore(MAX_PARTS);

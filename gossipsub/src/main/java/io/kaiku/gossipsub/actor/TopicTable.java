@@ -5,7 +5,6 @@ import io.kaiku.gossipsub.actor.PubSub.Validator;
 import io.kaiku.gossipsub.actor.PubSub.Witness;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.TopicConfig;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Registration;
 import java.nio.charset.StandardCharsets;
@@ -35,8 +34,6 @@ final class TopicTable {
   /** What the fields around a topic's name take where it is announced, at most. */
   private static final int ANNOUNCED_BYTES = 10;
 
-  private static final int MAX_RECENT = 4_096;
-
   private static final Witness NOBODY =
       new Witness() {
         @Override
@@ -52,7 +49,6 @@ final class TopicTable {
 
   private final GossipsubSettings settings;
   private final TopicConfig defaults;
-  private final long seenTtlMs;
   private final Executor executor;
   private final Runnable wake;
   private final Map<String, Entry> entries = new LinkedHashMap<>();
@@ -64,22 +60,8 @@ final class TopicTable {
   private long announcedBytes;
   private boolean complete;
 
-  private record Delivery(long incarnation, long atMs) {}
-
   private static final class Entry {
     final List<Sink> sinks = new CopyOnWriteArrayList<>();
-
-    /**
-     * The last messages, and which incarnation of the router delivered them: a new one has seen
-     * nothing, and its peers tell it of messages once more.
-     */
-    final Map<Bytes, Delivery> recent =
-        new LinkedHashMap<>() {
-          @Override
-          protected boolean removeEldestEntry(Map.Entry<Bytes, Delivery> eldest) {
-            return size() > MAX_RECENT;
-          }
-        };
 
     final List<Watcher> watchers = new ArrayList<>(1);
     @Nullable TopicConfig config;
@@ -118,7 +100,6 @@ final class TopicTable {
   TopicTable(GossipsubSettings settings, Executor executor, Runnable wake) {
     this.settings = settings;
     this.defaults = settings.router().topicDefaults();
-    this.seenTtlMs = settings.router().timing().seenTtlMs();
     this.executor = executor;
     this.wake = wake;
   }
@@ -190,19 +171,13 @@ final class TopicTable {
   }
 
   /** Hands a message to those who joined its topic; only in the actor of the router. */
-  void deliver(Delivered delivered, long incarnation, boolean own, long nowMs, Counters counters) {
+  void deliver(Delivered delivered, boolean own, long nowMs, Counters counters) {
     Entry entry;
     synchronized (this) {
       entry = entries.get(delivered.message().topic());
     }
     long missed = 0;
-    if (entry != null && !entry.sinks.isEmpty()) {
-      Delivery former = entry.recent.remove(delivered.id());
-      entry.recent.put(delivered.id(), new Delivery(incarnation, nowMs));
-      if (former != null && former.incarnation != incarnation && nowMs - former.atMs <= seenTtlMs) {
-        counters.count("delivered_before_restart");
-        return;
-      }
+    if (entry != null) {
       for (Sink sink : entry.sinks) {
         missed += sink.deliver(delivered, own, nowMs);
       }

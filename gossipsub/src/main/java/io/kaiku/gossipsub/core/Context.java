@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /** What the parts of one router share. */
 final class Context {
@@ -23,6 +24,7 @@ final class Context {
   final PeerTable peers = new PeerTable();
   final Scores scores;
   final OtherTopics otherTopics;
+  final SeenMessages seen;
   final LocalTopics topics;
   final MessageCache cache;
   final Validation validation;
@@ -34,7 +36,12 @@ final class Context {
   /** Whether {@link GossipsubTimer#REPAIR} is set. */
   boolean repairing;
 
-  Context(PeerId self, GossipsubConfig config, Links links, RandomGenerator random) {
+  Context(
+      PeerId self,
+      GossipsubConfig config,
+      Links links,
+      RandomGenerator random,
+      @Nullable SeenMessages inherited) {
     this.self = self;
     this.config = config;
     this.thresholds = config.score().thresholds();
@@ -45,7 +52,8 @@ final class Context {
     this.scores = new Scores(config.score());
     this.otherTopics =
         new OtherTopics(limits.peer().maxTopics(), limits.maxOtherTopicsBytes(), salt);
-    this.topics = new LocalTopics(config, peers, otherTopics, salt);
+    this.seen = inherited != null ? inherited : new SeenMessages(config, salt);
+    this.topics = new LocalTopics(config, peers, otherTopics, seen);
     this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
     this.validation = new Validation(limits.maxPending(), limits.maxPendingBytes());
   }

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The gossipsub router of one peer, v1.0 to v1.3: hands each thing that happens to the part that
@@ -56,12 +57,25 @@ public final class Gossipsub
   private final Publisher publisher;
   private final Intake intake;
   private boolean beating;
-  private long agedMs;
   private long improvedMs;
 
   /** A router without peers and topics. */
   public Gossipsub(PeerId self, GossipsubConfig config, Links links, RandomGenerator random) {
-    this.context = new Context(self, config, links, random);
+    this(self, config, links, random, null);
+  }
+
+  /**
+   * Creates a router that does not deliver again what its predecessor has delivered.
+   *
+   * @param seen the {@link #seen} of the predecessor; null if there is none
+   */
+  public Gossipsub(
+      PeerId self,
+      GossipsubConfig config,
+      Links links,
+      RandomGenerator random,
+      @Nullable SeenMessages seen) {
+    this.context = new Context(self, config, links, random, seen);
     this.partials = new Partials(context);
     this.gossip = new Gossip(context, partials);
     this.repair = new Repair(context);
@@ -185,9 +199,14 @@ public final class Gossipsub
     return scores;
   }
 
-  /** What should outlive the router. */
+  /** Returns the high-water marks, which should outlive the process. */
   public Replays replays() {
-    return intake.replays;
+    return context.seen.replays;
+  }
+
+  /** Returns the duplicate suppression state, to be passed to a successor. */
+  public SeenMessages seen() {
+    return context.seen;
   }
 
   private void asked(GossipsubCommand command) {
@@ -315,10 +334,6 @@ public final class Gossipsub
     context.scores.heartbeat(context.peers.all(), nowMs);
     mesh.backoffs.expire(nowMs);
     intake.heartbeat();
-    if (nowMs - agedMs >= timing.seenTtlMs() / 2 - timing.heartbeatMs()) {
-      agedMs = nowMs;
-      intake.replays.age();
-    }
     boolean opportunistic = nowMs - improvedMs >= context.config.score().opportunisticMs();
     improvedMs = opportunistic ? nowMs : improvedMs;
     for (LocalTopic topic : context.topics.all()) {
@@ -342,7 +357,6 @@ public final class Gossipsub
   private void beginToBeat() {
     if (!beating) {
       beating = true;
-      agedMs = context.nowMs;
       improvedMs = context.nowMs;
       context.outflow.after(
           1 + context.random.nextLong(context.config.timing().heartbeatMs()),

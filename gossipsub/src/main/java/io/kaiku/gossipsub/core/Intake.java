@@ -28,7 +28,7 @@ final class Intake {
   /** Validators of honest peers may disagree; about a signature nobody does. */
   private static final int INVALID_A_FORGERY = 20;
 
-  final Replays replays = new Replays();
+  private final Replays replays;
   private final Context context;
   private final Repair repair;
   private final Routes routes;
@@ -37,6 +37,7 @@ final class Intake {
 
   Intake(Context context, Repair repair, Routes routes, Feeds feeds) {
     this.context = context;
+    this.replays = context.seen.replays;
     this.repair = repair;
     this.routes = routes;
     this.feeds = feeds;
@@ -88,7 +89,7 @@ final class Intake {
     if (context.validation.knows(from.id, id, message)) {
       return Refusal.DUPLICATE;
     }
-    if (replays.knows(message)) {
+    if (replays.knows(message, context.nowMs)) {
       return Refusal.REPLAYED;
     }
     boolean waits = topic.config.needsVerdict();
@@ -128,7 +129,11 @@ final class Intake {
     if (peer != null) {
       gater.judged(peer, verdict);
     }
-    boolean isNew = verdict != Verdict.FORGED && topic.seen.add(pending.id(), context.nowMs);
+    // A variant with the same id may have been accepted, and evicted, while this one waited.
+    boolean isNew =
+        verdict != Verdict.FORGED
+            && !replays.knows(pending.message(), context.nowMs)
+            && topic.seen.add(pending.id(), context.nowMs);
     switch (verdict) {
       case ACCEPT -> {
         if (isNew) {
@@ -169,7 +174,7 @@ final class Intake {
     Neighbour first = context.peers.get(entry.from);
     context.outflow.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
     context.cache.put(entry);
-    replays.took(topic.name, entry.message);
+    replays.took(topic.name, entry.message, topic.seen.newest());
     routes.forward(topic, entry, first, sources);
     if (first != null) {
       context.scores.deliveredFirst(first, topic);

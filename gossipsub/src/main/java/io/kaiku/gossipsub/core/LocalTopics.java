@@ -19,7 +19,7 @@ final class LocalTopics {
   private final GossipsubConfig config;
   private final PeerTable peers;
   private final OtherTopics others;
-  private final long salt;
+  private final SeenMessages seen;
   private final Map<String, TopicConfig> configured = new LinkedHashMap<>();
   private final Map<String, LocalTopic> topics = new LinkedHashMap<>();
   private final Set<LocalTopic> changed = new LinkedHashSet<>();
@@ -76,8 +76,8 @@ final class LocalTopics {
     }
   }
 
-  LocalTopics(GossipsubConfig config, PeerTable peers, OtherTopics others, long salt) {
-    this.salt = salt;
+  LocalTopics(GossipsubConfig config, PeerTable peers, OtherTopics others, SeenMessages seen) {
+    this.seen = seen;
     this.config = config;
     this.peers = peers;
     this.others = others;
@@ -109,7 +109,7 @@ final class LocalTopics {
               name,
               nowMs,
               configOf(name),
-              new SeenCache(config.timing().seenTtlMs(), config.limits().maxSeen(), salt),
+              seen.of(name),
               others.take(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
     }
@@ -133,10 +133,10 @@ final class LocalTopics {
 
   /** Forgets topics that we left, or published to, too long ago, and ids that are too old. */
   void expire(long nowMs) {
+    seen.expire(nowMs, topics::containsKey);
     long ttlMs = config.timing().fanoutTtlMs();
     for (Iterator<LocalTopic> all = topics.values().iterator(); all.hasNext(); ) {
       LocalTopic topic = all.next();
-      topic.seen.expire(nowMs);
       if (!topic.joined && topic.unheard.isEmpty() && nowMs - topic.usedMs > ttlMs) {
         all.remove();
         for (Neighbour peer : peers.all()) {

@@ -82,7 +82,7 @@ final class Publisher {
       refuse(command, "the topic's id function gives this message no id: mend the function");
       return;
     }
-    if (!topic.seen.add(id, nowMs)) {
+    if (!topic.seen.add(id, nowMs) && !command.again()) {
       refuse(
           command,
           "a message with the same id was published or received before: make payloads differ, or"

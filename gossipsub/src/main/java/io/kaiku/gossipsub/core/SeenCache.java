@@ -20,13 +20,24 @@ final class SeenCache {
   private final Fingerprints all = new Fingerprints();
   private final ArrayDeque<Slice> slices = new ArrayDeque<>(2);
 
-  private static final class Slice {
-    final long beganMs;
-    long[] hashes = new long[4];
-    int size;
+  /** Ids that were added at about the same time, and are dropped together. */
+  static final class Slice {
+    private static final long[] DROPPED = {};
 
-    Slice(long beganMs) {
+    /** When the last of its ids has outlived the time to live. */
+    final long expiresMs;
+
+    private final long beganMs;
+    private long[] hashes = new long[4];
+    private int size;
+
+    private Slice(long beganMs, long expiresMs) {
       this.beganMs = beganMs;
+      this.expiresMs = expiresMs;
+    }
+
+    boolean isDropped() {
+      return hashes.length == 0;
     }
   }
 
@@ -53,7 +64,7 @@ final class SeenCache {
     // A flood fills several slices, so that the bound never takes all that is remembered.
     if (newest == null || nowMs - newest.beganMs >= sliceMs || newest.size >= maxIds / SLICES) {
       expire(nowMs);
-      newest = new Slice(nowMs);
+      newest = new Slice(nowMs, nowMs + sliceMs * (SLICES + 1));
       slices.addFirst(newest);
     }
     if (newest.size == newest.hashes.length) {
@@ -64,9 +75,14 @@ final class SeenCache {
     return true;
   }
 
+  /** Returns the slice of the id that was just added. */
+  Slice newest() {
+    return slices.getFirst();
+  }
+
   /** Forgets what is too old. */
   void expire(long nowMs) {
-    while (!slices.isEmpty() && nowMs - slices.getLast().beganMs > sliceMs * (SLICES + 1)) {
+    while (!slices.isEmpty() && nowMs - slices.getLast().expiresMs > 0) {
       forgetOldest();
     }
   }
@@ -80,5 +96,6 @@ final class SeenCache {
     for (int i = 0; i < oldest.size; i++) {
       all.remove(oldest.hashes[i]);
     }
+    oldest.hashes = Slice.DROPPED;
   }
 }

@@ -28,6 +28,7 @@ import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** One router whose neighbours are played by the test, and the effects of what it was last told. */
 final class TestRouter {
@@ -51,9 +52,20 @@ final class TestRouter {
   }
 
   TestRouter(GossipsubConfig config) {
+    this(config, null);
+  }
+
+  private TestRouter(GossipsubConfig config, @Nullable SeenMessages seen) {
 
     this.config = config;
-    this.gossipsub = new Gossipsub(SELF, config, links, new SplittableRandom(1));
+    this.gossipsub = new Gossipsub(SELF, config, links, new SplittableRandom(1), seen);
+  }
+
+  /** Returns the router that replaces this one after a crash, joined to {@code t}. */
+  TestRouter restarted() {
+    TestRouter successor = new TestRouter(config, gossipsub.seen());
+    successor.nowMs = nowMs;
+    return successor.joins("t");
   }
 
   /** The peer with this number. */
