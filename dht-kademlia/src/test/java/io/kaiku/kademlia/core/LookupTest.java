@@ -174,8 +174,8 @@ class LookupTest {
 
   @Test
   void tellsOneMessageAfterTheOtherToThoseThatListen() {
-    var first = Message.provide(KEY, contact(0));
-    var second = Message.provide(Bytes.utf8("/text/b"), contact(0));
+    var first = Message.provide(KEY, contact(0, "/ip4/192.0.2.1/tcp/1"));
+    var second = Message.provide(Bytes.utf8("/text/b"), contact(0, "/ip4/192.0.2.1/tcp/1"));
     var lookup = lookup(Lookup.Goal.tell(List.of(first, second)), 2, 2, 1, 1, 2);
     answers(lookup, 1, null, List.of());
     answers(lookup, 2, null, List.of());
