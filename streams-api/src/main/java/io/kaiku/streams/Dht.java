@@ -3,6 +3,7 @@ package io.kaiku.streams;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.Kademlia;
+import io.kaiku.kademlia.core.KeyText;
 import io.kaiku.kademlia.core.Lookup;
 import io.kaiku.kademlia.core.Message;
 import io.kaiku.kademlia.core.Validators;
@@ -24,6 +25,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -55,7 +57,13 @@ public final class Dht {
   /** Peers that must have a value, unless there are fewer of them. */
   private static final int QUORUM = 3;
 
+  /** The quorum for IPNS records, as the IPFS DHT specification recommends. */
+  private static final int IPNS_QUORUM = 16;
+
+  private static final Bytes IPNS = Bytes.utf8("/ipns/");
+
   private final KademliaModule module;
+  private final LongSupplier clockMs;
   private final Consumer<Kademlia.Command> actor;
   private final Consumer<Step> watcher;
   private final Turns turns;
@@ -80,15 +88,22 @@ public final class Dht {
   }
 
   Dht(KademliaModule module, PeerHandle handle) {
-    this(module, handle.protocol(module)::tell, step -> {}, new Turns(module));
+    this(
+        module,
+        handle.tools().clock()::nowMs,
+        handle.protocol(module)::tell,
+        step -> {},
+        new Turns(module));
   }
 
   private Dht(
       KademliaModule module,
+      LongSupplier clockMs,
       Consumer<Kademlia.Command> actor,
       Consumer<Step> watcher,
       Turns turns) {
     this.module = module;
+    this.clockMs = clockMs;
     this.actor = actor;
     this.watcher = watcher;
     this.turns = turns;
@@ -96,14 +111,32 @@ public final class Dht {
 
   /** The same, whose lookups are told of step by step; the watcher must not block. */
   public Dht watchedBy(Consumer<Step> newWatcher) {
-    return new Dht(module, actor, newWatcher, turns);
+    return new Dht(module, clockMs, actor, newWatcher, turns);
   }
 
   /**
    * The key of something that has a name: the multihash of its SHA-256, as IPFS has it of content.
+   * Every text is hashed, even a CID; {@link #contentKey} decodes CIDs.
    */
   public static Bytes keyOf(String name) {
     return Bytes.wrap(new byte[] {0x12, 0x20}).concat(Sha256.of(Bytes.utf8(name)));
+  }
+
+  /**
+   * Returns the key for {@link #provide} and {@link #findProviders}: the multihash of a CID such as
+   * {@code bafy…} or {@code Qm…}, as IPFS uses it, or {@link #keyOf} of any other text.
+   */
+  public static Bytes contentKey(String cidOrName) {
+    return KeyText.multihashOfCid(cidOrName).orElseGet(() -> keyOf(cidOrName));
+  }
+
+  /**
+   * Returns the key for {@link #get} and {@link #put}. In {@code /pk/ID}, {@code /ipns/ID} and
+   * {@code /peer/ID}, a PeerId in any text form ({@code 12D3KooW…}, {@code k51…}) is replaced by
+   * its bytes, as IPFS does. Any other text is used as UTF-8.
+   */
+  public static Bytes valueKey(String text) {
+    return KeyText.peerKey(text).orElseGet(() -> Bytes.utf8(text));
   }
 
   /**
@@ -152,12 +185,12 @@ public final class Dht {
     return Failures.translated(found, cause -> unanswered("the search for peers", cause));
   }
 
-  /** The best value of a key such as {@code /pk/…}; empty if there is none. */
+  /** The best value of a key such as {@link #valueKey} returns; empty if there is none. */
   public CompletionStage<Optional<Bytes>> get(Bytes key) {
     var best = new CompletableFuture<Optional<Bytes>>();
     Bytes[] newest = {null}; // only for the actor of the lookup
     seek(
-        Lookup.Goal.value(key, QUORUM),
+        Lookup.Goal.value(key, key.startsWith(IPNS) ? IPNS_QUORUM : QUORUM),
         best,
         event -> {
           if (event instanceof Lookup.Event.Value(Bytes value)
@@ -177,7 +210,7 @@ public final class Dht {
    */
   public CompletionStage<Integer> put(Bytes key, Bytes value) {
     try {
-      module.validators().check(key, value);
+      module.validators().check(key, value, clockMs.getAsLong());
     } catch (MalformedException e) {
       return CompletableFuture.failedFuture(new KaikuException.Misconfigured("key", e));
     }
@@ -191,7 +224,7 @@ public final class Dht {
    * address that the DHT accepts, go-libp2p and js-libp2p servers drop the record; it is announced
    * again as soon as there is one.
    *
-   * @param key such as {@link #keyOf} makes
+   * @param key such as {@link #contentKey} returns
    * @return how many servers received the record, without those that dropped it
    */
   public CompletionStage<Integer> provide(Bytes key) {

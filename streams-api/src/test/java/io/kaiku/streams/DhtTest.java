@@ -78,7 +78,7 @@ class DhtTest {
             () -> Await.done(one.dht().put(Bytes.utf8("/other/greeting"), Bytes.utf8("hello"))))
         .hasRootCauseMessage(
             "values are stored under keys such as /pk/…, in one of the namespaces text, pk,"
-                + " peer");
+                + " peer, ipns");
   }
 
   @Test

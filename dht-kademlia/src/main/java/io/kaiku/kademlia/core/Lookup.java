@@ -423,7 +423,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
   private void found(Bytes value, Outbox<Message, Long, Event> out) {
     try {
       var key = goal.question.key();
-      validators.check(key, value);
+      validators.check(key, value, nowMs);
       values++;
       if (best == null || validators.isBetter(key, value, best)) {
         best = value;

@@ -58,7 +58,9 @@ public record Message(
   /** The longest key. */
   public static final int MAX_KEY_BYTES = 512;
 
-  /** The longest value, so that the peers beside it fit a message, too. */
+  /**
+   * The longest value other than an IPNS record, so that the peers beside it fit a message, too.
+   */
   public static final int MAX_VALUE_BYTES = 8 << 10;
 
   private static final List<Type> TYPES = List.of(Type.values());

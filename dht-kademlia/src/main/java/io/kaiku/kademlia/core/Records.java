@@ -3,6 +3,7 @@ package io.kaiku.kademlia.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -52,7 +53,7 @@ final class Records {
   private long providerBytes;
   private final List<Kademlia.Event> changes = new ArrayList<>();
 
-  private record Value(Bytes bytes, long atMs, PeerId from) {}
+  private record Value(Bytes bytes, long expiresMs, PeerId from) {}
 
   private record Provider(Contact contact, long atMs) {}
 
@@ -76,7 +77,10 @@ final class Records {
 
   /** Keeps a value unless a better one is there; throws if it is not valid. */
   void put(Bytes key, Bytes value, PeerId from, long nowMs) throws MalformedException {
-    validators.check(key, value);
+    Instant expiry = validators.check(key, value, nowMs);
+    long latestMs = nowMs + VALUE_MS;
+    long expiresMs =
+        expiry.isBefore(Instant.ofEpochMilli(latestMs)) ? expiry.toEpochMilli() : latestMs;
     var known = value(key, nowMs);
     if (known != null && !known.equals(value) && !validators.isBetter(key, value, known)) {
       throw new MalformedException("there is a better value");
@@ -85,7 +89,7 @@ final class Records {
     if (before != null) {
       forget(key, before);
     }
-    values.put(key, new Value(value, nowMs, from));
+    values.put(key, new Value(value, expiresMs, from));
     valueBytes += size(key, value);
     count(from, size(key, value), 1);
     changes.add(new Kademlia.Event.Kept(Message.put(key, value), nowMs));
@@ -112,7 +116,7 @@ final class Records {
   /** The value of a key, or null. */
   @Nullable Bytes value(Bytes key, long nowMs) {
     var value = values.get(key);
-    return value == null || nowMs - value.atMs >= VALUE_MS ? null : value.bytes;
+    return value == null || nowMs >= value.expiresMs ? null : value.bytes;
   }
 
   /** Notes who provides what a key names; the one that said so first gives way to the newest. */
@@ -183,8 +187,7 @@ final class Records {
         .entrySet()
         .removeIf(
             entry ->
-                nowMs - entry.getValue().atMs >= VALUE_MS
-                    && dropped(entry.getKey(), entry.getValue()));
+                nowMs >= entry.getValue().expiresMs && dropped(entry.getKey(), entry.getValue()));
     providers.forEach(
         (key, of) -> {
           providerBytes -= size(key, of);

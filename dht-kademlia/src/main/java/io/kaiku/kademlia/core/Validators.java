@@ -5,16 +5,18 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.record.SignedRecord;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The namespaces in which values are stored: a key is {@code /namespace/…}. There are always {@code
  * pk}, whose values are public keys, and {@code peer}, whose values are signed peer records; both
- * are named by their PeerId.
+ * are named by their PeerId. {@code ipns} holds IPNS records unless the application defines it.
  */
 public final class Validators {
   private static final Validator PUBLIC_KEYS =
@@ -82,6 +84,7 @@ public final class Validators {
     open.forEach(name -> byNamespace.putIfAbsent(name, OPEN));
     byNamespace.put("pk", PUBLIC_KEYS);
     byNamespace.put("peer", PEERS);
+    byNamespace.putIfAbsent("ipns", new IpnsValidator());
   }
 
   /** Under which a peer's own record is stored. */
@@ -91,17 +94,35 @@ public final class Validators {
 
   /** Refuses values that are too long, of no known namespace, or wrong there. */
   public void check(Bytes key, Bytes value) throws MalformedException {
-    if (value.size() > Message.MAX_VALUE_BYTES) {
-      throw new MalformedException(
-          "a value has at most " + Message.MAX_VALUE_BYTES + " bytes, not " + value.size());
-    }
     Validator validator = of(key);
+    int maxBytes =
+        validator instanceof IpnsValidator ? IpnsValidator.MAX_BYTES : Message.MAX_VALUE_BYTES;
+    if (value.size() > maxBytes) {
+      throw new MalformedException(
+          "a value has at most " + maxBytes + " bytes, not " + value.size());
+    }
     guarded(
         key,
         () -> {
           validator.check(key, value);
           return true;
         });
+  }
+
+  /**
+   * Like {@link #check(Bytes, Bytes)}, and also rejects a value that has expired.
+   *
+   * @param nowMs milliseconds since the epoch
+   * @return when the value expires
+   */
+  public Instant check(Bytes key, Bytes value, long nowMs) throws MalformedException {
+    check(key, value);
+    Validator validator = of(key);
+    Instant expiry = guarded(key, () -> Objects.requireNonNull(validator.expiry(key, value)));
+    if (!expiry.isAfter(Instant.ofEpochMilli(nowMs))) {
+      throw new MalformedException("the value expired at " + expiry);
+    }
+    return expiry;
   }
 
   /** Whether of two valid values this one counts. */
