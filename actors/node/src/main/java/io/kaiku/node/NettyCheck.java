@@ -1,0 +1,24 @@
+package io.kaiku.node;
+
+import io.kaiku.netty.NettyVersion;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.LoggerFactory;
+
+/** Checks Netty's version before any class that depends on it is loaded. */
+public final class NettyCheck {
+  private static final AtomicBoolean warned = new AtomicBoolean();
+
+  private NettyCheck() {}
+
+  /** Returns the remedy if Netty cannot work at all, and warns once if it is only outdated. */
+  public static Optional<String> run() {
+    if (!NettyVersion.isSupported()) {
+      return Optional.of(NettyVersion.REMEDY);
+    }
+    if (warned.compareAndSet(false, true)) {
+      NettyVersion.warning().ifPresent(LoggerFactory.getLogger(NettyCheck.class)::warn);
+    }
+    return Optional.empty();
+  }
+}
