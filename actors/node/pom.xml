@@ -37,17 +37,7 @@
     <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-stream_2.13</artifactId>
-      <!-- Who sends streams to other actor systems, or opens TLS by ssl-config, has them from there. -->
-      <exclusions>
-        <exclusion>
-          <groupId>org.apache.pekko</groupId>
-          <artifactId>pekko-protobuf-v3_2.13</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>com.typesafe</groupId>
-          <artifactId>ssl-config-core_2.13</artifactId>
-        </exclusion>
-      </exclusions>
+      <!-- No exclusions: Maven would apply them to the pekko-stream of a host, whose cluster needs pekko-protobuf-v3. -->
     </dependency>
     <dependency>
       <groupId>org.apache.pekko</groupId>
