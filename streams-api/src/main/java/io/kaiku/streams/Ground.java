@@ -1,6 +1,7 @@
 package io.kaiku.streams;
 
 import com.typesafe.config.Config;
+import io.kaiku.kernel.crypto.NativeCrypto;
 import io.kaiku.node.NodeTransports;
 import io.kaiku.node.PekkoSettings;
 import java.util.HashMap;
@@ -33,11 +34,21 @@ final class Ground {
 
   /** The ground of a system, or one of its own; to be released once. */
   static Ground acquire(Optional<ActorSystem<?>> given, Config config) {
+    if (!config.getBoolean("kaiku.node.native-crypto")) {
+      NativeCrypto.disable();
+    }
+    JdkTimer.start();
     if (given.isEmpty()) {
       NodeTransports transports = NodeTransports.start(config);
-      ActorSystem<Void> system =
-          ActorSystem.create(Behaviors.empty(), "kaiku", PekkoSettings.config());
-      return new Ground(system, transports, true);
+      try {
+        return new Ground(
+            ActorSystem.create(Behaviors.empty(), "kaiku", PekkoSettings.config()),
+            transports,
+            true);
+      } catch (Exception | LinkageError e) { // Pekko throws checked exceptions undeclared
+        var unused = transports.close();
+        throw e;
+      }
     }
     synchronized (SHARED) {
       Ground known = SHARED.get(given.get());
@@ -53,6 +64,11 @@ final class Ground {
 
   ActorSystem<?> system() {
     return system;
+  }
+
+  /** Returns whether the ActorSystem was created for the peer and terminates with it. */
+  boolean ownsSystem() {
+    return own;
   }
 
   NodeTransports transports() {

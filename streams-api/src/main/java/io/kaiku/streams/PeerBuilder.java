@@ -20,6 +20,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.node.ApplicationLoader;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
@@ -58,7 +59,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerBuilder {
 
-  private Config config = ConfigFactory.empty();
+  private final BuilderConfig config = new BuilderConfig();
   private Config said = ConfigFactory.empty();
   private @Nullable Supplier<Identity> identity;
   private @Nullable List<Multiaddr> listen;
@@ -71,16 +72,23 @@ public final class PeerBuilder {
 
   PeerBuilder() {}
 
-  /** Settings below {@code kaiku}, over those of {@code application.conf}. */
+  /**
+   * Adds settings that override {@code application.conf} and earlier calls. The argument is either
+   * a configuration with a {@code kaiku} section, or the content of that section.
+   */
   public PeerBuilder config(Config settings) {
-    config = settings;
+    config.add(settings);
     return this;
   }
 
-  /** The same as text in HOCON. */
+  /**
+   * Adds settings in HOCON that override {@code application.conf} and earlier calls. The prefix
+   * {@code kaiku.} is optional.
+   */
   public PeerBuilder config(String hocon) {
     try {
-      return config(ConfigFactory.parseString(hocon));
+      config.add(hocon);
+      return this;
     } catch (ConfigException e) {
       throw new KaikuException.Misconfigured("config", e);
     }
@@ -274,16 +282,7 @@ public final class PeerBuilder {
    * @return the peer, listening; fails with {@link KaikuException}
    */
   public CompletionStage<Peer> start() {
-    try {
-      requireNetty();
-      return begin();
-    } catch (KaikuException e) {
-      return CompletableFuture.failedFuture(e);
-    } catch (FileUnusable e) {
-      return CompletableFuture.failedFuture(KaikuException.Misconfigured.of(e));
-    } catch (IllegalArgumentException | ConfigException e) {
-      return CompletableFuture.failedFuture(new KaikuException.Misconfigured("config", e));
-    }
+    return CompletableFuture.supplyAsync(this::tryBegin, PeerBuilder::runOnNewThread).join();
   }
 
   /** {@link #start}, and waits for it. */
@@ -296,22 +295,44 @@ public final class PeerBuilder {
     return this;
   }
 
-  /** A platform that manages versions may have put an older Netty in the place of ours. */
-  private static void requireNetty() {
-    ClassLoader classes = PeerBuilder.class.getClassLoader();
+  /**
+   * Keeps the start off the caller's thread, which may belong to a container. Netty and
+   * BouncyCastle leave thread-local values that would retain the application's class loader, and
+   * Typesafe Config, Pekko and Kamon find their resources through the context class loader.
+   */
+  private static void runOnNewThread(Runnable task) {
+    Thread thread = Thread.ofPlatform().name("kaiku-start").unstarted(task);
+    thread.setContextClassLoader(ApplicationLoader.get());
+    thread.start();
+  }
+
+  private CompletionStage<Peer> tryBegin() {
     try {
-      Class.forName("io.netty.channel.IoHandlerFactory", false, classes);
-    } catch (ClassNotFoundException older) {
-      throw new KaikuException.Misconfigured(
-          "netty.version",
-          "Kaiku needs Netty 4.2, and an older one is on the class path",
-          "with Spring Boot 3, add <netty.version>4.2.18.Final</netty.version> to the properties of"
-              + " your pom");
+      ClassPathChecks.requireNetty();
+      return begin();
+    } catch (Exception | LinkageError e) { // Pekko throws checked exceptions undeclared
+      return CompletableFuture.failedFuture(startFailure(e));
     }
   }
 
+  private static KaikuException startFailure(Throwable cause) {
+    return switch (cause) {
+      case KaikuException known -> known;
+      case TransportException address -> new KaikuException.ListenFailed(address);
+      case FileUnusable file -> KaikuException.Misconfigured.of(file);
+      default -> ClassPathChecks.explain(cause).orElseGet(() -> unexplained(cause));
+    };
+  }
+
+  private static KaikuException unexplained(Throwable cause) {
+    return cause instanceof IllegalArgumentException || cause instanceof ConfigException
+        ? new KaikuException.Misconfigured("config", cause)
+        : new KaikuException.Misconfigured(
+            "start", "the peer failed to start: " + cause, "see the cause's stack trace", cause);
+  }
+
   private CompletionStage<Peer> begin() {
-    Settings settings = new Settings(said.withFallback(config));
+    Settings settings = new Settings(said.withFallback(config.merged()));
     Config all = settings.first();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
@@ -368,18 +389,10 @@ public final class PeerBuilder {
                         streams,
                         routing,
                         labels.name()))
-            .whenComplete(
-                (peer, failure) -> {
-                  if (failure != null) {
-                    var unused = ground.release();
-                  }
-                }),
-        cause ->
-            switch (cause) {
-              case TransportException address -> new KaikuException.ListenFailed(address);
-              case FileUnusable file -> KaikuException.Misconfigured.of(file);
-              default -> new KaikuException.Misconfigured("start", cause);
-            });
+            .exceptionallyCompose(
+                failure ->
+                    ground.release().thenCompose(done -> CompletableFuture.failedStage(failure))),
+        PeerBuilder::startFailure);
   }
 
   /** The one of the data folder, or a new one if there is none. */

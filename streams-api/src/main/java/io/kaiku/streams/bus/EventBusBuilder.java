@@ -76,7 +76,10 @@ public final class EventBusBuilder {
     return this;
   }
 
-  /** Further settings below {@code kaiku}, in HOCON, over those of {@code application.conf}. */
+  /**
+   * Adds settings in HOCON that override {@code application.conf} and earlier calls. The prefix
+   * {@code kaiku.} is optional.
+   */
   public EventBusBuilder config(String hocon) {
     peer.config(hocon);
     return this;

@@ -18,6 +18,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.fasterxml.jackson.module.paramnames.ParameterNamesModule;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.ApplicationLoader;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -38,7 +39,7 @@ final class JsonCodec<T> implements Codec<T> {
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
           .annotationIntrospector(new SealedTypes()) // before modules, which add their own to it
           .addModules(new JavaTimeModule(), new Jdk8Module(), new ParameterNamesModule())
-          .findAndAddModules()
+          .addModules(ObjectMapper.findModules(ApplicationLoader.get()))
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
           .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
           .disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)

@@ -40,6 +40,14 @@ public final class NativeCrypto {
     }
   }
 
+  /**
+   * Makes later calls of {@link #load} do nothing. Conscrypt holds JNI global references to its
+   * classes, so its class loader can never be unloaded once it has been loaded.
+   */
+  public static synchronized void disable() {
+    loaded = true;
+  }
+
   /** One for another platform is passed over: it fails, or has nothing to offer. */
   private static @Nullable Provider provider(String name, String service, String algorithm) {
     try {

@@ -1,0 +1,93 @@
+package io.kaiku.streams;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigResolveOptions;
+import io.kaiku.node.ApplicationLoader;
+import io.kaiku.node.NettyCheck;
+import java.util.List;
+import java.util.Optional;
+
+/** Recognizes mistakes in the way an application packages Kaiku, and names their remedies. */
+final class ClassPathChecks {
+
+  /** One setting or section from each {@code reference.conf} that a peer needs. */
+  private static final List<String> DEFAULTS =
+      List.of(
+          "kaiku.node",
+          "kaiku.peers",
+          "kaiku.relay",
+          "kaiku.dht",
+          "kaiku.gossipsub",
+          "kaiku.identify",
+          "kaiku.streams",
+          "pekko.actor.provider",
+          "pekko.actor.typed",
+          "pekko.stream.materializer");
+
+  /** Pekko reports mixed versions with a plain exception, which links to this rule. */
+  private static final String MIXED_PEKKO = "mixed-versioning-is-not-allowed";
+
+  private ClassPathChecks() {}
+
+  /** Rejects a Netty that cannot work, and warns once about one that is only outdated. */
+  static void requireNetty() {
+    Optional<String> remedy = NettyCheck.run();
+    if (remedy.isPresent()) {
+      throw new KaikuException.Misconfigured(
+          "netty.version",
+          "Kaiku needs Netty 4.2, and an older one is on the class path",
+          remedy.get());
+    }
+  }
+
+  /** Returns the packaging mistake that explains a failed start, if there is one. */
+  static Optional<KaikuException> explain(Throwable failure) {
+    if (failure instanceof LinkageError) {
+      return Optional.of(
+          new KaikuException.Misconfigured(
+              "dependencies",
+              "a library is missing, has an incompatible version or failed to load: " + failure,
+              "compare the output of `mvn dependency:tree` with the versions in io.kaiku:kaiku-bom",
+              failure));
+    }
+    if (String.valueOf(failure.getMessage()).contains(MIXED_PEKKO)) {
+      return Optional.of(
+          new KaikuException.Misconfigured(
+              "pekko.version",
+              "the Pekko modules on the class path have different versions",
+              "add <dependency><groupId>org.apache.pekko</groupId>"
+                  + "<artifactId>pekko-bom_2.13</artifactId><version>YOUR PEKKO VERSION</version>"
+                  + "<type>pom</type><scope>import</scope></dependency>"
+                  + " to the dependencyManagement of your pom",
+              failure));
+    }
+    List<String> missing = missingDefaults();
+    if (missing.isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        new KaikuException.Misconfigured(
+            "reference.conf",
+            "the default settings of "
+                + String.join(", ", missing)
+                + " are missing: each Kaiku and Pekko jar has a reference.conf, and a shaded jar"
+                + " must concatenate them",
+            "add <transformer implementation=\"org.apache.maven.plugins.shade.resource"
+                + ".AppendingTransformer\"><resource>reference.conf</resource></transformer>"
+                + " to the transformers of maven-shade-plugin",
+            failure));
+  }
+
+  private static List<String> missingDefaults() {
+    try {
+      Config reference =
+          ConfigFactory.parseResources(ApplicationLoader.get(), "reference.conf")
+              .resolve(ConfigResolveOptions.defaults().setAllowUnresolved(true));
+      return DEFAULTS.stream().filter(path -> !reference.hasPath(path)).toList();
+    } catch (ConfigException malformed) {
+      return List.of(); // the original failure names the file and line
+    }
+  }
+}

@@ -1,0 +1,70 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import org.junit.jupiter.api.Test;
+
+class BuilderConfigTest {
+  private final BuilderConfig config = new BuilderConfig();
+
+  @Test
+  void peerAppliesEveryCallWithOrWithoutThePrefix() {
+    try (Peer peer =
+        Peer.builder()
+            .listen()
+            .config("streams.publish.max-block = 1s, node.name = first")
+            .config("kaiku.node.name = second")
+            .startBlocking()) {
+      assertThat(peer.settings())
+          .containsEntry("kaiku.streams.publish.max-block", "\"1s\"")
+          .containsEntry("kaiku.node.name", "\"second\"");
+    }
+  }
+
+  @Test
+  void misspelledSettingWithoutThePrefixIsRejectedWithASuggestion() {
+    assertThatThrownBy(
+            Peer.builder().listen().config("streams.publish.max-blok = 1s")::startBlocking)
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("did you mean kaiku.streams.publish.max-block?");
+  }
+
+  @Test
+  void textMayMixBothForms() {
+    config.add("kaiku.node.name = a, node.network = b");
+
+    assertThat(resolved().getString("kaiku.node.name")).isEqualTo("a");
+    assertThat(resolved().getString("kaiku.node.network")).isEqualTo("b");
+  }
+
+  @Test
+  void contentOfTheKaikuSectionIsAccepted() {
+    config.add(ConfigFactory.parseString("node.name = a"));
+
+    assertThat(resolved().getString("kaiku.node.name")).isEqualTo("a");
+  }
+
+  @Test
+  void applicationKeepsItsOwnSectionsOfTheSameName() {
+    config.add(ConfigFactory.parseString("kaiku.node.name = a, node.rack = 7"));
+
+    assertThat(resolved().hasPath("kaiku.node.rack")).isFalse();
+  }
+
+  @Test
+  void substitutionsReachAcrossCalls() {
+    config.add("region = eu, node.name = ${region}-1");
+    config.add("kaiku.node.network = ${region}");
+
+    assertThat(resolved().getString("kaiku.node.name")).isEqualTo("eu-1");
+    assertThat(resolved().getString("kaiku.node.network")).isEqualTo("eu");
+    assertThat(resolved().hasPath("kaiku.region")).isFalse();
+  }
+
+  private Config resolved() {
+    return config.merged().resolve();
+  }
+}
