@@ -68,7 +68,8 @@ public final class ArgumentFiles {
     }
     try {
       var content = expandFile(before, Path.of(name));
-      return parse(concat(before, content)).addsOnlyOptionsTo(baseline) ? content : literal;
+      boolean hasArguments = content.stream().anyMatch(word -> !word.equals("--"));
+      return hasArguments && parse(concat(before, content)).equals(baseline) ? content : literal;
     } catch (CommandException notAnArgumentFile) {
       return literal;
     }
@@ -118,22 +119,16 @@ public final class ArgumentFiles {
     return words;
   }
 
-  /** How many arguments of a trial parse were options, were payloads, or matched nothing. */
-  private record Counts(int options, int payloads, int unmatched) {
-    boolean addsOnlyOptionsTo(Counts other) {
-      return options > other.options && payloads == other.payloads && unmatched == other.unmatched;
-    }
-  }
+  /** How many arguments of a trial parse were payloads, and how many matched nothing. */
+  private record Counts(int payloads, int unmatched) {}
 
   private Counts parse(List<String> arguments) {
     var array = arguments.toArray(String[]::new);
     var parser = parsers.apply(array);
     collectErrors(parser);
-    int options = 0;
     int payloads = 0;
     int unmatched = 0;
     for (ParseResult level = parser.parseArgs(array); level != null; level = level.subcommand()) {
-      options += level.matchedOptions().size();
       unmatched += level.unmatched().size();
       for (var parameter : level.commandSpec().positionalParameters()) {
         if (PAYLOAD_LABELS.contains(parameter.paramLabel())) {
@@ -141,7 +136,7 @@ public final class ArgumentFiles {
         }
       }
     }
-    return new Counts(options, payloads, unmatched);
+    return new Counts(payloads, unmatched);
   }
 
   /** A prefix of a command line usually lacks required parameters. */
