@@ -11,6 +11,9 @@ import java.security.SecureRandom;
  * The files that keep private keys, readable by their owner only: as a plain libp2p protobuf, or
  * encrypted with a password. Reading and writing block, and throw {@link
  * KaikuException.KeyUnusable}.
+ *
+ * <p>Ed25519, RSA, P-256 and secp256k1 keys from {@code openssl genpkey} and {@code ssh-keygen} are
+ * read as they are, with or without a password.
  */
 public final class Keys {
 

@@ -4,14 +4,17 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyFiles;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermission;
@@ -26,7 +29,10 @@ import java.util.function.Supplier;
  * The file that keeps the private key of a peer, readable by its owner only.
  *
  * <p>A key that others can read is refused, as OpenSSH does it: whoever has read it is this peer
- * for everybody else. Where the file system has no owners the check is left out.
+ * for everybody else. Where the file system has no owners the check is left out. The group may read
+ * a key that root has provisioned, as Kubernetes does with a Secret.
+ *
+ * <p>Keys from OpenSSL and OpenSSH are read as they are; see {@link KeyFiles#decode}.
  */
 public final class KeyFile {
 
@@ -65,12 +71,7 @@ public final class KeyFile {
     refuseIfShared();
     Bytes content = read();
     try {
-      if (!KeyFiles.isEncrypted(content)) {
-        return Identity.decode(content);
-      }
-      char[] secret =
-          password.orElseThrow(() -> new IOException(path + " is encrypted; give its password"));
-      return KeyFiles.decodeEncrypted(content, secret);
+      return KeyFiles.decode(content, password.orElse(null));
     } catch (MalformedException malformed) {
       throw new IOException(
           path + " holds no key that can be read: " + malformed.getMessage(), malformed);
@@ -109,7 +110,7 @@ public final class KeyFile {
         target.resolveSibling(target.getFileName() + ".new-" + Long.toHexString(random.nextLong()));
     try {
       write(draft, content);
-      publish(draft, target);
+      publish(draft, target, Files::createLink);
     } finally {
       Files.deleteIfExists(draft);
     }
@@ -135,7 +136,7 @@ public final class KeyFile {
       throw new IOException(
           path + " is no key file: it has " + size + " bytes, a key has at most " + MAX_BYTES);
     }
-    return Bytes.wrap(Files.readAllBytes(path));
+    return TextReader.readBytes(path, MAX_BYTES);
   }
 
   private void refuseIfShared() throws IOException {
@@ -143,18 +144,35 @@ public final class KeyFile {
       return;
     }
     Set<PosixFilePermission> granted = Files.getPosixFilePermissions(path);
-    boolean shared =
-        granted.contains(PosixFilePermission.GROUP_READ)
-            || granted.contains(PosixFilePermission.OTHERS_READ);
-    if (shared) {
+    if (isExposed(granted, isOwnedByRoot(path), Files.isWritable(path))) {
       throw new IOException(
           "others can read the private key "
               + path
               + " ("
               + PosixFilePermissions.toString(granted)
               + "); run: chmod 600 "
-              + path);
+              + path
+              + " (for a Kubernetes Secret, set defaultMode: 0440 and an fsGroup)");
     }
+  }
+
+  /**
+   * Returns whether the permissions are too wide. A process that is not root can read a file of
+   * root only through its group, so that is allowed if the file is read-only for the process.
+   */
+  static boolean isExposed(
+      Set<PosixFilePermission> granted, boolean ownedByRoot, boolean writable) {
+    boolean provisioned =
+        ownedByRoot
+            && !granted.contains(PosixFilePermission.GROUP_WRITE)
+            && !(writable && granted.contains(PosixFilePermission.OWNER_WRITE));
+    return granted.contains(PosixFilePermission.OTHERS_READ)
+        || (granted.contains(PosixFilePermission.GROUP_READ) && !provisioned);
+  }
+
+  private static boolean isOwnedByRoot(Path path) throws IOException {
+    return path.getFileSystem().supportedFileAttributeViews().contains("unix")
+        && Integer.valueOf(0).equals(Files.getAttribute(path, "unix:uid"));
   }
 
   private static void write(Path draft, Bytes content) throws IOException {
@@ -174,12 +192,29 @@ public final class KeyFile {
     }
   }
 
-  /** A link fails if the target exists, which a move would silently replace. */
-  private static void publish(Path draft, Path target) throws IOException {
+  /** Creates a hard link, as {@link Files#createLink} does. */
+  interface Linker {
+    void link(Path link, Path existing) throws IOException;
+  }
+
+  /**
+   * Gives the draft its final name, or fails if that exists. A rename would silently replace the
+   * key of a process that started at the same time. On a file system without hard links (FAT, SMB,
+   * many FUSE volumes), the name is therefore reserved by an exclusive create before the rename.
+   */
+  static void publish(Path draft, Path target, Linker linker) throws IOException {
     try {
-      Files.createLink(target, draft);
-    } catch (UnsupportedOperationException noLinks) {
-      Files.move(draft, target);
+      linker.link(target, draft);
+    } catch (FileAlreadyExistsException exists) {
+      throw exists;
+    } catch (UnsupportedOperationException | FileSystemException noLinks) {
+      Files.createFile(target);
+      try {
+        Files.move(draft, target, StandardCopyOption.ATOMIC_MOVE);
+      } catch (IOException e) {
+        Files.deleteIfExists(target);
+        throw e;
+      }
     }
   }
 

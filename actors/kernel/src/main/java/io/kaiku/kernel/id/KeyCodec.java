@@ -16,6 +16,11 @@ record KeyCodec(KeyType type, Bytes data) {
   private static final byte TYPE_TAG = 0x08;
   private static final byte DATA_TAG = 0x12;
 
+  /** Returns whether the bytes start like an encoded key, which no text or DER file does. */
+  static boolean matches(Bytes encoded) {
+    return !encoded.isEmpty() && encoded.at(0) == TYPE_TAG;
+  }
+
   static KeyCodec decode(Bytes encoded) throws MalformedException {
     if (encoded.size() > MAX_SIZE) {
       throw new MalformedException(

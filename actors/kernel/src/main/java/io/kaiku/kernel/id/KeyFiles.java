@@ -13,6 +13,7 @@ import org.bouncycastle.crypto.generators.SCrypt;
 import org.bouncycastle.crypto.modes.ChaCha20Poly1305;
 import org.bouncycastle.crypto.params.AEADParameters;
 import org.bouncycastle.crypto.params.KeyParameter;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The contents of files that keep a private key.
@@ -49,6 +50,26 @@ public final class KeyFiles {
   /** Whether the file needs a password. */
   public static boolean isEncrypted(Bytes file) {
     return file.startsWith(MAGIC);
+  }
+
+  /**
+   * Reads a plain or encrypted file of this class, or a private key from OpenSSL or OpenSSH.
+   *
+   * @param password null if none was given; ignored if the file is not encrypted
+   * @throws MalformedException if the file holds no usable key, or the password is wrong or missing
+   */
+  public static Identity decode(Bytes file, char @Nullable [] password) throws MalformedException {
+    if (isEncrypted(file)) {
+      return decodeEncrypted(file, required(password));
+    }
+    return KeyCodec.matches(file) ? Identity.decode(file) : KeyImport.decode(file, password);
+  }
+
+  static char[] required(char @Nullable [] password) throws MalformedException {
+    if (password == null) {
+      throw new MalformedException("it is encrypted; give its password");
+    }
+    return password;
   }
 
   /**
