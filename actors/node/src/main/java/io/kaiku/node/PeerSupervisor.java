@@ -70,6 +70,11 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
           + " (kaiku.node.network-key-file; `kaiku key network FILE` makes one) or list them"
           + " (kaiku.node.members-file)";
 
+  private static final String UNDIALABLE =
+      "other hosts cannot dial this peer: it listens on {}, but only loopback interfaces have an"
+          + " address of that IP version. Listen on both /ip4/0.0.0.0 and /ip6/::"
+          + " (kaiku.node.listen), or set kaiku.node.announce";
+
   /** What the supervisor is told. */
   public sealed interface Command {}
 
@@ -239,6 +244,9 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
       if (config.swarm().access().isOpen() && addresses.stream().anyMatch(this::isBeyondHost)) {
         getContext().getLog().warn(OPEN, addresses);
       }
+      if (isUndialable()) {
+        getContext().getLog().warn(UNDIALABLE, config.listen());
+      }
       started.complete(peer);
       return this;
     }
@@ -246,6 +254,13 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     stopping = true;
     after(config.shutdown().deadline(), "deadline", this::deadlineOver);
     return closeConnections();
+  }
+
+  /** Returns whether wildcard listeners were configured but yield only loopback addresses. */
+  private boolean isUndialable() {
+    return config.announce().isEmpty()
+        && config.listen().stream().anyMatch(at -> at.scope() == AddressScope.UNSPECIFIED)
+        && peer.self().listenAddresses().stream().noneMatch(this::isBeyondHost);
   }
 
   private boolean isBeyondHost(Multiaddr address) {

@@ -2,6 +2,7 @@ package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -124,6 +125,18 @@ public final class LocalPeer {
    * has passed: tests come from hosts that we talk to, and many NATs let only those in.
    */
   public boolean isPublic() {
+    return publicAddresses().findAny().isPresent();
+  }
+
+  /**
+   * Like {@link #isPublic}, but ignores IPv6 addresses: a host with a global IPv6 address may still
+   * be behind a NAT for peers that have only IPv4.
+   */
+  public boolean isPublicOverIp4() {
+    return publicAddresses().anyMatch(at -> !at.has(Protocol.IP6) && !at.has(Protocol.DNS6));
+  }
+
+  private Stream<Multiaddr> publicAddresses() {
     Map<Multiaddr, Boolean> tested = verdicts();
     return Stream.concat(listenAddresses().stream(), forwarded().stream())
         .filter(
@@ -131,7 +144,7 @@ public final class LocalPeer {
                 at.scope() == AddressScope.PUBLIC
                     || at.scope() == AddressScope.NAME
                     || tested.containsKey(at))
-        .anyMatch(at -> tested.getOrDefault(at, true));
+        .filter(at -> tested.getOrDefault(at, true));
   }
 
   /** Every protocol id that we answer now, in a stable order. */
@@ -153,6 +166,18 @@ public final class LocalPeer {
       }
       return record;
     }
+  }
+
+  /**
+   * Issues a new signed record with a sequence number above {@code stale}, which an earlier run of
+   * this peer has used.
+   */
+  public void renumberAbove(long stale) {
+    synchronized (this) {
+      seq = Math.max(seq, stale);
+      record = Bytes.EMPTY;
+    }
+    changed();
   }
 
   /**

@@ -35,6 +35,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.ToLongFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The parts of a swarm, put together once per peer. Thread-safe; older than every actor.
@@ -74,6 +76,10 @@ public record SwarmHub(
 
   /** How much longer than its deadline a dial may take to be answered, before it counts as lost. */
   private static final long GRACE_MS = 1_000;
+
+  private static final String ANY_IP4 = "/ip4/0.0.0.0/";
+  private static final String ANY_IP6 = "/ip6/::/";
+  private static final Logger LOG = LoggerFactory.getLogger(SwarmHub.class);
 
   /** Puts the parts together. */
   public static SwarmHub of(
@@ -166,14 +172,35 @@ public record SwarmHub(
 
   /**
    * Binds every configured address, one after the other so that others hear of them in that order;
-   * fails if one cannot be bound, and then nothing listens.
+   * fails if one cannot be bound, and then nothing listens. The IPv6 half of a pair of wildcard
+   * addresses is skipped instead, because the host may have no IPv6.
    */
   public CompletionStage<Void> listen() {
     CompletionStage<Void> bound = CompletableFuture.completedFuture(null);
     for (Multiaddr address : settings.config().listen()) {
-      bound = bound.thenCompose(before -> bind(address)).thenAccept(self::listening);
+      bound = bound.thenCompose(before -> listen(address));
     }
     return bound.thenRun(() -> self.watchInterfaces(beliefs::doubt));
+  }
+
+  private CompletionStage<Void> listen(Multiaddr address) {
+    CompletionStage<Void> bound = bind(address).thenAccept(self::listening);
+    if (!isOptional(address)) {
+      return bound;
+    }
+    return bound.exceptionally(
+        failure -> {
+          String cause = SwarmException.causeOf(failure).getMessage();
+          LOG.info("skipping the IPv6 listen address {}: {}", address, cause);
+          return null;
+        });
+  }
+
+  /** Returns whether an address is the IPv6 half of a pair of wildcard listen addresses. */
+  private boolean isOptional(Multiaddr address) {
+    String text = address.toString();
+    return text.startsWith(ANY_IP6)
+        && settings.config().listen().contains(Multiaddr.of(text.replace(ANY_IP6, ANY_IP4)));
   }
 
   private CompletionStage<Listener> bind(Multiaddr address) {
