@@ -32,6 +32,7 @@ public final class PeersModule
   private final PeersSettings settings;
   private final PeerDirectory directory;
   private Bytes card = Bytes.EMPTY;
+  private long cardSeq;
 
   /** A module with these settings. */
   public PeersModule(PeersSettings settings) {
@@ -53,15 +54,22 @@ public final class PeersModule
   @Override
   protected PeerExchange machine(ProtocolContext context) {
     var self = context.self();
-    long seq = context.tools().clock().nowMs();
-    PeerCard own = new PeerCard(self.id(), seq, self.network(), settings.dataCentre());
-    card = own.seal(self.identity());
+    PeerCard own = issueCard(context, context.tools().clock().nowMs());
     var random = new SplittableRandom(context.tools().random().nextLong());
     if (directory.size() == 0) {
       recall(context);
     }
     return new PeerExchange(
         settings.exchange(), own, new Entry(self.signedRecord(), card), directory.known(), random);
+  }
+
+  /** Signs a card whose sequence number is at least {@code minSeq}, and above all earlier ones. */
+  private PeerCard issueCard(ProtocolContext context, long minSeq) {
+    var self = context.self();
+    cardSeq = Math.max(cardSeq + 1, minSeq);
+    PeerCard own = new PeerCard(self.id(), cardSeq, self.network(), settings.dataCentre());
+    card = own.seal(self.identity());
+    return own;
   }
 
   /** Takes over whom a former life of the peer has known. */
@@ -104,6 +112,11 @@ public final class PeersModule
       case PeerExchange.Event.Forgotten(PeerId peer) -> {
         directory.forgotten(peer);
         context.tools().notes().remove(peer.bytes());
+      }
+      case PeerExchange.Event.Outranked(long seq) -> {
+        context.tools().counters().count("peers.renumbered");
+        issueCard(context, seq + 1);
+        context.self().renumberAbove(seq);
       }
       case PeerExchange.Event.Ignored(PeerId from, var cause, int entries) -> {
         String name = "peers.ignored." + cause.name().toLowerCase(Locale.ROOT);

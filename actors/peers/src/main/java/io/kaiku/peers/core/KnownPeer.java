@@ -20,6 +20,18 @@ public record KnownPeer(PeerCard card, SignedRecord signed, Entry entry) {
     return new KnownPeer(card, record, entry);
   }
 
+  /** Returns whether neither sequence number is lower than the other entry's, and one is higher. */
+  boolean supersedes(KnownPeer other) {
+    int byCard = Long.compareUnsigned(card.seq(), other.card.seq());
+    int byRecord = Long.compareUnsigned(record().seq(), other.record().seq());
+    return byCard >= 0 && byRecord >= 0 && byCard + byRecord > 0;
+  }
+
+  /** Returns whether this entry would keep other peers from accepting {@code current}. */
+  boolean outranks(KnownPeer current) {
+    return !entry.equals(current.entry) && !current.supersedes(this);
+  }
+
   public PeerRecord record() {
     return signed.record();
   }

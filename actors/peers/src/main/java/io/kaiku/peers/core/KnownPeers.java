@@ -35,7 +35,7 @@ final class KnownPeers {
   }
 
   /** Whether exactly this entry is known already; if so, it counts as named again. */
-  boolean isCurrent(Entry entry, long nowMs) {
+  boolean isCurrent(Entry entry, PeerId from, long nowMs) {
     var id = byCard.get(entry.card());
     if (id == null) {
       return false;
@@ -44,6 +44,7 @@ final class KnownPeers {
     if (slot == null || !slot.peer.entry().equals(entry)) {
       return false;
     }
+    slot.firstHand |= id.equals(from);
     slot.lost = false;
     named(slot, nowMs);
     return true;
@@ -51,12 +52,14 @@ final class KnownPeers {
 
   /**
    * Takes a verified peer if it says something newer, or is not known and there is room for it.
+   * While a peer is connected, the entry that it sent itself wins, whatever its sequence numbers.
    *
    * @param evicted told who is forgotten for it
    */
   boolean put(
       KnownPeer peer, PeerId from, boolean connected, long nowMs, Consumer<PeerId> evicted) {
     var id = peer.card().peerId();
+    boolean firstHand = connected && id.equals(from);
     var slot = slots.get(id);
     if (slot == null) {
       if (slots.size() >= config.maxKnown()) {
@@ -70,7 +73,7 @@ final class KnownPeers {
       slot = new Slot(peer, from, connected, nowMs);
       slots.put(id, slot);
     } else {
-      if (!isNewer(peer, slot.peer)) {
+      if (!firstHand && (slot.firstHand || !peer.supersedes(slot.peer))) {
         return false;
       }
       byCard.remove(slot.peer.entry().card());
@@ -80,6 +83,7 @@ final class KnownPeers {
       slot.nextDialMs = nowMs;
       named(slot, nowMs);
     }
+    slot.firstHand = firstHand;
     byCard.put(peer.entry().card(), id);
     return true;
   }
@@ -99,6 +103,7 @@ final class KnownPeers {
     var slot = slots.get(id);
     if (slot != null) {
       slot.connected = false;
+      slot.firstHand = false;
       slot.lost = true;
       slot.nextDialMs = nowMs;
       named(slot, nowMs);
@@ -161,12 +166,6 @@ final class KnownPeers {
     return chosen;
   }
 
-  private static boolean isNewer(KnownPeer next, KnownPeer last) {
-    int card = Long.compareUnsigned(next.card().seq(), last.card().seq());
-    int record = Long.compareUnsigned(next.record().seq(), last.record().seq());
-    return card >= 0 && record >= 0 && card + record > 0;
-  }
-
   private void named(Slot slot, long nowMs) {
     slot.namedMs = nowMs;
     slots.remove(slot.id());
@@ -209,6 +208,9 @@ final class KnownPeers {
 
     boolean connected;
     boolean met;
+
+    /** Whether the peer has sent this entry itself and is still connected. */
+    boolean firstHand;
 
     /** Whether it was connected, and nobody has named it since then. */
     boolean lost;

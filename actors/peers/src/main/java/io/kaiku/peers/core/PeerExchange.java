@@ -10,8 +10,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /**
@@ -42,6 +44,12 @@ public final class PeerExchange
     /** A peer is not connected, and was not named for long or had to make room. */
     record Forgotten(PeerId peer) implements Event {}
 
+    /**
+     * Another peer holds an entry of the local peer with a sequence number up to {@code seq}, for
+     * example from a run whose clock was ahead. The local entry must be issued with higher numbers.
+     */
+    record Outranked(long seq) implements Event {}
+
     /** Entries of an exchange were not believed. */
     record Ignored(PeerId from, Cause cause, int entries) implements Event {}
   }
@@ -65,6 +73,10 @@ public final class PeerExchange
 
   /** Those who are being told, by the number of the announcement. */
   private final Map<Long, PeerId> telling = new LinkedHashMap<>();
+
+  private final TokenBucket renumberings =
+      new TokenBucket(
+          PeerExchangeConfig.RENUMBER_BURST, 1_000.0 / PeerExchangeConfig.ANNOUNCE_MS, 0);
 
   private long announcements;
   private Entry own;
@@ -165,7 +177,7 @@ public final class PeerExchange
     if (!neighbour.behind) {
       neighbour.told = ++announcements;
       telling.put(announcements, peer);
-      out.ask(peer, announcements, exchangeFor(peer));
+      out.ask(peer, announcements, exchangeFor(peer, neighbour));
     }
   }
 
@@ -180,15 +192,18 @@ public final class PeerExchange
     }
   }
 
-  /** Ourselves, then a random choice of those we are connected to. */
-  private Exchange exchangeFor(PeerId receiver) {
+  /** Returns the local entry, then pending conflicts, then a random sample of connected peers. */
+  private Exchange exchangeFor(PeerId receiver, Neighbour neighbour) {
     var others = new ArrayList<Entry>();
     for (var peer : neighbours.keySet()) {
       if (!peer.equals(receiver)) {
         known.get(peer).ifPresent(found -> others.add(found.entry()));
       }
     }
+    others.removeAll(neighbour.conflicts);
     Collections.shuffle(others, random);
+    others.addAll(0, neighbour.conflicts);
+    neighbour.conflicts.clear();
     var entries = new ArrayList<Entry>();
     entries.add(own);
     int bytes = own.size();
@@ -210,7 +225,7 @@ public final class PeerExchange
     }
     var ignored = new EnumMap<Cause, Integer>(Cause.class);
     for (var entry : exchange.entries()) {
-      if (known.isCurrent(entry, nowMs)) {
+      if (entry.equals(own) || known.isCurrent(entry, from, nowMs)) {
         continue;
       }
       if (!neighbour.verifications.take(nowMs)) {
@@ -231,16 +246,45 @@ public final class PeerExchange
       KnownPeer peer,
       long nowMs,
       Outbox<Exchange, Timer, Event> out,
-      Map<Cause, Integer> ignored) {
+      Map<Cause, Integer> ignored)
+      throws MalformedException {
     var id = peer.card().peerId();
     if (!peer.card().sharesNetwork(self)) {
       ignored.merge(Cause.OTHER_NETWORK, 1, Integer::sum);
-    } else if (!id.equals(self.peerId())
-        && known.put(peer, from, neighbours.containsKey(id), nowMs, gone -> forgotten(gone, out))) {
+      return;
+    }
+    if (id.equals(self.peerId())) {
+      if (peer.outranks(KnownPeer.verified(own)) && renumberings.take(nowMs)) {
+        out.emit(new Event.Outranked(Math.max(peer.card().seq(), peer.record().seq())));
+      }
+      return;
+    }
+    var before = known.get(id);
+    boolean connected = neighbours.containsKey(id);
+    if (known.put(peer, from, connected, nowMs, gone -> forgotten(gone, out))) {
       out.emit(new Event.Known(peer));
-      if (neighbours.containsKey(id)) {
+      before.ifPresent(replaced -> reportConflict(id, replaced, peer));
+      if (connected) {
         announceSoon(out);
       }
+    } else if (before.isPresent() && connected) {
+      reportConflict(id, peer, before.get());
+    } else if (before.isPresent()) {
+      reportConflict(from, before.get(), peer);
+    }
+  }
+
+  /**
+   * Adds {@code suspect} to the next announcement to a neighbour if it outranks {@code other}. A
+   * stale entry with a high sequence number thus travels to its owner, which refutes it with a
+   * higher one, as SWIM does with incarnation numbers.
+   */
+  private void reportConflict(PeerId to, KnownPeer suspect, KnownPeer other) {
+    var neighbour = neighbours.get(to);
+    if (neighbour != null
+        && suspect.outranks(other)
+        && neighbour.conflicts.size() < PeerExchangeConfig.MAX_CONFLICTS) {
+      neighbour.conflicts.add(suspect.entry());
     }
   }
 
@@ -320,6 +364,7 @@ public final class PeerExchange
   static final class Neighbour {
     final TokenBucket verifications;
     final TokenBucket dials;
+    final Set<Entry> conflicts = new LinkedHashSet<>();
     final long upMs;
     long announcedMs;
     boolean behind;

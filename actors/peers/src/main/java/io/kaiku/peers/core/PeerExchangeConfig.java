@@ -52,6 +52,12 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
   /** Entries that are verified for one sender each second. */
   static final double VERIFY_PER_SECOND = 16;
 
+  /** Conflicting entries that wait to be sent to one neighbour; further ones are dropped. */
+  static final int MAX_CONFLICTS = 4;
+
+  /** Times the local entry is renumbered in a burst; after that, once per announcement interval. */
+  static final int RENUMBER_BURST = 2;
+
   public PeerExchangeConfig {
     if (targetDegree < 1 || maxKnown < targetDegree) {
       throw new IllegalArgumentException(

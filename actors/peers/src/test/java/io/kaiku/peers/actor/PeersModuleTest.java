@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.TransportEvents;
 import io.kaiku.netty.config.DnsConfig;
@@ -97,6 +99,31 @@ class PeersModuleTest {
               assertion.run();
               return true;
             });
+  }
+
+  @Test
+  void peerThatRestartsWithAnEarlierClockRenumbersItsRecord() throws MalformedException {
+    var seed = start(1, "acme", "eu");
+    var ahead = start(2, "acme", "eu");
+    ahead.peer().tools().clock().catchUp(System.currentTimeMillis() + 3_600_000);
+    ahead.peer().self().renumberAbove(0);
+    long staleSeq = SignedRecord.seqOf(ahead.peer().self().signedRecord());
+    connect(ahead, seed);
+    awaitTrue(() -> assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq >= staleSeq));
+    await(ahead.peer().stop());
+
+    var restarted = start(2, "acme", "us");
+    connect(restarted, seed);
+
+    awaitTrue(
+        () -> {
+          assertThat(seed.module().directory().dataCentre(restarted.id())).isEqualTo("us");
+          assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq > staleSeq);
+        });
+  }
+
+  private static List<Long> recordSeqs(Member member) {
+    return member.module().directory().known().stream().map(peer -> peer.record().seq()).toList();
   }
 
   @Test

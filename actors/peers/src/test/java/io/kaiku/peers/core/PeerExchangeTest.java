@@ -138,7 +138,7 @@ class PeerExchangeTest {
   void ignoresOtherNetworksAndItself() {
     up(friend);
 
-    assertThat(hear(friend, Someone.number(2).entry(1, "other", "eu"), self.entry(9, "acme", "")))
+    assertThat(hear(friend, Someone.number(2).entry(1, "other", "eu"), self.entry(0, "acme", "")))
         .containsExactly(new Event.Ignored(friend.id(), Cause.OTHER_NETWORK, 1));
     assertThat(dialsAfterMs(0)).isEmpty();
   }

@@ -88,6 +88,13 @@ final class PeerEntry {
     }
   }
 
+  void removeIfSeed(Multiaddr address) {
+    KnownAddress known = addresses.get(address);
+    if (known != null && known.provenance() == Provenance.SEED) {
+      remove(address);
+    }
+  }
+
   private void remove(Multiaddr address) {
     KnownAddress removed = addresses.remove(address);
     if (removed != null) {

@@ -57,6 +57,15 @@ public final class Peerstore {
     }
   }
 
+  /** Removes seed addresses that now lead to another peer, so that this one can be evicted. */
+  public void removeSeeds(PeerId peer, Collection<Multiaddr> addresses, long nowMs) {
+    PeerEntry entry = shelves.get(peer);
+    if (entry != null) {
+      addresses.forEach(entry::removeIfSeed);
+      shelves.settle(entry, nowMs);
+    }
+  }
+
   /** Forgets the peer, unless it is connected. */
   public void forget(PeerId peer) {
     PeerEntry entry = shelves.get(peer);
@@ -68,6 +77,8 @@ public final class Peerstore {
   /**
    * Keeps a signed record if it is newer than the one that is kept; its addresses take the place of
    * everything that was claimed before (as go-libp2p does since 2026-04). Numbers compare unsigned.
+   * A record that the peer sends itself is kept even if its number is lower: it cannot be a replay,
+   * and the peer may have restarted with an earlier clock.
    *
    * @return whether it is kept
    */
@@ -80,9 +91,9 @@ public final class Peerstore {
           case RecordSource.Volunteered(PeerId connection) -> connection.equals(record.peer());
           case RecordSource.Requested(PeerId from) -> true;
         };
-    if (record.peer().equals(self)
-        || !mayCome
-        || (seq != null && Long.compareUnsigned(record.seq(), seq) <= 0)) {
+    int order = seq == null ? 1 : Long.compareUnsigned(record.seq(), seq);
+    boolean supersedes = source instanceof RecordSource.Volunteered ? order != 0 : order > 0;
+    if (record.peer().equals(self) || !mayCome || !supersedes) {
       return false;
     }
     PeerEntry entry = shelves.getOrAdd(record.peer(), nowMs);

@@ -30,6 +30,16 @@ class PeerstoreTest {
   private final Peerstore store = new Peerstore(SELF, PeerstoreConfig.defaults());
 
   @Test
+  void seedAddressCanBeReleasedButAUserAddressStays() {
+    store.add(BOB, List.of(ONE), Provenance.SEED, NOW);
+    store.add(BOB, List.of(TWO), Provenance.USER, NOW);
+
+    store.removeSeeds(BOB, List.of(ONE, TWO), NOW);
+
+    assertThat(store.addresses(BOB, NOW)).containsExactly(TWO);
+  }
+
+  @Test
   void addressesAreKeptWithoutTheirPeer() {
     assertThat(store.add(BOB, List.of(ONE.withPeerId(BOB), ONE), Provenance.IDENTIFY, NOW))
         .isEqualTo(2);

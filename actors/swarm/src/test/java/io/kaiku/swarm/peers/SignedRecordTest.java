@@ -44,15 +44,22 @@ class SignedRecordTest {
   void anOlderOrTheSameRecordChangesNothing() throws MalformedException {
     accept(record(BOB, 5, 1), BOB.peerId());
     assertThat(accept(record(BOB, 5, 2), BOB.peerId())).isFalse();
-    assertThat(accept(record(BOB, 4, 3), BOB.peerId())).isFalse();
+    assertThat(store.accept(record(BOB, 4, 3), new Requested(EVE.peerId()), 0)).isFalse();
     assertThat(store.addresses(BOB.peerId(), 0)).containsExactly(addresses(1));
   }
 
   @Test
   void numbersAreUnsigned() throws MalformedException {
     accept(record(BOB, Long.MAX_VALUE, 1), BOB.peerId());
-    assertThat(accept(record(BOB, -1, 2), BOB.peerId())).isTrue();
-    assertThat(accept(record(BOB, 0, 3), BOB.peerId())).isFalse();
+    assertThat(store.accept(record(BOB, -1, 2), new Requested(EVE.peerId()), 0)).isTrue();
+    assertThat(store.accept(record(BOB, 0, 3), new Requested(EVE.peerId()), 0)).isFalse();
+  }
+
+  @Test
+  void recordFromThePeerItselfReplacesOneWithAHigherNumber() throws MalformedException {
+    accept(record(BOB, 3_600_000, 1), BOB.peerId());
+    assertThat(accept(record(BOB, 1_000, 2), BOB.peerId())).isTrue();
+    assertThat(store.addresses(BOB.peerId(), 0)).containsExactly(addresses(2));
   }
 
   @Test
