@@ -2,6 +2,7 @@ package io.kaiku.streams;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.PeerHandle;
@@ -28,6 +29,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Sees to it that every seed is connected: dials it until it answers, and again as soon as it is
  * gone. The PeerId of a seed that was given without one is what the seed has proved.
+ *
+ * <p>Such an address may lead to several peers, through DNS or a load balancer, and those may have
+ * formed separate clusters. It is therefore probed again while the seed is connected.
  */
 final class Seeds {
 
@@ -35,6 +39,9 @@ final class Seeds {
 
   /** Those that are dialed at a time, of one name. */
   private static final int MAX_STRANGERS = 8;
+
+  /** The longest interval between two probes of a connected seed, in checks. */
+  private static final int MAX_PROBE_INTERVAL = 32;
 
   private final PeerHandle peer;
   private final StreamsConfig config;
@@ -116,6 +123,9 @@ final class Seeds {
 
     private volatile long watched;
     private volatile boolean over;
+    private @Nullable Multiaddr reachedAt;
+    private int probeInterval = 1;
+    private int checksUntilProbe = 1;
     private Registration alarm = () -> {};
     private Registration kept = () -> {};
 
@@ -136,9 +146,45 @@ final class Seeds {
         in(config.checkMs());
         connected.get().connections().stream().findFirst().ifPresent(this::watch);
         lookAround();
+        dueProbe().ifPresent(this::probe);
         return;
       }
       var unused = peer.swarm().dial(ways).whenComplete(this::answered);
+    }
+
+    /**
+     * Returns the address to probe at this check, if any. Intervals grow, to spare the seeds of a
+     * large network, and are random, so that peers do not follow a round-robin balancer in step.
+     */
+    private synchronized Optional<Multiaddr> dueProbe() {
+      if (address.peerId().isPresent() || --checksUntilProbe > 0) {
+        return Optional.empty();
+      }
+      probeInterval = Math.min(MAX_PROBE_INTERVAL, 2 * probeInterval);
+      checksUntilProbe = 1 + peer.tools().random().nextInt(probeInterval);
+      return Optional.ofNullable(reachedAt);
+    }
+
+    /** Dials again. A connection to a new peer stays open, and peer exchange does the rest. */
+    private void probe(Multiaddr target) {
+      Set<PeerId> before =
+          peer.swarm().peers().stream().map(PeerState::peer).collect(Collectors.toSet());
+      var unused =
+          peer.swarm()
+              .dial(target)
+              .thenAccept(
+                  connection -> {
+                    if (before.contains(connection.remotePeer()) && isSpare(connection)) {
+                      connection.close(ErrorCode.SUPPLANTED, "the seed is already connected");
+                    }
+                  });
+    }
+
+    private boolean isSpare(Connection connection) {
+      return peer.swarm()
+          .peer(connection.remotePeer())
+          .filter(state -> state.connections().getFirst().id() != connection.id())
+          .isPresent();
     }
 
     /**
@@ -203,19 +249,24 @@ final class Seeds {
         return;
       }
       PeerId id = connection.remotePeer();
-      keep(id);
-      failures = 0;
-      first.complete(id);
       boolean quic = connection.remoteAddress().has(Protocol.QUIC_V1);
       Multiaddr bare = (quic ? ways.getLast() : address).withoutPeerId();
+      keep(id, bare);
+      failures = 0;
+      first.complete(id);
       peer.peerstore()
           .update((store, nowMs) -> store.add(id, List.of(bare), Provenance.SEED, nowMs));
       in(config.checkMs());
       watch(connection);
     }
 
-    /** A seed is not among the connections that are closed when there are too many. */
-    private synchronized void keep(PeerId id) {
+    /** Protects the peer behind the seed address from pruning, and releases its predecessor. */
+    private synchronized void keep(PeerId id, Multiaddr at) {
+      PeerId former = known;
+      if (former != null && !former.equals(id)) {
+        peer.peerstore().update((store, nowMs) -> store.removeSeeds(former, ways, nowMs));
+      }
+      reachedAt = at;
       if (!over && !id.equals(known)) {
         kept.close();
         kept = peer.swarm().protect(id);

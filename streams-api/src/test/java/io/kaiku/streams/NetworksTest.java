@@ -40,7 +40,7 @@ class NetworksTest {
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class)
           .hasMessageContaining("the peer there is of network production, this one of staging")
-          .hasMessageContaining("; correct network(...)");
+          .hasMessageContaining("; check the seeds and the network name");
       logged.has(staging.id().toString(), "of network staging, this one of production");
       assertThat(Await.done(production.peers())).noneMatch(RemotePeer::connected);
     }

@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 
@@ -66,6 +67,7 @@ public final class Intake implements Inbound {
   private final LongAdder closedBytesOut = new LongAdder();
   private final Consumer<Map<String, Double>> limitsHeld;
   private final Consumer<Map<String, Double>> limitsMax;
+  private final AtomicBoolean reachedSelf = new AtomicBoolean();
   private volatile boolean closed;
 
   /** Creates an intake into a table. */
@@ -277,7 +279,7 @@ public final class Intake implements Inbound {
               + PeerLabels.clean(theirs)
               + ", this one of "
               + network
-              + "; correct network(...), which is kaiku.node.network, or the seeds";
+              + "; check the seeds and the network name (kaiku.node.network, --network)";
       throw new RefusedException("kaiku.node.network", new Reason(ErrorCode.GATED, detail));
     }
   }
@@ -300,7 +302,12 @@ public final class Intake implements Inbound {
     PeerId peer = connection.remotePeer();
     String whom = peer + " at " + connection.remoteAddress();
     tools.counters().count("connection.refused." + why.rule());
-    tools.log().warn("connection.refused", peer, () -> refused(whom, why));
+    // Probes of a load-balanced seed reach this peer again and again; one warning is enough.
+    if (peer.equals(self.id()) && reachedSelf.getAndSet(true)) {
+      tools.log().note("connection.refused", peer, () -> refused(whom, why));
+    } else {
+      tools.log().warn("connection.refused", peer, () -> refused(whom, why));
+    }
     connection.close(why.reason().code(), why.reason().detail());
   }
 

@@ -1,0 +1,132 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.streams.testing.Await;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Several peers behind one seed address. */
+class LoadBalancedSeedTest {
+  private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "balanced");
+
+  @AfterEach
+  void stop() {
+    system.terminate();
+  }
+
+  @Test
+  void clustersThatFormedSeparatelyMerge() throws IOException {
+    try (LoadBalancer balancer = new LoadBalancer();
+        Peer a = start();
+        Peer b = start();
+        Peer c = start();
+        Peer d = start()) {
+      balancer.routeTo(a);
+      b.seeds(balancer.address());
+      Await.until("b is connected to a", () -> connected(b) == 1);
+
+      balancer.routeTo(c);
+      d.seeds(balancer.address());
+
+      Await.until(
+          "all peers are connected",
+          () -> List.of(a, b, c, d).stream().allMatch(peer -> connected(peer) == 3));
+    }
+  }
+
+  @Test
+  void probesThatReachAConnectedPeerAreClosed() throws IOException {
+    try (LoadBalancer balancer = new LoadBalancer();
+        Peer seed = start();
+        Peer peer = start()) {
+      balancer.routeTo(seed);
+      peer.seeds(balancer.address());
+
+      Await.until(
+          "only the first connection is left after three probes",
+          () -> balancer.accepted.get() > 3 && balancer.open.get() == 1);
+
+      assertThat(balancer.firstClosed).isFalse();
+    }
+  }
+
+  private Peer start() {
+    return Peer.builder()
+        .system(system)
+        .config("kaiku.streams.seed.check = 100ms")
+        .listen("127.0.0.1:0")
+        .startBlocking();
+  }
+
+  private static long connected(Peer peer) {
+    return Await.done(peer.peers()).stream().filter(RemotePeer::connected).count();
+  }
+
+  /** A TCP proxy on loopback whose backend the test chooses. */
+  private static final class LoadBalancer implements AutoCloseable {
+    final AtomicInteger accepted = new AtomicInteger();
+    final AtomicInteger open = new AtomicInteger();
+    volatile boolean firstClosed;
+
+    private final ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    private volatile int backendPort;
+
+    LoadBalancer() throws IOException {
+      var unused = Thread.ofVirtual().start(this::acceptAll);
+    }
+
+    String address() {
+      return "127.0.0.1:" + server.getLocalPort();
+    }
+
+    void routeTo(Peer backend) {
+      backendPort = backend.addresses().getFirst().port(Protocol.TCP).orElseThrow();
+    }
+
+    private void acceptAll() {
+      try {
+        while (true) {
+          Socket client = server.accept();
+          Socket backend = new Socket(server.getInetAddress(), backendPort);
+          open.incrementAndGet();
+          boolean first = accepted.incrementAndGet() == 1;
+          Thread.startVirtualThread(() -> copy(backend, client));
+          Thread.startVirtualThread(
+              () -> {
+                copy(client, backend);
+                if (first) {
+                  firstClosed = true;
+                }
+                open.decrementAndGet();
+              });
+        }
+      } catch (IOException closed) {
+        // The test is over.
+      }
+    }
+
+    private static void copy(Socket from, Socket to) {
+      try (from;
+          to) {
+        from.getInputStream().transferTo(to.getOutputStream());
+      } catch (IOException closed) {
+        // The opposite direction has closed both sockets.
+      }
+    }
+
+    @Override
+    public void close() throws IOException {
+      server.close();
+    }
+  }
+}
