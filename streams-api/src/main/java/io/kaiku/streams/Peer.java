@@ -151,7 +151,7 @@ public final class Peer implements AutoCloseable {
     this.labels = new Labels(handle, protocols.peers(), config.labelsMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
     pubSub.dataCentres(labels::others);
-    this.topics = new Topics(pubSub, Metrics.nameOf(id()), config);
+    this.topics = new Topics(pubSub, Metrics.nameOf(id()), config, counters("bus"));
     protocols.dhts().forEach((named, module) -> dhts.put(named, new Dht(module, handle)));
     this.datagrams = new DatagramProtocols(handle.swarm(), counters("datagrams"));
     this.routing =

@@ -91,6 +91,9 @@ final class GossipsubShell
   private final MeshWorth worth;
   private final Map<String, Wanted> told = new HashMap<>();
 
+  /** For each topic that had subscribers when closing began: the messages dropped since then. */
+  private final Map<String, Long> droppedAtClose = new HashMap<>();
+
   /** Topics that the router has still to join or to leave. */
   private final Set<String> moving = new LinkedHashSet<>();
 
@@ -255,6 +258,7 @@ final class GossipsubShell
               peers,
               carrier::patienceMs,
               locals.beyond.expected(topic, id, peers, router::dataCentreOf));
+      case GossipsubEvent.Missed(String topic, int count) -> missed(topic, count);
       case GossipsubEvent.Unclaimed(String topic) -> metrics.unclaimed(topic);
       case GossipsubEvent.Reached(String topic, Bytes id, String dataCentre) -> {
         if (locals.beyond.reached(topic, id, dataCentre)) {
@@ -272,6 +276,14 @@ final class GossipsubShell
       case GossipsubEvent.PeersExchanged(PeerId from, var topic, var peers) ->
           exchanged.named(from, peers);
       case GossipsubEvent.Refused refused -> metrics.refused(refused);
+    }
+  }
+
+  private void missed(String topic, int count) {
+    if (!left) {
+      locals.topics.missed(topic, count, tools.counters());
+    } else if (droppedAtClose.computeIfPresent(topic, (same, sum) -> sum + count) != null) {
+      tools.counters().count("close.undelivered", count);
     }
   }
 
@@ -369,6 +381,7 @@ final class GossipsubShell
       moves.close();
     }
     judging.close();
+    droppedAtClose.forEach(RouterMetrics::logDroppedAtClose);
     metrics.close();
     worth.close();
     locals.lost(incarnation);
@@ -489,9 +502,9 @@ final class GossipsubShell
     }
     if (!Objects.equals(wanted.config(), known.config())) {
       driver.command(new GossipsubCommand.Configure(topic, config));
-      if (!config.validated()) {
-        judging.leave(topic);
-      }
+    }
+    if (!config.validated() || !wanted.joined()) {
+      judging.leave(topic);
     }
     if (wanted.equals(Wanted.NOTHING)) {
       told.remove(topic);
@@ -530,6 +543,9 @@ final class GossipsubShell
   private void leaveTopics() {
     if (!left) {
       left = true;
+      told.keySet().stream()
+          .filter(locals.topics::hasSubscribers)
+          .forEach(topic -> droppedAtClose.put(topic, 0L));
       moving.clear();
       driver.command(new GossipsubCommand.Retire());
       told.replaceAll((topic, known) -> new Wanted(known.config(), false));

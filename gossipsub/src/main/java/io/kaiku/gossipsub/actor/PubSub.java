@@ -111,6 +111,9 @@ public final class PubSub {
      */
     long deliver(GossipsubEvent.Delivered message, boolean own, long nowMs);
 
+    /** Reports that messages were dropped at this position before they could be validated. */
+    void missed(long count);
+
     /** No more messages come. */
     void complete();
   }
@@ -123,9 +126,9 @@ public final class PubSub {
   public interface Validator {
     /**
      * Judges one message; run on a thread of its own, so it may block. Several are judged at a time
-     * ({@code kaiku.gossipsub.validation.max-concurrent}), and messages go on in the order of their
-     * verdicts. A failure counts as {@link Verdict#IGNORE}; a verdict that takes more than 30 s
-     * comes too late.
+     * ({@code kaiku.gossipsub.validation.max-concurrent}), and the messages of each author are
+     * delivered in arrival order. A failure counts as {@link Verdict#IGNORE}; a verdict that takes
+     * more than 30 s comes too late.
      */
     CompletionStage<Verdict> judge(GossipsubEvent.Validate message);
   }
@@ -440,6 +443,7 @@ public final class PubSub {
   void ended() {
     int unsent = publications.end();
     if (unsent > 0) {
+      tools.counters().count("close.unsent", unsent);
       LOG.warn("the peer has stopped before {} published events were sent", unsent);
     }
     complete();

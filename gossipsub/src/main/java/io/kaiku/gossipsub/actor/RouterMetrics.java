@@ -142,6 +142,18 @@ final class RouterMetrics
     }
   }
 
+  static void logDroppedAtClose(String topic, long count) {
+    if (count > 0) {
+      LOG.atWarn()
+          .addKeyValue("topic", topic)
+          .log(
+              "{} received events of topic {} reached no subscriber because the peer was closing;"
+                  + " their senders may count them as delivered",
+              count,
+              topic);
+    }
+  }
+
   void refused(GossipsubEvent.Refused event) {
     String topic = event.topic();
     tools.counters().count(REFUSED.getOrDefault(event.why(), "refused"), event.count());

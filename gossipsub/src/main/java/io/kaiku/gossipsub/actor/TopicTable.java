@@ -190,6 +190,24 @@ final class TopicTable {
     }
   }
 
+  /** Reports dropped messages to the subscribers of a topic; only in the actor of the router. */
+  void missed(String topic, long count, Counters counters) {
+    for (Sink sink : sinksOf(topic)) {
+      sink.missed(count);
+      counters.count("subscriber.missed", count);
+    }
+  }
+
+  /** Returns whether the application subscribes to a topic. */
+  boolean hasSubscribers(String topic) {
+    return !topic.equals(PubSub.OVERLAY) && !sinksOf(topic).isEmpty();
+  }
+
+  private synchronized List<Sink> sinksOf(String topic) {
+    Entry entry = entries.get(topic);
+    return entry == null ? List.of() : entry.sinks;
+  }
+
   /** Whether the next message of ours in a topic is to be traced. */
   boolean traces(String topic, boolean wished) {
     Entry entry;

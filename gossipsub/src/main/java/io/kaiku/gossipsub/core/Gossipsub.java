@@ -221,7 +221,10 @@ public final class Gossipsub
       case GossipsubCommand.Subscribe(var topics) -> subscriptions.subscribe(topics);
       case GossipsubCommand.Unsubscribe(var topics) -> subscriptions.unsubscribe(topics);
       case GossipsubCommand.Greet(var peer) -> subscriptions.greetAgain(peer);
-      case GossipsubCommand.Retire() -> subscriptions.retire();
+      case GossipsubCommand.Retire() -> {
+        intake.retire();
+        subscriptions.retire();
+      }
       case GossipsubCommand.Rate(var peer, double score) -> {
         context.scores.rate(peer, score);
         Neighbour neighbour = context.peers.get(peer);

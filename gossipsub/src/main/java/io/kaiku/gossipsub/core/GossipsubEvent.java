@@ -12,7 +12,7 @@ public sealed interface GossipsubEvent {
   /**
    * A message waits for its verdict, which comes back as {@link GossipsubCommand.Judge}; until then
    * it is neither delivered nor forwarded. Verdicts may come in any order; one that takes more than
-   * 30 s comes too late.
+   * 30 s comes too late. Where the application validates, they take effect in arrival order.
    *
    * @param from the peer that sent it first, not its author
    * @param verifySignature whether signature and author are still to be checked, which is done by
@@ -34,6 +34,13 @@ public sealed interface GossipsubEvent {
    * @param from the peer that sent it first, not its author; ourselves for our own
    */
   record Delivered(Bytes id, GossipMessage message, PeerId from) implements GossipsubEvent {}
+
+  /**
+   * Received messages were dropped without a validation result: the validation queue was full, the
+   * validator timed out, or the router has retired. They are not authenticated, and a copy from
+   * another peer may still be delivered later.
+   */
+  record Missed(String topic, int count) implements GossipsubEvent {}
 
   /**
    * A message was published.

@@ -34,6 +34,8 @@ final class Intake {
   private final Routes routes;
   private final Feeds feeds;
   private final PeerGater gater;
+  private final ArrivalOrder order;
+  private boolean retired;
 
   Intake(Context context, Repair repair, Routes routes, Feeds feeds) {
     this.context = context;
@@ -42,12 +44,16 @@ final class Intake {
     this.routes = routes;
     this.feeds = feeds;
     this.gater = new PeerGater(context);
+    this.order = new ArrivalOrder(this::apply, context.outflow::emit);
   }
 
   void received(Neighbour from, GossipMessage message, Served served) {
     LocalTopic topic = context.topics.joined(message.topic());
     if (topic == null) {
       context.refuse(from.id, Refusal.NOT_JOINED, 1, "");
+      if (retired) {
+        dropAfterRetiring(from, message);
+      }
       return;
     }
     Refusal why = flawOf(topic.config, message);
@@ -59,6 +65,15 @@ final class Intake {
     }
     if (why != null) {
       context.refuse(from.id, why, 1, topic.name);
+    }
+  }
+
+  private void dropAfterRetiring(Neighbour from, GossipMessage message) {
+    LocalTopic topic = context.topics.get(message.topic());
+    Bytes id =
+        topic == null || flawOf(topic.config, message) != null ? null : topic.config.idOf(message);
+    if (topic != null && id != null && !topic.seen.contains(id)) {
+      order.drop(id, message, from.id, context.nowMs);
     }
   }
 
@@ -94,7 +109,7 @@ final class Intake {
     }
     boolean waits = topic.config.needsVerdict();
     if (waits && !gater.admits(from)) {
-      return Refusal.THROTTLED;
+      return shed(from, id, message, Refusal.THROTTLED);
     }
     var entry = new Entry(id, message.detached(), from.id, served, context.nowMs);
     boolean pulled = repair.came(id, from);
@@ -107,7 +122,11 @@ final class Intake {
     Pending pending = context.validation.add(entry, pulled, topic.config.maxPending());
     if (pending == null) {
       gater.overflowed();
-      return Refusal.QUEUE_FULL;
+      return shed(from, id, message, Refusal.QUEUE_FULL);
+    }
+    order.admitted(topic.name, id);
+    if (topic.config.validated()) { // signature checks alone already finish in order
+      order.add(pending);
     }
     boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
     context.outflow.emit(
@@ -117,8 +136,23 @@ final class Intake {
     return null;
   }
 
+  /** Reports a message that is dropped under load, unless a variant of it is pending. */
+  private Refusal shed(Neighbour from, Bytes id, GossipMessage message, Refusal why) {
+    if (!context.validation.waitsFor(id)) {
+      order.drop(id, message, from.id, context.nowMs);
+    }
+    return why;
+  }
+
   /** A verdict; one for a message that does not wait any more says nothing. */
   void judged(long ticket, Verdict verdict) {
+    Pending pending = context.validation.get(ticket);
+    if (pending != null) {
+      order.complete(pending, verdict);
+    }
+  }
+
+  private void apply(Verdict verdict, long ticket) {
     Pending pending = context.validation.take(ticket);
     LocalTopic topic = pending == null ? null : context.topics.joined(pending.message().topic());
     if (pending == null || topic == null) {
@@ -155,9 +189,27 @@ final class Intake {
   /** Gives up messages whose verdict does not come. */
   void heartbeat() {
     gater.heartbeat();
-    for (Pending late : context.validation.expire(context.nowMs - VERDICT_DEADLINE_MS)) {
-      context.refuse(late.firstSource(), Refusal.VERDICT_LATE, 1, late.message().topic());
+    order.expire(context.nowMs);
+    for (Pending late : context.validation.overdue(context.nowMs - VERDICT_DEADLINE_MS)) {
+      if (abandon(late)) {
+        context.refuse(late.firstSource(), Refusal.VERDICT_LATE, 1, late.message().topic());
+      }
     }
+  }
+
+  /** Reports the pending messages, and all that still arrive, as missed. */
+  void retire() {
+    retired = true;
+    context.validation.overdue(context.nowMs).forEach(this::abandon);
+  }
+
+  /** Returns false if the message had its result, and was only waiting behind an abandoned one. */
+  private boolean abandon(Pending pending) {
+    boolean waiting = context.validation.take(pending.ticket()) != null;
+    if (waiting) {
+      order.abandon(pending, context.nowMs);
+    }
+    return waiting;
   }
 
   private void blame(LocalTopic topic, Pending pending, Refusal why, int weight) {

@@ -109,12 +109,14 @@ final class Validation {
     return pending;
   }
 
-  /** Gives up those that have waited since {@code sinceMs} or longer. */
-  List<Pending> expire(long sinceMs) {
-    List<Pending> late =
-        byTicket.values().stream().takeWhile(one -> one.sinceMs - sinceMs <= 0).toList();
-    late.forEach(one -> take(one.ticket));
-    return late;
+  /** Returns the messages that have waited since {@code sinceMs} or longer, oldest first. */
+  List<Pending> overdue(long sinceMs) {
+    return byTicket.values().stream().takeWhile(one -> one.sinceMs - sinceMs <= 0).toList();
+  }
+
+  /** Returns the message of a ticket, or null if it is no longer pending. */
+  @Nullable Pending get(long ticket) {
+    return byTicket.get(ticket);
   }
 
   int size() {

@@ -46,6 +46,9 @@ final class Collector implements PubSub.Sink {
   }
 
   @Override
+  public void missed(long count) {}
+
+  @Override
   public void complete() {
     complete = true;
   }

@@ -330,9 +330,9 @@ class GossipsubModuleTest {
       publish(pair[0], "t", text);
     }
     peers.eventually(() -> assertThat(judged).hasSize(5));
-    peers.eventually(() -> assertThat(atBob.texts()).containsExactly("ACCEPT"));
+    assertThat(atBob.texts()).isEmpty();
     late.complete(Verdict.ACCEPT);
-    peers.eventually(() -> assertThat(atBob.texts()).containsExactly("ACCEPT", "late"));
+    peers.eventually(() -> assertThat(atBob.texts()).containsExactly("late", "ACCEPT"));
 
     assertThatThrownBy(() -> pair[1].pubSub().validate("t", message -> late))
         .isInstanceOf(IllegalStateException.class);

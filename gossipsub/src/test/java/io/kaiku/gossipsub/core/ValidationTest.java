@@ -129,7 +129,7 @@ class ValidationTest {
     var validation = new Validation(10, 10_000);
     add(validation, ONE, Bytes.utf8("1"), message("a"), 100);
     Pending second = waiting(add(validation, TWO, Bytes.utf8("2"), message("b"), 200));
-    assertThat(validation.expire(150)).extracting(Pending::id).containsExactly(Bytes.utf8("1"));
+    assertThat(validation.overdue(150)).extracting(Pending::id).containsExactly(Bytes.utf8("1"));
     assertThat(validation.take(second.ticket())).isSameAs(second);
   }
 

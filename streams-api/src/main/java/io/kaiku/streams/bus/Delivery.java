@@ -11,7 +11,8 @@ import io.kaiku.streams.KaikuException;
 public sealed interface Delivery<T> permits Event, Delivery.Missed, Delivery.Unreadable {
 
   /**
-   * At this place events are missing that the subscriber was too slow for.
+   * Events are missing at this position; {@link io.kaiku.streams.topic.Received.Missed} lists the
+   * causes.
    *
    * @param count how many, at least one
    */
@@ -20,7 +21,7 @@ public sealed interface Delivery<T> permits Event, Delivery.Missed, Delivery.Unr
   /**
    * An event that does not fit the codec of the topic.
    *
-   * @param from who published it; empty if nobody signed it
+   * @param from the publisher, as in {@link Event#from}
    * @param bytes as they came
    * @param why what does not fit
    */

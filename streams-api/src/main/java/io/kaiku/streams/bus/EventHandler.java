@@ -11,7 +11,7 @@ public interface EventHandler<T> {
   /** Takes an event. */
   void on(Event<T> event) throws Exception;
 
-  /** Told at the place where events are missing that this handler was too slow for. */
+  /** Called where events are missing because this handler or the validator was too slow. */
   default void missed(long count) throws Exception {}
 
   /** Told of an event that does not fit the codec. */

@@ -50,7 +50,7 @@ final class MessageBuffer {
           heldBytes += size;
           add(message, size, true);
         } else {
-          miss();
+          miss(1);
         }
         yield true;
       }
@@ -61,12 +61,12 @@ final class MessageBuffer {
         if (fits(size)) {
           add(message, size, false);
         } else {
-          miss();
+          miss(1);
         }
         yield true;
       }
       case DROP_NEWEST -> {
-        miss();
+        miss(1);
         yield true;
       }
       case FAIL -> false;
@@ -129,9 +129,10 @@ final class MessageBuffer {
     bytes += size;
   }
 
-  private void miss() {
-    missedAtEnd++;
-    missed++;
+  /** Records that messages are missing after those that are buffered. */
+  void miss(long count) {
+    missedAtEnd += count;
+    missed += count;
   }
 
   private void dropOldest() {

@@ -3,7 +3,10 @@ package io.kaiku.streams.topic;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Optional;
 
-/** What identifies a message; all peers of a topic must compute the same. */
+/**
+ * What identifies a message; all peers of a topic must compute the same. It runs in the router, so
+ * it must be fast and must not block.
+ */
 @FunctionalInterface
 public interface MessageIdentity {
   /**

@@ -4,7 +4,9 @@ package io.kaiku.streams.topic;
 public sealed interface Received permits TopicMessage, Received.Missed {
 
   /**
-   * At this place messages are missing that the subscriber was too slow for.
+   * Messages are missing at this position: the subscriber's buffer overflowed, or they were dropped
+   * because validation could not keep up. In the second case the count is an upper bound: it may
+   * include invalid messages, and messages that another peer still delivers later.
    *
    * @param count how many, at least one
    */

@@ -32,11 +32,13 @@ public final class Subscription implements AutoCloseable {
   private final Object lock = new Object();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
   private final Rarely complaints = new Rarely();
+  private final Rarely closeLog = new Rarely();
   private long demand;
   private long offered;
   private long delivered;
   private boolean over;
   private boolean closing;
+  private volatile boolean peerClosing;
   private @Nullable Throwable failure;
   private Registration membership = () -> {};
   private volatile @Nullable Thread running;
@@ -95,6 +97,19 @@ public final class Subscription implements AutoCloseable {
     finish(null, true);
   }
 
+  /** Ends the subscription, counts its buffered events as missed, and returns their number. */
+  int abandon() {
+    int waiting;
+    synchronized (lock) {
+      closing = true;
+      waiting = buffer.messages();
+      buffer.miss(waiting);
+      buffer.clear();
+    }
+    close();
+    return waiting;
+  }
+
   /**
    * Joins the topic and tells the subscriber so.
    *
@@ -127,13 +142,28 @@ public final class Subscription implements AutoCloseable {
     return new PubSub.Sink() {
       @Override
       public long deliver(Delivered message, boolean own, long nowMs) {
-        return own && !options.own() ? 0 : offer(message, nowMs);
+        if (own && !options.own()) {
+          return 0;
+        }
+        return peerClosing ? dropAtClose(nowMs) : offer(message, nowMs);
+      }
+
+      @Override
+      public void missed(long count) {
+        synchronized (lock) {
+          if (!over && !closing) {
+            offered += count;
+            buffer.miss(count);
+          }
+        }
+        serial.wake();
       }
 
       @Override
       public void complete() {
         synchronized (lock) {
           closing = true;
+          peerClosing = true;
         }
         serial.wake();
       }
@@ -161,6 +191,18 @@ public final class Subscription implements AutoCloseable {
       complain(missed, nowMs);
     }
     return missed;
+  }
+
+  /** Logs an event that this peer published after the subscription was completed by a close. */
+  private long dropAtClose(long nowMs) {
+    if (closeLog.pass(1, nowMs) > 0) {
+      LOG.atWarn()
+          .addKeyValue("topic", topic)
+          .log(
+              "events published to {} while the peer is closing do not reach its own subscribers",
+              topic);
+    }
+    return 1;
   }
 
   /** The first loss is told at once, others once a minute. */

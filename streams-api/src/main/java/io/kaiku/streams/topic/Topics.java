@@ -1,6 +1,7 @@
 package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.KaikuException;
@@ -33,6 +34,7 @@ public final class Topics {
   private final PubSub pubSub;
   private final String peer;
   private final StreamsConfig config;
+  private final Counters counters;
   private final MessageBuffer.Held held;
   private final Map<String, Topic> topics = new HashMap<>();
   private final Map<String, TopicRules> rules = new HashMap<>();
@@ -45,7 +47,8 @@ public final class Topics {
    *
    * @param peer its short name, for metrics
    */
-  public Topics(PubSub pubSub, String peer, StreamsConfig config) {
+  public Topics(PubSub pubSub, String peer, StreamsConfig config, Counters counters) {
+    this.counters = counters;
     this.pubSub = pubSub;
     this.peer = peer;
     this.config = config;
@@ -80,8 +83,9 @@ public final class Topics {
   /** Ends every subscription; what still waits for its subscriber is dropped, and logged. */
   private void giveUp() {
     for (Subscription subscription : unfinished) {
-      int waiting = subscription.counts().waiting();
+      int waiting = subscription.abandon();
       if (waiting > 0) {
+        counters.count("close.unhandled", waiting);
         LOG.atWarn()
             .addKeyValue("topic", subscription.topic())
             .log(
@@ -90,7 +94,6 @@ public final class Topics {
                 subscription.topic(),
                 waiting);
       }
-      subscription.close();
     }
   }
 

@@ -11,6 +11,10 @@ public interface Validator {
   /**
    * Judges one message, on a virtual thread, so it may block; several are judged at a time. A
    * failure counts as {@link Verdict#IGNORE}; a verdict that takes more than 30 s comes too late.
+   *
+   * <p>The messages of one author are delivered and forwarded in arrival order, so a slow
+   * validation delays the later messages of that author. Messages that time out, or find the
+   * validation queue full ({@code max-pending}), are reported as {@link Received.Missed}.
    */
   CompletionStage<Verdict> judge(TopicMessage message);
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Logged;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import java.util.List;
@@ -86,10 +87,35 @@ class ClosingTest {
     CountDownLatch never = new CountDownLatch(1);
     EventBus bus = builder().config("kaiku.streams.close.handlers = 100ms").startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
-    topic.subscribe(event -> never.await());
+    var subscription = topic.subscribe(event -> never.await());
     FIVE.forEach(event -> Await.done(topic.publish(event)));
-    Await.done(CompletableFuture.runAsync(bus::close));
+    Await.until("the handler has the first event", () -> subscription.counts().delivered() == 1);
+
+    try (Logged logged = new Logged()) {
+      Await.done(CompletableFuture.runAsync(bus::close));
+      logged.has("closed before a subscriber of t had taken 4 events");
+    }
+    assertThat(subscription.counts().missed()).isEqualTo(4);
     never.countDown();
+  }
+
+  @Test
+  void logsOwnEventsThatArePublishedWhileClosing() {
+    EventBus bus = builder().startBlocking();
+    EventTopic<String> replies = bus.topic("replies", Codec.utf8());
+    var repliesEnded = replies.subscribe(event -> heard.add(event.value())).ended();
+    EventTopic<String> requests = bus.topic("requests", Codec.utf8());
+    requests.subscribe(
+        event -> {
+          Await.done(repliesEnded);
+          Await.done(replies.publish("late"));
+        });
+    Await.done(requests.publish("x"));
+
+    try (Logged logged = new Logged()) {
+      bus.close();
+      logged.has("published to replies while the peer is closing");
+    }
   }
 
   @Test

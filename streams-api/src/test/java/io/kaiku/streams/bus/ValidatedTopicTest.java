@@ -1,0 +1,102 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.hostile.bad.Counted;
+import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Logged;
+import io.kaiku.streams.topic.TopicRules;
+import io.kaiku.streams.topic.Verdict;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Order and loss reporting in a topic whose validator is controlled by the test. */
+class ValidatedTopicTest {
+  private static final List<String> FITTING = List.of("a", "b", "c");
+
+  private final Map<String, CompletableFuture<Verdict>> validations = new ConcurrentHashMap<>();
+  private final List<String> handled = new CopyOnWriteArrayList<>();
+  private final EventBus publisher = EventBus.builder().listen("127.0.0.1:0").startBlocking();
+  private final EventBus subscriber =
+      EventBus.builder().listen("127.0.0.1:0").seeds(Buses.hostAndPort(publisher)).startBlocking();
+  private final EventTopic<String> topic = publisher.topic("t", Codec.utf8());
+
+  @BeforeEach
+  void fillTheValidationQueue() {
+    TopicRules rules =
+        TopicRules.signed()
+            .withSettings("max-pending = " + FITTING.size())
+            .withValidator(
+                message ->
+                    validations.computeIfAbsent(
+                        message.data().utf8(), event -> new CompletableFuture<>()));
+    subscriber
+        .topic("t", Codec.utf8(), rules)
+        .subscribe(
+            new EventHandler<>() {
+              @Override
+              public void on(Event<String> event) {
+                handled.add(event.value());
+              }
+
+              @Override
+              public void missed(long count) {
+                handled.add("missed " + count);
+              }
+            });
+    Await.done(topic.ready());
+    FITTING.forEach(event -> Await.done(topic.publish(event)));
+    Await.until("all validations have begun", () -> validations.size() == FITTING.size());
+  }
+
+  @AfterEach
+  void stop() {
+    subscriber.close();
+    publisher.close();
+  }
+
+  private void acceptInReverseOrder() {
+    Counted counted = new Counted(subscriber.peer().id());
+    long results = 0;
+    for (String event : FITTING.reversed()) {
+      validations.get(event).complete(Verdict.ACCEPT);
+      counted.roseBy("in.do.Judge", ++results);
+    }
+  }
+
+  @Test
+  void deliversInArrivalOrderWhateverTheOrderOfResults() {
+    acceptInReverseOrder();
+
+    Await.until("all events are handled", () -> handled.size() == FITTING.size());
+    assertThat(handled).isEqualTo(FITTING);
+  }
+
+  @Test
+  void reportsEventsThatOverflowTheValidationQueue() {
+    Counted counted = new Counted(subscriber.peer().id());
+    List.of("d", "e").forEach(event -> Await.done(topic.publish(event)));
+    counted.roseBy("refused.queue_full", 2);
+
+    acceptInReverseOrder();
+
+    Await.until("the gap is reported", () -> handled.size() == FITTING.size() + 1);
+    assertThat(handled).containsExactly("a", "b", "c", "missed 2");
+  }
+
+  @Test
+  void closeLogsEventsThatWereAcknowledgedButNotDelivered() {
+    try (Logged logged = new Logged()) {
+      subscriber.close();
+
+      logged.has("3 received events of topic t", "closing");
+    }
+  }
+}
