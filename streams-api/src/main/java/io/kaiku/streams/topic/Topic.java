@@ -259,7 +259,11 @@ public final class Topic {
     String why = String.valueOf(cause.getMessage());
     return switch (cause) {
       case PublishException.TooMany many -> new KaikuException.BacklogFull(name, why);
-      case PublishException.Lost lost -> new KaikuException.BacklogFull(name, why);
+      case PublishException.Lost lost ->
+          new KaikuException.BacklogFull(
+              name,
+              why,
+              "find out what keeps the subscribers or their network busy, and publish it again");
       case PublishException.Stopping stop -> new KaikuException.Stopped("a publish to " + name);
       default -> new KaikuException.PublishRefused(name, why);
     };
