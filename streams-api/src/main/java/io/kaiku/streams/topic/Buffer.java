@@ -49,4 +49,14 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
   public Buffer withoutOwn() {
     return new Buffer(overflow, events, bytes, false);
   }
+
+  /**
+   * Returns this buffer with the events that its own peer publishes.
+   *
+   * @deprecated {@link #of} includes them already.
+   */
+  @Deprecated
+  public Buffer withOwn() {
+    return new Buffer(overflow, events, bytes, true);
+  }
 }
