@@ -115,7 +115,8 @@ final class Worker implements AutoCloseable {
   }
 
   private JsonNode next(long withinS) {
-    var line = CompletableFuture.supplyAsync(this::readLine, Thread::startVirtualThread);
+    // A platform thread: a blocked pipe read holds its carrier and can starve all virtual threads.
+    var line = CompletableFuture.supplyAsync(this::readLine, Thread.ofPlatform().daemon()::start);
     var event = Failures.await(line, "waiting for a process of the measurement", withinS);
     if (event.path("event").asText().equals("error")) {
       throw new CommandException(ExitCode.FAILED, event.path("message").asText());

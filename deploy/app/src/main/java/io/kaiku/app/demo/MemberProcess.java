@@ -58,7 +58,8 @@ final class MemberProcess {
     var process =
         new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
     var member = new MemberProcess(name, process, orders);
-    Thread.ofVirtual().name("demo-" + name).start(member::read);
+    // A platform thread: a blocked pipe read holds its carrier and can starve all virtual threads.
+    Thread.ofPlatform().daemon().name("demo-" + name).start(member::read);
     return member;
   }
 
