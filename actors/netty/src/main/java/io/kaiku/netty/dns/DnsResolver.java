@@ -12,17 +12,21 @@ import io.kaiku.netty.engine.Engine;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import io.netty.channel.socket.SocketChannel;
+import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.dns.DefaultDnsQuestion;
 import io.netty.handler.codec.dns.DefaultDnsRecordDecoder;
 import io.netty.handler.codec.dns.DnsRawRecord;
 import io.netty.handler.codec.dns.DnsRecord;
 import io.netty.handler.codec.dns.DnsRecordType;
+import io.netty.handler.codec.dns.DnsResponseCode;
 import io.netty.resolver.HostsFileEntriesProvider;
 import io.netty.resolver.ResolvedAddressTypes;
 import io.netty.resolver.dns.DefaultDnsServerAddressStreamProvider;
+import io.netty.resolver.dns.DnsErrorCauseException;
 import io.netty.resolver.dns.DnsNameResolver;
 import io.netty.resolver.dns.DnsNameResolverBuilder;
 import io.netty.resolver.dns.DnsServerAddressStreamProvider;
+import io.netty.resolver.dns.DnsServerAddressStreamProviders;
 import io.netty.resolver.dns.NoopAuthoritativeDnsServerCache;
 import io.netty.resolver.dns.NoopDnsCache;
 import io.netty.resolver.dns.NoopDnsCnameCache;
@@ -41,6 +45,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
@@ -56,6 +61,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DnsResolver implements NameResolver {
   private static final boolean WINDOWS = File.separatorChar == '\\';
+  private static final boolean MACOS = System.getProperty("os.name", "").startsWith("Mac");
   private static final File HOSTS =
       new File(
           WINDOWS ? System.getenv("SystemRoot") + "\\system32\\drivers\\etc\\hosts" : "/etc/hosts");
@@ -223,24 +229,29 @@ public final class DnsResolver implements NameResolver {
         records ->
             records.stream()
                 .filter(DnsRawRecord.class::isInstance)
-                .map(entry -> ((DnsRawRecord) entry).content().slice())
+                .map(entry -> ((DnsRawRecord) entry).content())
                 .filter(service -> service.readableBytes() > SERVICE_BYTES)
-                .sorted(Comparator.comparingInt(service -> service.getUnsignedShort(0)))
+                .sorted(
+                    Comparator.comparingInt(
+                        service -> service.getUnsignedShort(service.readerIndex())))
                 .flatMap(DnsResolver::host)
                 .toList());
   }
 
-  /** After priority and weight come the port and the name of the host. */
+  /**
+   * Returns the target and port of an SRV record, which follow its priority and weight.
+   *
+   * @param service a view of the whole message, to which a compressed target points back
+   */
   private static Stream<Multiaddr> host(ByteBuf service) {
-    int port = service.getUnsignedShort(SERVICE_BYTES - 2);
-    String host =
-        DefaultDnsRecordDecoder.decodeName(
-            service.slice(SERVICE_BYTES, service.readableBytes() - SERVICE_BYTES));
+    int port = service.getUnsignedShort(service.readerIndex() + SERVICE_BYTES - 2);
     try {
+      String host =
+          DefaultDnsRecordDecoder.decodeName(service.duplicate().skipBytes(SERVICE_BYTES));
       String name = host.endsWith(".") ? host.substring(0, host.length() - 1) : host;
       return Stream.of(Multiaddr.parse("/dns/" + name + "/tcp/" + port));
-    } catch (MalformedException e) {
-      return Stream.empty(); // "." says that there is no such service
+    } catch (MalformedException | DecoderException e) {
+      return Stream.empty(); // malformed, or "." for no such service
     }
   }
 
@@ -316,16 +327,25 @@ public final class DnsResolver implements NameResolver {
             return;
           }
           List<T> records = query.getNow();
-          List<Multiaddr> found = reader.apply(records);
-          records.forEach(ReferenceCountUtil::release);
-          answer.complete(found);
+          try {
+            answer.complete(reader.apply(records));
+          } catch (RuntimeException e) {
+            answer.completeExceptionally(e); // Netty would only log it
+          } finally {
+            records.forEach(ReferenceCountUtil::release);
+          }
         });
     return answer;
   }
 
   private static String reason(Throwable failure) {
     if (DnsNameResolver.isTransportOrTimeoutError(failure)) {
-      return NO_ANSWER;
+      Throwable socket = Objects.requireNonNull(failure.getCause()).getCause();
+      return socket == null ? NO_ANSWER : NO_ANSWER + " (" + TransportException.said(socket) + ")";
+    }
+    if (failure.getCause() instanceof DnsErrorCauseException error
+        && !error.getCode().equals(DnsResponseCode.NXDOMAIN)) {
+      return "the DNS server responded with " + error.getCode();
     }
     return failure instanceof UnknownHostException
         ? "neither the hosts file nor DNS has an address for it"
@@ -353,7 +373,10 @@ public final class DnsResolver implements NameResolver {
    */
   private static DnsServerAddressStreamProvider servers(File resolvConf) {
     try {
-      return new UnixResolverDnsServerAddressStreamProvider(resolvConf.getPath(), "/etc/resolver");
+      var listed =
+          new UnixResolverDnsServerAddressStreamProvider(resolvConf.getPath(), "/etc/resolver");
+      // On macOS the file has only the default servers, and not those for the domains of a VPN.
+      return MACOS ? DnsServerAddressStreamProviders.platformDefault() : listed;
     } catch (IOException | IllegalArgumentException none) {
       return new SequentialDnsServerAddressStreamProvider(
           new InetSocketAddress(InetAddress.getLoopbackAddress(), DNS_PORT));

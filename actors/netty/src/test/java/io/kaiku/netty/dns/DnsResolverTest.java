@@ -12,10 +12,13 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.socket.nio.NioDatagramChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.codec.dns.DnsRecordType;
+import io.netty.handler.codec.dns.DnsResponseCode;
 import io.netty.resolver.dns.DnsNameResolverBuilder;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -69,6 +72,39 @@ class DnsResolverTest {
     assertThat(resolve("/dns4/eu.example.net/tcp/443/wss")).containsExactly(named);
     assertThat(resolve("/dns4/eu.example.net/tcp/443/tls/sni/other/ws"))
         .containsExactly(Multiaddr.of("/ip4/10.0.0.1/tcp/443/tls/sni/other/ws"));
+  }
+
+  /** RFC 2782 forbids compressing the target, but older servers do it (RFC 3597, section 4). */
+  @Test
+  void srvTargetMayBeCompressed() {
+    // The question starts at offset 12, so "example.net" is at 12 + "6_kaiku4_tcp".length().
+    server.add("_kaiku._tcp.example.net", DnsRecordType.SRV, srv(2, 'e', 'u', 0xc0, 24));
+    assertThat(resolve("/dns/_kaiku._tcp.example.net"))
+        .containsExactly(Multiaddr.of("/dns/eu.example.net/tcp/4001"));
+  }
+
+  @Test
+  void malformedSrvTargetsAreSkipped() {
+    server.add("_kaiku._tcp.example.net", DnsRecordType.SRV, srv(0xff, 0xff));
+    server.add("_kaiku._tcp.example.net", DnsRecordType.SRV, srv(9, 'e', 'u'));
+    server.add("_kaiku._tcp.example.net", DnsRecordType.SRV, srv(0xc0));
+    server.addService("_kaiku._tcp.example.net", 1, 4002, "us.example.net");
+    assertThat(resolve("/dns/_kaiku._tcp.example.net"))
+        .containsExactly(Multiaddr.of("/dns/us.example.net/tcp/4002"));
+  }
+
+  @Test
+  void serverFailureIsNotReportedAsAnUnknownName() {
+    server.failWith(DnsResponseCode.SERVFAIL);
+    assertThat(Await.failure(resolver.resolve(Multiaddr.of("/dns4/eu.example.net/tcp/1"), 1)))
+        .hasMessageContaining("the DNS server responded with ServFail");
+  }
+
+  /** Returns the data of an SRV record with port 4001 and these bytes as its target. */
+  private static byte[] srv(int... target) {
+    ByteBuffer data = ByteBuffer.allocate(6 + target.length).putInt(0).putShort((short) 4001);
+    Arrays.stream(target).forEach(next -> data.put((byte) next));
+    return data.array();
   }
 
   @Test

@@ -53,6 +53,7 @@ final class DnsServer implements AutoCloseable {
   private final Channel udp;
   private final Channel tcp;
   private final AtomicInteger toLose = new AtomicInteger();
+  private volatile DnsResponseCode unknownName = DnsResponseCode.NXDOMAIN;
 
   DnsServer() {
     ServerBootstrap connections =
@@ -127,6 +128,11 @@ final class DnsServer implements AutoCloseable {
     return content.toByteArray();
   }
 
+  /** Responds with this code in place of NXDOMAIN. */
+  void failWith(DnsResponseCode code) {
+    unknownName = code;
+  }
+
   /** Answers nothing from here on. */
   void fallSilent() {
     lose(Integer.MAX_VALUE);
@@ -182,7 +188,7 @@ final class DnsServer implements AutoCloseable {
                 Unpooled.wrappedBuffer(alias)));
       } else if (records.keySet().stream()
           .noneMatch(key -> key.startsWith(question.name() + " "))) {
-        response.setCode(DnsResponseCode.NXDOMAIN);
+        response.setCode(unknownName);
       }
       boolean truncated = query instanceof DatagramDnsQuery && found.size() > MOST_IN_A_DATAGRAM;
       response.setTruncated(truncated);
