@@ -13,6 +13,7 @@ import io.kaiku.netty.connection.LoopContext;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.dns.DnsResolver;
 import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.NativeLibrary;
 import io.kaiku.netty.socket.MemoryMedium;
 import io.kaiku.netty.socket.NettyCircuits;
 import io.kaiku.netty.socket.NettyTransport;
@@ -51,9 +52,7 @@ public final class NettyTransports {
     this.events = events;
     this.engine = Engine.firstAvailable(config.threads().engines());
     if (config.security().getFirst() == Security.TLS && !OpenSsl.isAvailable()) {
-      throw new IllegalStateException(
-          "TLS needs io.netty:netty-tcnative-boringssl-static for this platform on the class path",
-          OpenSsl.unavailabilityCause());
+      throw NativeLibrary.TLS.unavailable(OpenSsl.unavailabilityCause());
     }
     this.sockets = eventLoops(engine.toString(), engine.ioHandlers());
     this.pipes = eventLoops("memory", LocalIoHandler.newFactory());

@@ -3,8 +3,10 @@ package io.kaiku.kernel.net;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import java.net.BindException;
 import java.net.NoRouteToHostException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +49,9 @@ public abstract sealed class TransportException extends Exception {
     if (cause instanceof CompletionException && cause.getCause() != null) {
       return said(cause.getCause());
     }
+    if (cause instanceof LinkageError) {
+      return cause.toString(); // its message is only the name of what is missing
+    }
     String message = cause.getMessage();
     return message == null
         ? cause.getClass().getSimpleName()
@@ -70,6 +75,19 @@ public abstract sealed class TransportException extends Exception {
     /** Names the address and what the system said. */
     public ListenFailed(Multiaddr address, Throwable cause) {
       super(ErrorCode.NO_ERROR, "cannot listen on " + address + ": " + said(cause), cause);
+    }
+
+    /** Returns what to do about it; another port is suggested only if the bind itself failed. */
+    public String remedy() {
+      Throwable cause = Objects.requireNonNull(getCause());
+      // Netty's native transports report some errors of bind(2) as plain IOExceptions.
+      if (!(cause instanceof BindException)
+          && !String.valueOf(cause.getMessage()).startsWith("bind(")) {
+        return "fix that, or listen on other addresses";
+      }
+      return said(cause).contains("Permission denied")
+          ? "choose a port above 1023, or give this process the right to bind this one"
+          : "choose an address of this host and a port that is free, or port 0 for any";
     }
   }
 

@@ -35,6 +35,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -173,15 +174,23 @@ public final class NettyTransport extends SocketTransport {
     bound.addListener(
         done -> {
           Channel channel = bound.channel();
+          Consumer<Throwable> failed =
+              cause -> {
+                synchronized (listeners) {
+                  listeners.remove(socket);
+                }
+                socket.failed(cause);
+              };
           if (bound.isSuccess()) {
-            medium.bound(channel);
             sockets().add(channel, () -> Sockets.close(channel));
-            socket.bound(channel);
+            guarded(
+                () -> {
+                  medium.bound(channel);
+                  socket.bound(channel);
+                },
+                failed.andThen(cause -> Sockets.close(channel)));
           } else {
-            synchronized (listeners) {
-              listeners.remove(socket);
-            }
-            socket.failed(bound.cause());
+            failed.accept(bound.cause());
           }
         });
     return socket;

@@ -15,6 +15,8 @@ import io.kaiku.netty.connection.LoopContext;
 import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.NativeLibrary;
+import io.kaiku.netty.engine.Sockets;
 import io.kaiku.wire.yamux.YamuxConfig;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
@@ -44,6 +46,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -201,13 +204,7 @@ public final class QuicTransport extends SocketTransport {
   /** Why there is no QUIC on this machine; null if there is. */
   private static @Nullable Throwable unavailability() {
     Throwable cause = Quic.unavailabilityCause();
-    return cause == null
-        ? null
-        : new IllegalStateException(
-            "QUIC needs the library io.netty:netty-codec-native-quic with the classifier of this"
-                + " platform, such as linux-x86_64, linux-aarch_64 or osx-aarch_64; there is none"
-                + " for musl, as in Alpine",
-            cause);
+    return cause == null ? null : NativeLibrary.QUIC.unavailable(cause);
   }
 
   private void lookAtBuffers(Channel socket) {
@@ -218,11 +215,15 @@ public final class QuicTransport extends SocketTransport {
           .advice(
               "QUIC loses packets when it is fast, because the system allows its sockets only "
                   + given / 1024
-                  + " KiB: sysctl -w net.core.rmem_max="
-                  + SOCKET_BUFFER
-                  + " net.core.wmem_max="
-                  + SOCKET_BUFFER);
+                  + " KiB: "
+                  + bufferRemedy());
     }
+  }
+
+  private static String bufferRemedy() {
+    return "Linux".equals(System.getProperty("os.name"))
+        ? "sysctl -w net.core.rmem_max=" + SOCKET_BUFFER + " net.core.wmem_max=" + SOCKET_BUFFER
+        : "raise the limit for UDP socket buffers to " + SOCKET_BUFFER + " bytes";
   }
 
   private synchronized QuicTls tls() {
@@ -243,23 +244,30 @@ public final class QuicTransport extends SocketTransport {
     QuicSocket socket = new QuicSocket(this, tls(), true);
     ChannelFuture bound =
         bootstrap((InetSocketAddress) where, loops.next()).handler(socket).bind(where);
+    Consumer<Throwable> failed =
+        cause -> result.completeExceptionally(new TransportException.ListenFailed(address, cause));
     bound.addListener(
         done -> {
-          if (!bound.isSuccess()) {
-            result.completeExceptionally(
-                new TransportException.ListenFailed(address, bound.cause()));
-            return;
+          if (bound.isSuccess()) {
+            guarded(
+                () -> result.complete(accept(socket, bound.channel(), inbound)),
+                failed.andThen(cause -> Sockets.close(bound.channel())));
+          } else {
+            failed.accept(bound.cause());
           }
-          Channel channel = bound.channel();
-          channel.pipeline().addFirst(stun);
-          lookAtBuffers(channel);
-          Bound one = new Bound(socket, channel, (InetSocketAddress) channel.localAddress());
-          Listener listener = socket.listen(inbound);
-          listening.add(one);
-          channel.closeFuture().addListener(closed -> listening.remove(one));
-          sockets().add(channel, () -> listener.close());
-          result.complete(listener);
         });
+  }
+
+  /** Starts to accept connections on a bound channel. */
+  private Listener accept(QuicSocket socket, Channel channel, Inbound inbound) {
+    channel.pipeline().addFirst(stun);
+    lookAtBuffers(channel);
+    Bound one = new Bound(socket, channel, (InetSocketAddress) channel.localAddress());
+    Listener listener = socket.listen(inbound);
+    listening.add(one);
+    channel.closeFuture().addListener(closed -> listening.remove(one));
+    sockets().add(channel, () -> listener.close());
+    return listener;
   }
 
   private Bootstrap bootstrap(InetSocketAddress where, EventLoop loop) {
@@ -354,7 +362,8 @@ public final class QuicTransport extends SocketTransport {
       connected.addListener(
           done -> {
             if (connected.isSuccess()) {
-              shakeHands(socket, to);
+              onLoop(() -> shakeHands(socket, to));
+              socket.closeIfUnused(); // if the dial has ended or failed meanwhile
             } else {
               sockets().remove(connected.channel());
               failed(new TransportException.Refused(dial.address(), connected.cause()));
@@ -363,9 +372,7 @@ public final class QuicTransport extends SocketTransport {
     }
 
     private void shakeHands(QuicSocket socket, InetSocketAddress to) {
-      if (result.isDone()) {
-        socket.closeIfUnused();
-      } else {
+      if (!result.isDone()) {
         QuicHandshake begun = socket.dial(dial, to, this);
         handshake = begun;
         sockets().add(begun.channel(), () -> end(new TransportException.TransportClosed(name())));

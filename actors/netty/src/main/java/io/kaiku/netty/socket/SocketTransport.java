@@ -21,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -72,7 +73,11 @@ abstract class SocketTransport implements Transport {
               if (failure != null) {
                 result.completeExceptionally(new TransportException.ListenFailed(address, failure));
               } else {
-                listen(address, where, inbound, result);
+                guarded(
+                    () -> listen(address, where, inbound, result),
+                    thrown ->
+                        result.completeExceptionally(
+                            new TransportException.ListenFailed(address, thrown)));
               }
             });
     return result;
@@ -87,7 +92,7 @@ abstract class SocketTransport implements Transport {
     } else if (where.isEmpty()) {
       pending.failed(new TransportException.Unsupported(dial.address()));
     } else {
-      pending.begin(where.get());
+      guarded(() -> pending.begin(where.get()), pending::threw);
     }
     return pending;
   }
@@ -100,6 +105,18 @@ abstract class SocketTransport implements Transport {
   @Override
   public final String toString() {
     return name();
+  }
+
+  /**
+   * Runs a step of a listen or dial and passes on what it throws. Futures and event loops would
+   * swallow that, and the caller would wait for ever.
+   */
+  static void guarded(Runnable step, Consumer<Throwable> onFailure) {
+    try {
+      step.run();
+    } catch (RuntimeException | LinkageError thrown) {
+      onFailure.accept(thrown);
+    }
   }
 
   final OpenSockets sockets() {
@@ -153,14 +170,18 @@ abstract class SocketTransport implements Transport {
       return "dial of " + dial.address();
     }
 
+    private void threw(Throwable cause) {
+      failed(new TransportException.Refused(dial.address(), cause));
+    }
+
     final void onLoop(Runnable task) {
       EventLoop on = loop;
       if (on == null || on.inEventLoop()) {
-        task.run();
+        guarded(task, this::threw);
         return;
       }
       try {
-        on.execute(task);
+        on.execute(() -> guarded(task, this::threw));
       } catch (RejectedExecutionException loopHasEnded) {
         result.completeExceptionally(new TransportException.TransportClosed(name()));
       }

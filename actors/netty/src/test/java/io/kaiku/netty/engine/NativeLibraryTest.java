@@ -1,0 +1,71 @@
+package io.kaiku.netty.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.netty.util.internal.NativeLibraryLoader;
+import java.nio.file.FileSystemException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The exceptions built here have the shape that Netty gives them on such file systems. */
+class NativeLibraryTest {
+  private static final String NOEXEC = "/tmp/libq.so: failed to map segment from shared object";
+
+  @Test
+  void missingLibraryNamesTheArtifact() {
+    assertThat(NativeLibrary.QUIC.unavailable(notFound()))
+        .hasMessageContaining("add io.netty:netty-codec-native-quic")
+        .hasMessageContaining(System.getProperty("os.arch"));
+  }
+
+  @Test
+  void noexecDirectoryIsFoundAmongOtherAttempts() {
+    Throwable attempts = new IllegalArgumentException("Failed to load any of the given libraries");
+    attempts.addSuppressed(notFound());
+    attempts.addSuppressed(new UnsatisfiedLinkError(NOEXEC));
+
+    assertThat(NativeLibrary.TLS.unavailable(attempts))
+        .hasMessageContainingAll(NOEXEC, "noexec", "-Dio.netty.native.workdir")
+        .hasMessageNotContaining("class path");
+  }
+
+  @Test
+  void readOnlyDirectoryIsNamed() {
+    Throwable failure =
+        new UnsatisfiedLinkError("could not load a native library: q")
+            .initCause(new FileSystemException("/tmp/libq.so", null, "Read-only file system"));
+
+    assertThat(NativeLibrary.QUIC.unavailable(failure))
+        .hasMessageContainingAll(
+            "/tmp/libq.so: Read-only file system", "-Dio.netty.native.workdir");
+  }
+
+  @Test
+  void unknownCauseGetsNoRemedy() {
+    assertThat(NativeLibrary.QUIC.unavailable(new UnsatisfiedLinkError("GLIBC_2.99 not found")))
+        .hasMessage(
+            "QUIC is not available: its native library cannot be loaded (GLIBC_2.99 not found)");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "libnetty_quiche42_linux_x86_64.so",
+        "libnetty_quiche42_linux_aarch_64.so",
+        "libnetty_quiche42_osx_x86_64.jnilib",
+        "libnetty_quiche42_osx_aarch_64.jnilib",
+        "netty_quiche42_windows_x86_64.dll",
+        "libnetty_resolver_dns_native_macos_x86_64.jnilib",
+        "libnetty_resolver_dns_native_macos_aarch_64.jnilib"
+      })
+  void libraryOfEachPlatformIsADependency(String file) {
+    assertThat(getClass().getResource("/META-INF/native/" + file)).isNotNull();
+  }
+
+  private static Throwable notFound() {
+    return catchThrowable(
+        () -> NativeLibraryLoader.load("kaiku_absent", NativeLibraryTest.class.getClassLoader()));
+  }
+}
