@@ -32,7 +32,7 @@ public interface TransportEvents {
   }
 
   /**
-   * The machine slows transports down, and its owner can change that.
+   * The host or a library limits the transports, and the operator can change that.
    *
    * @param sentence says how; always the same for the same cause
    */

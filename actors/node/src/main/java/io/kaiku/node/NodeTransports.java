@@ -18,8 +18,9 @@ import io.kaiku.wire.pnet.NetworkKey;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
@@ -96,7 +97,10 @@ public final class NodeTransports implements TransportFactory {
    */
   private static final class Incidents implements TransportEvents {
     private final Counters counters = Metrics.incidents();
-    private final AtomicBoolean advised = new AtomicBoolean();
+
+    /** Bounded: each of the few causes has one fixed sentence. */
+    private final Set<String> advised = ConcurrentHashMap.newKeySet();
+
     private final LongConsumer inbound =
         Metrics.timer(MetricNames.HANDSHAKE, Map.of("direction", "in"));
     private final LongConsumer outbound =
@@ -106,7 +110,7 @@ public final class NodeTransports implements TransportFactory {
 
     @Override
     public void advice(String sentence) {
-      if (advised.compareAndSet(false, true)) {
+      if (advised.add(sentence)) {
         LOG.warn(sentence);
       }
     }

@@ -3,18 +3,28 @@ package io.kaiku.netty.connection;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.util.Version;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What Netty's QUIC can do and does not offer. A version of Netty without these methods works, too,
- * but slower, and remembers more.
+ * Calls members of Netty's QUIC codec that are not public. Where one is missing, QUIC still works,
+ * but more slowly, with more memory or without datagrams; {@link #warning} says which.
  */
 public final class QuicInternals {
+  /**
+   * The only version of the codec to which {@link #receive} passes raw pointers. A matching
+   * signature does not show that they still mean the same, and a wrong one crashes the JVM.
+   */
+  static final String TESTED_VERSION = "4.2.18.Final";
+
   private static final String CODEC = "io.netty.handler.codec.quic.";
 
   private static final @Nullable MethodHandle FORGET =
@@ -32,7 +42,7 @@ public final class QuicInternals {
   private static final @Nullable MethodHandle LOOK = findLook();
   private static final @Nullable MethodHandle TIMEOUT = findTimeout();
   private static final @Nullable MethodHandle SEND_DATAGRAM = findSendDatagram();
-  private static final @Nullable MethodHandle RECEIVE = findReceive();
+  private static final @Nullable MethodHandle RECEIVE = findReceive(codecVersion());
 
   /** The codec has nothing to say about a packet. */
   private static final int DONE = -1;
@@ -45,6 +55,45 @@ public final class QuicInternals {
   private interface Finder {
     MethodHandle find(MethodHandles.Lookup channel, Class<?> connection)
         throws ReflectiveOperationException;
+  }
+
+  /** Returns a warning that lists what this version of Netty lacks, if it lacks anything. */
+  public static Optional<String> warning() {
+    List<String> effects = new ArrayList<>();
+    if (SEND_DATAGRAM == null) {
+      effects.add("QUIC datagrams are off");
+    }
+    if (LOOK == null) {
+      effects.add("handshakes take longer");
+    }
+    if (HOLD == null || SEND == null) {
+      effects.add("writes do not share packets");
+    }
+    if (FORGET == null) {
+      effects.add("connections are renewed after many reset streams");
+    }
+    if (CAPACITY == null) {
+      effects.add("STOP_SENDING is noticed only by a write");
+    }
+    if (TIMEOUT == null) {
+      effects.add("data lost just before a close is not retransmitted");
+    }
+    return effects.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            "Netty's QUIC codec (version "
+                + codecVersion()
+                + ") lacks methods that Kaiku uses: "
+                + String.join(", ", effects)
+                + "; use Netty "
+                + TESTED_VERSION);
+  }
+
+  /** Returns the version of the codec's jar; shading may have removed that information. */
+  static String codecVersion() {
+    Version version =
+        Version.identify(QuicChannel.class.getClassLoader()).get("netty-codec-classes-quic");
+    return version == null ? "unknown" : version.artifactVersion();
   }
 
   /**
@@ -174,7 +223,11 @@ public final class QuicInternals {
                 MethodType.methodType(int.class, connection, ByteBuf.class)));
   }
 
-  private static @Nullable MethodHandle findReceive() {
+  /** Returns null for any version but the tested one; all packets then go through the codec. */
+  static @Nullable MethodHandle findReceive(String codecVersion) {
+    if (!codecVersion.equals(TESTED_VERSION)) {
+      return null;
+    }
     MethodHandle address =
         findOnConnection(
             (channel, connection) ->

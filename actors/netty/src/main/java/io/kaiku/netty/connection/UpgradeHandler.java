@@ -171,7 +171,10 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
               when foreign.fault() == WireException.Fault.NO_COMMON_PROTOCOL
                   && upgrade.phase() == Upgrade.Phase.SECURITY ->
               new TransportException.NoCommonSecurity(
-                  pipe.context().offer().securities().stream().map(SecurityProtocol::id).toList());
+                  pipe.context().offer().securities().stream()
+                      .filter(SecurityProtocol::isAvailable)
+                      .map(SecurityProtocol::id)
+                      .toList());
           case PeerIdMismatch mismatch ->
               new TransportException.PeerIdMismatch(
                   pipe.remote(), mismatch.expected(), mismatch.actual());

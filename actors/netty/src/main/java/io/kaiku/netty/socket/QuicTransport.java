@@ -9,10 +9,12 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.netty.NettyVersion;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.DeadlineConfig;
 import io.kaiku.netty.connection.LoopContext;
 import io.kaiku.netty.connection.QuicHandshake;
+import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.engine.Engine;
 import io.kaiku.netty.engine.NativeLibrary;
@@ -203,6 +205,10 @@ public final class QuicTransport extends SocketTransport {
 
   /** Why there is no QUIC on this machine; null if there is. */
   private static @Nullable Throwable unavailability() {
+    Optional<String> outdated = NettyVersion.quicProblem();
+    if (outdated.isPresent()) {
+      return new IllegalStateException(outdated.get());
+    }
     Throwable cause = Quic.unavailabilityCause();
     return cause == null ? null : NativeLibrary.QUIC.unavailable(cause);
   }
@@ -226,9 +232,10 @@ public final class QuicTransport extends SocketTransport {
         : "raise the limit for UDP socket buffers to " + SOCKET_BUFFER + " bytes";
   }
 
-  private synchronized QuicTls tls() {
+  private synchronized QuicTls tls(EventLoop loop) {
     if (tls == null) {
       tls = newTls.get();
+      QuicInternals.warning().ifPresent(contextOf(loop).events()::advice);
     }
     return tls;
   }
@@ -241,9 +248,9 @@ public final class QuicTransport extends SocketTransport {
       result.completeExceptionally(new TransportException.ListenFailed(address, missing));
       return;
     }
-    QuicSocket socket = new QuicSocket(this, tls(), true);
-    ChannelFuture bound =
-        bootstrap((InetSocketAddress) where, loops.next()).handler(socket).bind(where);
+    EventLoop loop = loops.next();
+    QuicSocket socket = new QuicSocket(this, tls(loop), true);
+    ChannelFuture bound = bootstrap((InetSocketAddress) where, loop).handler(socket).bind(where);
     Consumer<Throwable> failed =
         cause -> result.completeExceptionally(new TransportException.ListenFailed(address, cause));
     bound.addListener(
@@ -352,7 +359,7 @@ public final class QuicTransport extends SocketTransport {
       if (result.isDone()) {
         return;
       }
-      QuicSocket socket = new QuicSocket(QuicTransport.this, tls(), false);
+      QuicSocket socket = new QuicSocket(QuicTransport.this, tls(on), false);
       Bootstrap bootstrap = bootstrap(to, on).handler(socket);
       ChannelFuture connected =
           dial.fromPort() <= 0
