@@ -6,13 +6,17 @@ import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.LivePeer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The admin server of a node, if one is asked for. */
@@ -33,38 +37,76 @@ public final class Admin implements AutoCloseable {
               + " (default: nobody).")
   private @Nullable Path tokenFile;
 
+  @Option(
+      names = "--admin-auth",
+      paramLabel = "MODE",
+      description =
+          "Which requests need a token: writes; api, which adds all that shows peers and topics; or"
+              + " all, which adds /metrics. Health probes never do (default: writes).")
+  private String auth = "writes";
+
+  @Option(
+      names = "--admin-read-token-file",
+      paramLabel = "FILE",
+      description =
+          "A second bearer token that may only read, for Prometheus and viewers of the web console.")
+  private @Nullable Path readTokenFile;
+
+  @Option(
+      names = "--admin-host",
+      paramLabel = "NAME",
+      arity = "1..*",
+      description =
+          "Also accept HTTP requests for these host names, such as kaiku.example.org or"
+              + " *.example.org.")
+  private List<String> hosts = new ArrayList<>();
+
+  @Mixin private final MetricsOptions metricsOptions = new MetricsOptions();
+
   private @Nullable Telemetry telemetry;
   private @Nullable AdminServer server;
+  private @Nullable AdminServer metricsServer;
 
   /** Prepares metrics, before the peer that they are of begins. */
   public void prepare() {
     if (address != null) {
       AdminAddress.parse(address);
-      new Token(tokenFile).check();
+      policy().validate();
       Logging.remember();
     }
-    if (address != null || Traces.areWanted()) {
+    if (metricsOptions.address().isPresent() || address != null || Traces.areWanted()) {
       telemetry = Telemetry.start();
     }
+  }
+
+  private AccessPolicy policy() {
+    return new AccessPolicy(
+        AccessPolicy.Mode.parse(auth), new Token(tokenFile), new Token(readTokenFile), hosts);
   }
 
   /**
    * Begins to serve.
    *
-   * @param seeded whether the peer was told of others, without whom it is not ready
+   * @param hasSeeds whether seeds are configured now
    * @param reload reads settings again and says of each that has changed whether it holds now
    * @param settings what holds, a line for each
    */
   public void start(
       LivePeer live,
-      boolean seeded,
+      BooleanSupplier hasSeeds,
       Supplier<SortedMap<String, Boolean>> reload,
       Supplier<List<String>> settings) {
     if (telemetry != null) {
       telemetry.trace(live.peer());
+      var metricsAddress = metricsOptions.address();
+      if (metricsAddress.isPresent()) {
+        metricsServer = AdminServer.startMetrics(metricsAddress.get(), telemetry.route());
+        LoggerFactory.getLogger(Admin.class)
+            .warn("--metrics-port and --metrics-host are deprecated; --admin also serves /metrics");
+      }
     }
     if (address != null && telemetry != null) {
-      serve(address, new Api(live, seeded, telemetry, reload, settings).routes());
+      serve(address, new Api(live, hasSeeds, telemetry, reload, settings).routes());
     }
   }
 
@@ -77,12 +119,12 @@ public final class Admin implements AutoCloseable {
   public void startBreakable(
       LivePeer live, BiFunction<String, JsonNode, CompletionStage<String>> breaker) {
     if (address != null && telemetry != null) {
-      serve(address, new Api(live, false, telemetry, TreeMap::new, List::of).routesOfDemo(breaker));
+      serve(address, new Api(live, () -> false, telemetry, TreeMap::new, List::of).routesOfDemo(breaker));
     }
   }
 
   private void serve(String where, List<Route> routes) {
-    server = AdminServer.start(AdminAddress.parse(where), new Token(tokenFile), routes);
+    server = AdminServer.start(AdminAddress.parse(where), policy(), routes);
   }
 
   /** Says where it is, if it is served. */
@@ -91,12 +133,19 @@ public final class Admin implements AutoCloseable {
       var url = server.url();
       output.event(Fields.event("admin").put("url", url), () -> "admin " + url);
     }
+    if (metricsServer != null) {
+      var url = metricsServer.url() + "metrics";
+      output.event(Fields.event("metrics").put("url", url), () -> "metrics " + url);
+    }
   }
 
   @Override
   public void close() {
     if (server != null) {
       server.close();
+    }
+    if (metricsServer != null) {
+      metricsServer.close();
     }
     if (telemetry != null) {
       telemetry.close();

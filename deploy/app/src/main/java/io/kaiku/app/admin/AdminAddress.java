@@ -11,11 +11,15 @@ record AdminAddress(String host, int port) {
     int colon = text.lastIndexOf(':');
     var host = colon < 0 ? LOOPBACK : text.substring(0, colon).replaceAll("^\\[|]$", "");
     var port = text.substring(colon + 1);
-    if (host.isEmpty() || !port.matches("\\d{1,5}") || Integer.parseInt(port) > 0xffff) {
+    if (host.isEmpty() || !isPort(port)) {
       throw new CommandException(
           ExitCode.USAGE, "\"" + text + "\" is no [HOST:]PORT, such as 9100; correct --admin");
     }
     return new AdminAddress(host, Integer.parseInt(port));
+  }
+
+  static boolean isPort(String text) {
+    return text.matches("\\d{1,5}") && Integer.parseInt(text) <= 0xffff;
   }
 
   /** The same as one may connect to: whoever listens everywhere also does on loopback. */

@@ -22,8 +22,8 @@ import org.eclipse.jetty.util.resource.ResourceFactory;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
 /**
- * Serves routes, and the files of the page beside them. It gives away nothing to web sites that the
- * user looks at meanwhile, and lets nobody change anything without the token.
+ * Serves routes and the static files of the web console, to the requests that an {@link
+ * AccessPolicy} accepts.
  */
 final class AdminServer implements AutoCloseable {
   static final String PAGE = "io/kaiku/app/page/";
@@ -43,7 +43,26 @@ final class AdminServer implements AutoCloseable {
     this.connector = connector;
   }
 
-  static AdminServer start(AdminAddress address, Token token, List<Route> routes) {
+  /** Serves the routes and the web console. */
+  static AdminServer start(AdminAddress address, AccessPolicy policy, List<Route> routes) {
+    return start(
+        address,
+        new Handler.Sequence(new Guarded(address.host(), policy, routes), page()),
+        "/api/openapi.json says what there is",
+        "choose another port with --admin, 0 for a free one, or another host");
+  }
+
+  /** Serves only the metrics route, without a token and under any host name. */
+  static AdminServer startMetrics(AdminAddress address, Route metrics) {
+    return start(
+        address,
+        new Guarded(address.host(), AccessPolicy.openReads(new Token(null), "*"), List.of(metrics)),
+        "this port serves only " + metrics.path(),
+        "choose another --metrics-port, 0 for a free one, or another --metrics-host");
+  }
+
+  private static AdminServer start(
+      AdminAddress address, Handler handler, String notFoundHint, String bindRemedy) {
     // Jetty would start JMX, and with it the flight recorder, to find out.
     System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
     var threads = new QueuedThreadPool(THREADS, 2);
@@ -58,8 +77,8 @@ final class AdminServer implements AutoCloseable {
     var limit = new NetworkConnectionLimit(CONNECTIONS, connector);
     limit.setEndPointIdleTimeout(IDLE_WHEN_FULL_MS);
     server.addBean(limit);
-    server.setErrorHandler(AdminServer::answerError);
-    server.setHandler(new Handler.Sequence(new Guarded(address.host(), token, routes), page()));
+    server.setErrorHandler((request, response, callback) -> answerError(request, response, callback, notFoundHint));
+    server.setHandler(handler);
     try {
       server.start();
     } catch (Exception e) {
@@ -68,11 +87,11 @@ final class AdminServer implements AutoCloseable {
           ExitCode.NO_START,
           String.format(
               Locale.ROOT,
-              "cannot serve at %s:%d (%s); choose another port with --admin, 0 for a free one, or"
-                  + " another host",
+              "cannot serve at %s:%d (%s); %s",
               address.host(),
               address.port(),
-              e.getCause() == null ? e.getMessage() : e.getCause().getMessage()),
+              e.getCause() == null || e.getCause().getMessage() == null ? e.getMessage() : e.getCause().getMessage(),
+              bindRemedy),
           e);
     }
     return new AdminServer(server, connector);
@@ -100,13 +119,13 @@ final class AdminServer implements AutoCloseable {
     return files;
   }
 
-  private static boolean answerError(Request request, Response response, Callback callback) {
+  private static boolean answerError(Request request, Response response, Callback callback, String notFoundHint) {
     var message = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
     new Call(request, response, callback, "")
         .refuse(
             response.getStatus(),
             response.getStatus() == 404
-                ? "nothing is here; /api/openapi.json says what there is"
+                ? "nothing is here; " + notFoundHint
                 : String.valueOf(message));
     return true;
   }
@@ -132,12 +151,12 @@ final class AdminServer implements AutoCloseable {
   /** The routes behind everything that keeps others out. */
   private static final class Guarded extends Handler.Abstract.NonBlocking {
     private final String name;
-    private final Token token;
+    private final AccessPolicy policy;
     private final List<Route> routes;
 
-    Guarded(String name, Token token, List<Route> routes) {
+    Guarded(String name, AccessPolicy policy, List<Route> routes) {
       this.name = name;
-      this.token = token;
+      this.policy = policy;
       this.routes = routes;
     }
 
@@ -152,24 +171,12 @@ final class AdminServer implements AutoCloseable {
           .put("Referrer-Policy", "no-referrer")
           .put("X-Content-Type-Options", "nosniff");
       var host = Request.getServerName(request);
-      if (!isOurs(host)) {
+      if (!policy.acceptsHost(host, name)) {
         new Call(request, response, callback, "")
-            .refuse(421, "this is not " + host + "; use the address, or the name given by --admin");
+            .refuse(421, "the host name " + host + " is not allowed; use the address, or start the node with --admin-host " + host);
         return true;
       }
       return serve(request, response, callback);
-    }
-
-    /**
-     * Whether no stranger's name can lead here, which would open us to his web site (DNS
-     * rebinding): addresses and names without a dot are nobody's, and one the user has given.
-     */
-    private boolean isOurs(String host) {
-      return !host.contains(".")
-          || host.contains(":")
-          || host.matches("[0-9.]+")
-          || host.endsWith(".localhost")
-          || host.equalsIgnoreCase(name);
     }
 
     private boolean serve(Request request, Response response, Callback callback) {
@@ -182,7 +189,7 @@ final class AdminServer implements AutoCloseable {
           response.getHeaders().put(HttpHeader.CACHE_CONTROL, "no-store");
           if (!route.method().equals(method)) {
             allowed.add(route.method());
-          } else if (route.open() || isAllowed(call)) {
+          } else if (authorize(route, call)) {
             route.endpoint().accept(call);
             return true;
           } else {
@@ -199,22 +206,18 @@ final class AdminServer implements AutoCloseable {
       return true;
     }
 
-    /** Whether the caller has the token; if not, he is told. */
-    private boolean isAllowed(Call call) {
-      if (!token.exists()) {
-        call.refuse(
-            403,
-            "this is only for who has the token, and there is none; start the node with"
-                + " --admin-token-file FILE");
-        return false;
-      }
-      if (!token.isIn(call.request().getHeaders().get(HttpHeader.AUTHORIZATION))) {
-        call.response().getHeaders().put(HttpHeader.WWW_AUTHENTICATE, "Bearer");
-        call.refuse(
-            401, "send the header Authorization: Bearer TOKEN, as --admin-token-file has it");
-        return false;
-      }
-      return true;
+    /** Returns whether the request may use the route, and sends the rejection if it may not. */
+    private boolean authorize(Route route, Call call) {
+      var rejection =
+          policy.authorize(route.scope(), call.request().getHeaders().get(HttpHeader.AUTHORIZATION));
+      rejection.ifPresent(
+          why -> {
+            if (why.status() == 401) {
+              call.response().getHeaders().put(HttpHeader.WWW_AUTHENTICATE, "Bearer");
+            }
+            call.refuse(why.status(), why.message());
+          });
+      return rejection.isEmpty();
     }
   }
 }

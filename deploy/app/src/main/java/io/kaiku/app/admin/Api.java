@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.Version;
+import io.kaiku.app.admin.Route.Scope;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.LivePeer;
@@ -29,8 +30,8 @@ import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -42,14 +43,13 @@ import org.jspecify.annotations.Nullable;
  * What a node tells of itself, and does for those who run it, as {@code openapi.json} describes.
  */
 final class Api {
-  private static final long ANSWER_S = 5;
   private static final int MAX_PROVIDERS = 20;
   private static final JsonMapper JSON = new JsonMapper();
 
   private final LivePeer live;
   private final Peer peer;
   private final CompletableFuture<?> stopped;
-  private final boolean seeded;
+  private final Readiness readiness;
   private final Newest overlay;
   private final LiveDocument stream;
   private final Telemetry telemetry;
@@ -58,14 +58,14 @@ final class Api {
 
   Api(
       LivePeer live,
-      boolean seeded,
+      BooleanSupplier hasSeeds,
       Telemetry telemetry,
       Supplier<SortedMap<String, Boolean>> reload,
       Supplier<List<String>> settings) {
     this.live = live;
     this.peer = live.peer();
     this.stopped = peer.stopped().toCompletableFuture();
-    this.seeded = seeded;
+    this.readiness = new Readiness(peer, hasSeeds, System::nanoTime);
     this.overlay = new Newest(peer.overlay());
     this.stream = new LiveDocument("overlay", overlay::get);
     this.telemetry = telemetry;
@@ -75,13 +75,10 @@ final class Api {
 
   List<Route> routes() {
     return List.of(
-        new Route("GET", "/livez", this::alive),
-        new Route("GET", "/readyz", this::ready),
-        new Route(
-            "GET",
-            "/metrics",
-            call -> call.text(200, "text/plain; version=0.0.4; charset=utf-8", telemetry.text())),
-        new Route("GET", "/api/openapi.json", Api::description),
+        new Route("GET", "/livez", Scope.PUBLIC, this::alive),
+        new Route("GET", "/readyz", Scope.PUBLIC, this::ready),
+        telemetry.route(),
+        new Route("GET", "/api/openapi.json", Scope.PUBLIC, Api::description),
         new Route("GET", "/api/peer", call -> call.json(200, self())),
         new Route("GET", "/api/peers", call -> call.answer(peer.peers().thenApply(Api::peers))),
         new Route("GET", "/api/peers/{peer}/why", this::why),
@@ -93,7 +90,7 @@ final class Api {
         new Route("GET", "/api/dht", this::dht),
         new Route(
             "POST", "/api/dht/search", call -> call.answer(call.body().thenCompose(this::search))),
-        new Route("GET", "/api/diagnosis", false, this::diagnose),
+        new Route("GET", "/api/diagnosis", Scope.ADMIN, this::diagnose),
         new Route("PUT", "/api/log-levels/{logger}", Api::logLevel),
         new Route("POST", "/api/reload", this::reload));
   }
@@ -136,24 +133,11 @@ final class Api {
   private void ready(Call call) {
     if (live.isStopping()) {
       health(call, "the node is stopping");
-    } else if (!seeded) {
-      alive(call);
     } else {
       var unused =
-          peer.peers()
-              .toCompletableFuture()
-              .orTimeout(ANSWER_S, TimeUnit.SECONDS)
-              .whenComplete(
-                  (peers, failure) -> {
-                    if (peers == null) {
-                      health(call, "the peer does not answer; its log says why");
-                    } else if (peers.stream().noneMatch(RemotePeer::connected)) {
-                      health(
-                          call, "no seed is connected, nor any other peer; see whether they run");
-                    } else {
-                      alive(call);
-                    }
-                  });
+          readiness
+              .check()
+              .thenAccept(reason -> reason.ifPresentOrElse(why -> health(call, why), () -> alive(call)));
     }
   }
 

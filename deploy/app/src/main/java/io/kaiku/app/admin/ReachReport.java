@@ -13,7 +13,9 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.nio.file.Path;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** How a peer is reached, and why it reaches others as it does: for the API, and for terminals. */
 public final class ReachReport {
@@ -22,8 +24,9 @@ public final class ReachReport {
   private ReachReport() {}
 
   /** The decisions of a running node about a peer. */
-  public static List<JsonNode> why(String admin, PeerId peer) {
+  public static List<JsonNode> why(String admin, @Nullable Path tokenFile, PeerId peer) {
     RunningNode node = RunningNode.at(admin);
+    node.readWith(new Token(tokenFile));
     return node.json(node.get("/api/peers/" + peer + "/why"))
         .path("decisions")
         .valueStream()

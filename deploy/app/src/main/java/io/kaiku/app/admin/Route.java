@@ -10,13 +10,24 @@ import java.util.function.Consumer;
  * What answers one method at one path.
  *
  * @param path in which one segment may be a name in braces, which stands for any
- * @param open whether it answers without the token
  */
-record Route(String method, String path, boolean open, Consumer<Call> endpoint) {
+record Route(String method, String path, Scope scope, Consumer<Call> endpoint) {
 
-  /** Who only reads needs no token. */
+  /** What a route exposes, from which {@link AccessPolicy} derives the token that it needs. */
+  enum Scope {
+    /** Nothing about the network: health probes and the API description. */
+    PUBLIC,
+    /** Counters, with the names of topics and data centres. */
+    METRICS,
+    /** Peers, addresses and topics. */
+    READ,
+    /** Changes to the node, and its settings and logs. */
+    ADMIN
+  }
+
+  /** Creates a route that has the scope READ for GET, and ADMIN for other methods. */
   Route(String method, String path, Consumer<Call> endpoint) {
-    this(method, path, method.equals("GET"), endpoint);
+    this(method, path, method.equals("GET") ? Scope.READ : Scope.ADMIN, endpoint);
   }
 
   /** The segment that the name in braces stands for, or nothing; empty if the path is another. */

@@ -35,8 +35,11 @@ final class RunningNode {
       names = "--admin",
       paramLabel = "[HOST:]PORT",
       required = true,
-      description = "Where the node serves, as it was told by its own --admin.")
+      description =
+          "The node's admin server: its own --admin, or the http(s) URL of a proxy in front of it.")
   private String address = "";
+
+  private Token readToken = new Token(null);
 
   static RunningNode at(String address) {
     RunningNode node = new RunningNode();
@@ -44,8 +47,20 @@ final class RunningNode {
     return node;
   }
 
+  /** Sets the token for reads. It is sent only after the node has demanded one. */
+  void readWith(Token token) {
+    readToken = token;
+  }
+
   String url(String path) {
-    return AdminAddress.parse(address).reachable().url(path);
+    if (!address.contains("://")) {
+      return AdminAddress.parse(address).reachable().url(path);
+    }
+    if (!address.matches("https?://[\\w.:\\[\\]-]+(/[\\w./~-]*)?")) {
+      throw new CommandException(
+          ExitCode.USAGE, "--admin is [HOST:]PORT or an http(s) URL without a query, not " + address);
+    }
+    return address.replaceFirst("/$", "") + path;
   }
 
   /** What it answers. */
@@ -114,12 +129,20 @@ final class RunningNode {
     if (status == HttpURLConnection.HTTP_OK) {
       return connection.getInputStream();
     }
+    if (status != HttpURLConnection.HTTP_UNAUTHORIZED) {
+      throw new CommandException(
+          ExitCode.FAILED, "the node refuses: " + reason(connection.getErrorStream()));
+    }
+    connection.disconnect();
+    if (token == null && readToken.exists()) {
+      return open(path, readToken, body);
+    }
     throw new CommandException(
         ExitCode.FAILED,
-        status == HttpURLConnection.HTTP_UNAUTHORIZED
-            ? "this is not the token of the node; name the file that its own --admin-token-file"
-                + " does"
-            : "the node refuses: " + reason(connection.getErrorStream()));
+        token == null
+            ? "the node requires a token for reading; name its file with --admin-token-file"
+            : "this is not the token of the node; name the file that its own --admin-token-file"
+                + " does");
   }
 
   private String reason(@Nullable InputStream body) throws IOException {

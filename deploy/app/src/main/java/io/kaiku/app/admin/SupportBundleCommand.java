@@ -103,6 +103,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
   /** Asks for all at once, so that a node that hangs delays them only once. */
   private Map<String, Part> parts() {
     var token = new Token(tokenFile);
+    node.readWith(token);
     Map<String, CompletableFuture<String>> asked = new LinkedHashMap<>();
     asked.put(FIRST, ask(() -> node.get("/api/peer")));
     asked.put("ready.txt", ask(this::ready));

@@ -51,7 +51,16 @@ final class Telemetry implements AutoCloseable {
     return new Telemetry(config, reporter);
   }
 
-  synchronized String text() {
+  /** Returns the route that Prometheus scrapes. */
+  Route route() {
+    return new Route(
+        "GET",
+        "/metrics",
+        Route.Scope.METRICS,
+        call -> call.text(200, "text/plain; version=0.0.4; charset=utf-8", text()));
+  }
+
+  private synchronized String text() {
     long nanos = cpuNanos();
     cpu.increment(nanos - countedNanos);
     countedNanos = nanos;

@@ -6,8 +6,10 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.streams.overlay.Overlay;
+import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -26,11 +28,18 @@ public final class TopCommand implements Callable<Integer> {
       description = "Print one report and end, as it is also done where no terminal is.")
   private boolean once;
 
+  @Option(
+      names = "--admin-token-file",
+      paramLabel = "FILE",
+      description = "The file with a token of the node, if it requires one for reading.")
+  private @Nullable Path tokenFile;
+
   @Mixin private final RunningNode node = new RunningNode();
   @Mixin private final Console console = new Console();
 
   @Override
   public Integer call() {
+    node.readWith(new Token(tokenFile));
     var output = console.output();
     if (output.isJson()) {
       var fields = Fields.event("overlay");

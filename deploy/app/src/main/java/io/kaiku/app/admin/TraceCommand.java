@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Publish an event through a running node and show its way: who got it from whom, and when.",
       "Without EVENT nothing is published: the newest event of the topic is shown whose way members"
-          + " have noted, which needs no token."
+          + " have noted."
     },
     footer = {
       "",
@@ -55,7 +55,7 @@ public final class TraceCommand implements Callable<Integer> {
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
-      description = "The file with the token of the node, which only publishing needs.")
+      description = "The file with the token of the node, for publishing, and for reading if the node requires it.")
   private @Nullable Path tokenFile;
 
   @Mixin private final RunningNode node = new RunningNode();
@@ -67,6 +67,7 @@ public final class TraceCommand implements Callable<Integer> {
       throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
     }
     var token = new Token(tokenFile);
+    node.readWith(token);
     if (event != null) {
       if (!token.exists()) {
         throw new CommandException(

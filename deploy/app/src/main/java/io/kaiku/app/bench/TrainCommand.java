@@ -73,7 +73,7 @@ public final class TrainCommand implements Callable<Integer> {
     admin.prepare();
     try (admin;
         var live = LivePeer.start(Peer.builder().listen(LivePeer.LOOPBACK).seeds(seed))) {
-      admin.start(live, true, TreeMap::new, List::of);
+      admin.start(live, () -> true, TreeMap::new, List::of);
       live.announce(console.output(), true);
       admin.announce(console.output());
     }

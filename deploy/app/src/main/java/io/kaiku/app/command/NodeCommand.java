@@ -83,7 +83,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       var peer = live.peer();
       Logging.origin(peer.id().toString(), peer.dataCentre(peer.id()));
       var reload = new Reload(peer, spec);
-      admin.start(live, options.hasSeeds(), reload, reload::settings);
+      admin.start(live, reload::hasSeeds, reload, reload::settings);
       if (config != null) {
         reload.atHangup(output); // before anybody hears that we are ready, for else it ends us
       }

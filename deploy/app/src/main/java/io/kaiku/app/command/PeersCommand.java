@@ -8,6 +8,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.peer.Failures;
 import io.kaiku.app.peer.LivePeer;
+import java.nio.file.Path;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -61,6 +62,12 @@ public final class PeersCommand implements Callable<Integer> {
       description = "With --why: show the decisions of the node that serves there.")
   private @Nullable String admin;
 
+  @Option(
+      names = "--admin-token-file",
+      paramLabel = "FILE",
+      description = "With --admin: the file with a token of that node, if it requires one for reading.")
+  private @Nullable Path tokenFile;
+
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final Console console = new Console();
 
@@ -68,7 +75,7 @@ public final class PeersCommand implements Callable<Integer> {
   public Integer call() {
     PeerId sought = why == null ? null : peerId(why);
     if (sought != null && admin != null) {
-      return explain(ReachReport.why(admin, sought));
+      return explain(ReachReport.why(admin, tokenFile, sought));
     }
     if (!options.hasSeeds()) {
       throw new CommandException(

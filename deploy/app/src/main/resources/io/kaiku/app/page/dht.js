@@ -1,6 +1,6 @@
 /** `<dht-view>`: the servers of the DHT that the node knows, and a search that shows its steps. */
 import { html, render } from './lit-html/lit-html.js';
-import { ask } from './views.js';
+import { ask, read } from './views.js';
 import { link, millis, plural } from './words.js';
 
 const LOOK_AGAIN_MS = 5000;
@@ -22,7 +22,7 @@ class DhtView extends HTMLElement {
 
   async #look() {
     try {
-      const { on, servers } = await (await fetch('api/dht')).json();
+      const { on, servers } = await (await read('api/dht')).json();
       this.#buckets = on ? Map.groupBy(servers, ({ sharedBits }) => sharedBits) : null;
       this.#draw();
     } catch {

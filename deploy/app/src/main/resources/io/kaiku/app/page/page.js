@@ -1,19 +1,22 @@
 /** The page of a node: follows what the node tells of the overlay, and shows it. */
 import { html, render } from './lit-html/lit-html.js';
 import { Overlay } from './overlay.js';
-import { eventPage, overview, peerPage, tables } from './views.js';
+import { eventPage, overview, peerPage, read, tables } from './views.js';
 import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
 import './reach.js';
 import './graph.js';
 import './line.js';
 
+const CONNECTING = 'Connecting to the node…';
+const DATA = 'data: ';
 const RETRY_MS = 2000;
 const SETTLED_MS = 4000; // After so long, members have told whom an event has reached.
 const SERIOUS = new Set(['lost', 'disconnected', 'missed']); // Notes that are read out.
 
 const overlay = new Overlay();
-let connection = 'Connecting to the node…';
+let connection = CONNECTING;
+let needsToken = false;
 let asTable = false;
 let refreshing = 0;
 
@@ -30,28 +33,64 @@ addEventListener('hashchange', () => {
 function takeToken() {
   const { token } = route();
   if (token) {
-    sessionStorage.token = token;
+    sessionStorage.token = sessionStorage.readToken = token;
     history.replaceState(null, '', '#');
   }
 }
 
 /** The node skips documents that we are too slow for, and we draw once a frame at most. */
-function follow() {
-  const news = new EventSource('api/stream');
-  news.addEventListener('overlay', ({ data }) => {
-    connection = 'Live';
-    const before = overlay.document?.atMs;
-    overlay.update(JSON.parse(data));
-    refresh();
-    travel(before ?? overlay.document.atMs);
-  });
-  news.onerror = () => {
-    connection = 'Connection to the node lost. Trying again…';
-    refresh();
-    if (news.readyState === EventSource.CLOSED) {
-      setTimeout(follow, RETRY_MS);
+async function follow() {
+  try {
+    const response = await read('api/stream'); // EventSource cannot send a token.
+    if (response.status === 401) {
+      needsToken = true;
+      connection = sessionStorage.readToken
+        ? 'The node rejected this token.'
+        : 'This node requires a token.';
+      refresh();
+      return;
     }
-  };
+    if (response.ok) {
+      await readEvents(response.body, show);
+    }
+  } catch (failure) {
+    console.warn(failure);
+  }
+  connection = 'Connection to the node lost. Trying again…';
+  refresh();
+  setTimeout(follow, RETRY_MS);
+}
+
+/** Passes on the data of each server-sent event. The node writes it on a single line. */
+async function readEvents(body, onData) {
+  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+  try {
+    let partial = '';
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      const lines = (partial + chunk.value).split('\n');
+      partial = lines.pop();
+      lines.filter((line) => line.startsWith(DATA)).forEach((it) => onData(it.slice(DATA.length)));
+    }
+  } finally {
+    await reader.cancel();
+  }
+}
+
+function show(data) {
+  connection = 'Live';
+  const before = overlay.document?.atMs;
+  overlay.update(JSON.parse(data));
+  refresh();
+  travel(before ?? overlay.document.atMs);
+}
+
+function signIn(submitted) {
+  submitted.preventDefault();
+  sessionStorage.token = sessionStorage.readToken = submitted.target.elements.token.value.trim();
+  needsToken = false;
+  connection = CONNECTING;
+  refresh();
+  follow();
 }
 
 function refresh() {
@@ -60,7 +99,7 @@ function refresh() {
 
 function draw() {
   refreshing = 0;
-  render(overlay.document ? page(route()) : opening(), document.body);
+  render(overlay.document && !needsToken ? page(route()) : opening(), document.body);
 }
 
 /** What the address asks for: at most one of a `topic`, a `peer` and an `event`. */
@@ -78,7 +117,19 @@ function travel(beforeMs) {
   document.querySelector('overlay-graph')?.travel(asked);
 }
 
-const opening = () => html`<main class="opening"><p role="status">${connection}</p></main>`;
+const opening = () =>
+  html`<main class="opening">
+    <p role="status">${connection}</p>
+    ${needsToken ? signInForm() : ''}
+  </main>`;
+
+/** The pattern admits only what an HTTP header can carry. */
+const signInForm = () =>
+  html`<form @submit=${signIn}>
+    <label for="token">Token</label>
+    <input id="token" name="token" type="password" pattern="[ -~]+" required autocomplete="off" />
+    <button>Sign in</button>
+  </form>`;
 
 function page({ topic, peer, event }) {
   const { self, atMs, notes } = overlay.document;

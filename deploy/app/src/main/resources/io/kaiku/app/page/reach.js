@@ -1,5 +1,6 @@
 /** `<reach-view>`: the NAT of the node, its relays and its punches; nothing where there are none. */
 import { html, render } from './lit-html/lit-html.js';
+import { read } from './views.js';
 import { link, millis, plural } from './words.js';
 
 const LOOK_AGAIN_MS = 3000;
@@ -21,7 +22,7 @@ class ReachView extends HTMLElement {
 
   async #look() {
     try {
-      const rows = this.#rows(await (await fetch('api/reach')).json());
+      const rows = this.#rows(await (await read('api/reach')).json());
       render(rows.length ? section(rows) : '', this);
     } catch {
       // The page says that the node does not answer.

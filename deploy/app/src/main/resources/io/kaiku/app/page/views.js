@@ -115,6 +115,12 @@ function publish({ topics }, topic) {
   </section>`;
 }
 
+/** Sends a GET request, with the token that the user signed in with, if any. */
+export function read(path) {
+  const { readToken } = sessionStorage;
+  return fetch(path, { headers: readToken ? { Authorization: `Bearer ${readToken}` } : {} });
+}
+
 /** Asks the node to change something, and tells in a sentence what came of it. */
 export async function ask(path, type, body, success) {
   try {

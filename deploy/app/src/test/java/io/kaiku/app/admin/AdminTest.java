@@ -60,7 +60,7 @@ class AdminTest {
     routes =
         new Api(
                 live,
-                true,
+                () -> true,
                 telemetry,
                 () -> new TreeMap<>(Map.of("a", true, "b", false)),
                 () -> List.of("a = 1"))
@@ -73,7 +73,7 @@ class AdminTest {
   }
 
   private static AdminServer start(Token token, List<Route> routes) {
-    return AdminServer.start(AdminAddress.parse("0"), token, routes);
+    return AdminServer.start(AdminAddress.parse("0"), AccessPolicy.openReads(token), routes);
   }
 
   @AfterAll
@@ -224,7 +224,7 @@ class AdminTest {
         var other =
             start(
                 new Token(null),
-                new Api(lonely, true, telemetry, TreeMap::new, List::of).routes())) {
+                new Api(lonely, () -> true, telemetry, TreeMap::new, List::of).routes())) {
       var answer = CLIENT.send(request(other, "/readyz").build(), BodyHandlers.ofString());
 
       assertThat(answer.statusCode()).isEqualTo(503);

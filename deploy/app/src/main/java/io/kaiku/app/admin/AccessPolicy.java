@@ -1,0 +1,133 @@
+package io.kaiku.app.admin;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which requests the admin server accepts: by their bearer token and by their Host header.
+ *
+ * @param adminToken grants access to every route
+ * @param readToken grants access to the routes that only read
+ * @param hosts further accepted host names; {@code *.suffix} matches subdomains, {@code *} any name
+ */
+record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> hosts) {
+  /** Suffixes that nobody can register in the public DNS. */
+  private static final List<String> PRIVATE_HOSTS =
+      List.of("*.localhost", "*.internal", "*.svc", "*.cluster.local");
+
+  /** The values of {@code --admin-auth}: which routes need a token besides the admin routes. */
+  enum Mode {
+    WRITES,
+    API,
+    ALL;
+
+    static Mode parse(String text) {
+      return Stream.of(values())
+          .filter(mode -> mode.name().equalsIgnoreCase(text))
+          .findFirst()
+          .orElseThrow(
+              () ->
+                  new CommandException(
+                      ExitCode.USAGE, "--admin-auth is writes, api or all, not " + text));
+    }
+  }
+
+  /** The HTTP status and the message with which a request is rejected. */
+  record Rejection(int status, String message) {}
+
+  /** Returns a policy in which anyone may read. */
+  static AccessPolicy openReads(Token adminToken, String... hosts) {
+    return new AccessPolicy(Mode.WRITES, adminToken, new Token(null), List.of(hosts));
+  }
+
+  /** Throws a usage error if the options cannot work together or a token file is unusable. */
+  void validate() {
+    adminToken.check();
+    readToken.check();
+    if (mode != Mode.WRITES && !adminToken.exists() && !readToken.exists()) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "--admin-auth "
+              + mode.name().toLowerCase(Locale.ROOT)
+              + " needs a token; add --admin-token-file or --admin-read-token-file");
+    }
+    if (mode == Mode.WRITES && readToken.exists()) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "--admin-read-token-file has no effect while anyone may read; add --admin-auth api or"
+              + " --admin-auth all");
+    }
+    for (var host : hosts) {
+      if (!host.matches("\\*|(\\*\\.)?[\\w.-]+")) {
+        throw new CommandException(
+            ExitCode.USAGE,
+            "--admin-host takes a name such as kaiku.example.org or *.example.org, without scheme"
+                + " or port, not "
+                + host);
+      }
+    }
+  }
+
+  /**
+   * Returns whether a request may name this host. The check stops DNS rebinding, in which a web
+   * site points its own name at this server and reads the responses through a visitor's browser.
+   * Such a site has no token, so the check is not needed when every read requires one.
+   *
+   * @param boundHost the host of the listen address
+   */
+  boolean acceptsHost(String host, String boundHost) {
+    if (mode == Mode.ALL || !host.contains(".") || host.contains(":") || host.matches("[0-9.]+")) {
+      return true;
+    }
+    var name = canonical(host);
+    return Stream.of(PRIVATE_HOSTS, hosts, List.of(boundHost))
+        .flatMap(List::stream)
+        .map(AccessPolicy::canonical)
+        .anyMatch(
+            pattern ->
+                pattern.startsWith("*") ? name.endsWith(pattern.substring(1)) : name.equals(pattern));
+  }
+
+  private static String canonical(String host) {
+    return host.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
+  }
+
+  /** Returns why a request with this Authorization header is rejected, or empty if it is not. */
+  Optional<Rejection> authorize(Route.Scope scope, @Nullable String authorization) {
+    if (isOpen(scope) || adminToken.isIn(authorization)) {
+      return Optional.empty();
+    }
+    boolean mayRead = readToken.isIn(authorization);
+    if (scope != Route.Scope.ADMIN) {
+      return mayRead
+          ? Optional.empty()
+          : reject(
+              401,
+              "this node requires a token for reading; send the header Authorization: Bearer TOKEN");
+    }
+    if (!adminToken.exists()) {
+      return reject(403, "no admin token is configured; start the node with --admin-token-file FILE");
+    }
+    return mayRead
+        ? reject(403, "this token may only read; use the one in --admin-token-file")
+        : reject(401, "send the header Authorization: Bearer TOKEN, as --admin-token-file has it");
+  }
+
+  private boolean isOpen(Route.Scope scope) {
+    return switch (scope) {
+      case PUBLIC -> true;
+      case METRICS -> mode != Mode.ALL;
+      case READ -> mode == Mode.WRITES;
+      case ADMIN -> false;
+    };
+  }
+
+  private static Optional<Rejection> reject(int status, String message) {
+    return Optional.of(new Rejection(status, message));
+  }
+}
