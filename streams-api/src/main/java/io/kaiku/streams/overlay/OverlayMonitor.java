@@ -20,9 +20,11 @@ import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Topics;
 import io.kaiku.swarm.peers.PeerInfo;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.Flow;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
@@ -112,6 +114,18 @@ public final class OverlayMonitor {
    * @throws KaikuException.Misconfigured if {@code kaiku.streams.overlay} is off
    */
   public Registration watch(Consumer<Overlay> watcher) {
+    return watchWithReportTimes((overlay, reportTimes) -> watcher.accept(overlay));
+  }
+
+  /**
+   * Like {@link #watch}, but also passes the time at which each reporting member read its counters:
+   * milliseconds since 1970 by that member's clock, keyed by PeerId. Compute rates from these
+   * times. Members report less often than the overlay is shown, so {@link Overlay#atMs} does not
+   * tell how old a counter is.
+   *
+   * @throws KaikuException.Misconfigured if {@code kaiku.streams.overlay} is off
+   */
+  public Registration watchWithReportTimes(BiConsumer<Overlay, Map<String, Long>> watcher) {
     requireEnabled();
     Watch watch = new Watch(watcher);
     watches.add(watch);
@@ -161,7 +175,7 @@ public final class OverlayMonitor {
   }
 
   private void show() {
-    Overlay overlay;
+    Snapshot snapshot;
     synchronized (this) {
       if (picture == null || watches.isEmpty() || stopped) {
         picture = null;
@@ -175,11 +189,11 @@ public final class OverlayMonitor {
       }
       picture.heard(status(), 0, nowMs);
       picture.heardOf(hearsay);
-      overlay = picture.at(nowMs);
+      snapshot = new Snapshot(picture.at(nowMs), picture.reportTimes());
       later(SHOW_MS, this::show);
     }
-    watches.forEach(watch -> watch.show(overlay));
-    askAbout(overlay);
+    watches.forEach(watch -> watch.show(snapshot));
+    askAbout(snapshot.overlay());
   }
 
   /** Asks the peerstore for neighbours that do not tell of themselves. */
@@ -294,27 +308,29 @@ public final class OverlayMonitor {
     public void onComplete() {}
   }
 
+  private record Snapshot(Overlay overlay, Map<String, Long> reportTimes) {}
+
   /** Shows the newest overlay to one who watches, however long that takes. */
   private static final class Watch {
-    private final Consumer<Overlay> watcher;
+    private final BiConsumer<Overlay, Map<String, Long>> watcher;
     private final Rarely complaints = new Rarely();
     private final Serial serial = Serial.onVirtualThreads("kaiku-overlay", this::tell);
-    private volatile @Nullable Overlay newest;
+    private volatile @Nullable Snapshot newest;
 
-    Watch(Consumer<Overlay> watcher) {
+    Watch(BiConsumer<Overlay, Map<String, Long>> watcher) {
       this.watcher = watcher;
     }
 
-    void show(Overlay overlay) {
-      newest = overlay;
+    void show(Snapshot snapshot) {
+      newest = snapshot;
       serial.wake();
     }
 
     private void tell() {
-      Overlay overlay = newest;
-      if (overlay != null) {
+      Snapshot snapshot = newest;
+      if (snapshot != null) {
         try {
-          watcher.accept(overlay);
+          watcher.accept(snapshot.overlay(), snapshot.reportTimes());
         } catch (RuntimeException e) {
           long count = complaints.pass(1, System.nanoTime() / 1_000_000);
           if (count > 0) {

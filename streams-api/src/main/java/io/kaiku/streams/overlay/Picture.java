@@ -228,6 +228,13 @@ final class Picture {
         journal.notes());
   }
 
+  /** Returns when each reporting member took its newest status, by its own clock, by PeerId. */
+  Map<String, Long> reportTimes() {
+    Map<String, Long> times = new HashMap<>();
+    reporters.forEach((id, reporter) -> times.put(id, reporter.saidMs));
+    return Map.copyOf(times);
+  }
+
   /** Counts what a member had and missed since its status before. */
   private void count(Overlay.Member before, Overlay.Member now, long nowMs) {
     Map<String, Overlay.Membership> old = new HashMap<>();

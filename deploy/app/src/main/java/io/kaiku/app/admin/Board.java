@@ -71,8 +71,8 @@ final class Board {
    *
    * @param height how many lines there is room for
    */
-  List<Line> lines(Overlay overlay, int height) {
-    rates.read(overlay);
+  List<Line> lines(Overlay overlay, Map<String, Long> reportTimes, int height) {
+    rates.read(overlay, reportTimes);
     var peers = peers(overlay);
     var topics = topics(overlay);
     var notes = notes(overlay);

@@ -1,6 +1,7 @@
 package io.kaiku.app.admin;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Map;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.overlay.Overlay;
@@ -42,7 +43,7 @@ final class Newest {
     if (watching == null) {
       whole = new CompletableFuture<>();
       settled = false;
-      watching = monitor.watch(this::seen);
+      watching = monitor.watchWithReportTimes(this::seen);
       CompletableFuture.delayedExecutor(WHOLE_MS, TimeUnit.MILLISECONDS).execute(this::settle);
     }
     return picture;
@@ -61,19 +62,22 @@ final class Newest {
     }
   }
 
-  private synchronized void seen(Overlay overlay) {
+  private synchronized void seen(Overlay overlay, Map<String, Long> reportTimes) {
     if (watching != null && System.nanoTime() - askedNanos > FORGOTTEN_NANOS) {
       watching.close();
       watching = null;
       picture = "";
       return;
     }
-    try {
-      var text = JSON.writeValueAsString(overlay);
-      picture = demo ? "{\"demo\":true," + text.substring(1) : text;
-    } catch (JsonProcessingException e) {
-      throw new IllegalStateException("the overlay is no JSON", e);
+    var document = JSON.createObjectNode();
+    if (demo) {
+      document.put("demo", true);
     }
+    document.setAll(JSON.<ObjectNode>valueToTree(overlay));
+    for (var peer : document.path("peers")) {
+      ((ObjectNode) peer).put("reportedMs", reportTimes.get(peer.path("id").asText()));
+    }
+    picture = document.toString();
     if (settled) {
       whole.complete(null);
     }

@@ -3,23 +3,24 @@ package io.kaiku.app.admin;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.Overlay.Member;
 import io.kaiku.streams.overlay.Overlay.Membership;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many events a second peers have: the mean over the last seconds, since each tells of itself
- * at its own pace.
+ * Events per second of each peer and topic, averaged over about ten seconds. A rate is measured
+ * between two reports of the peer, by the times of those reports: the overlay repeats a report
+ * until the next one arrives.
  */
 final class Rates {
   private static final long OVER_MS = 10_000;
 
-  private final Deque<Sample> samples = new ArrayDeque<>();
+  /** The samples of each counter in the newest overlay, oldest first. */
+  private Map<Counter, List<Sample>> samples = Map.of();
 
-  /** What was counted at one moment. */
-  private record Sample(long atMs, Map<Counter, Membership> counts) {}
+  private record Sample(long atMs, Membership counts) {}
 
   /** Counts of a peer begin anew when it does. */
   private record Counter(String peer, @Nullable Long startedMs, String topic) {}
@@ -33,32 +34,45 @@ final class Rates {
     }
   }
 
-  /** Takes the newest counts. */
-  void read(Overlay overlay) {
-    var counts = new HashMap<Counter, Membership>();
+  /**
+   * Takes the newest counts.
+   *
+   * @param reportTimes when each peer read its counts; the overlay's time is used where unknown
+   */
+  void read(Overlay overlay, Map<String, Long> reportTimes) {
+    var current = new HashMap<Counter, List<Sample>>();
     for (var peer : overlay.peers()) {
-      peer.topics().forEach(topic -> counts.put(counter(peer, topic), topic));
+      long atMs = reportTimes.getOrDefault(peer.id(), overlay.atMs());
+      for (var topic : peer.topics()) {
+        var counter = counter(peer, topic);
+        var window = new ArrayList<>(samples.getOrDefault(counter, List.of()));
+        // Drops a repeated report, and what precedes a reset of the clock or of the counts.
+        window.removeIf(old -> old.atMs >= atMs || total(old.counts) > total(topic));
+        while (window.size() > 1 && window.get(1).atMs <= atMs - OVER_MS) {
+          window.removeFirst();
+        }
+        window.add(new Sample(atMs, topic));
+        current.put(counter, window);
+      }
     }
-    samples.removeIf(sample -> sample.atMs >= overlay.atMs()); // the clock was put back
-    while (samples.size() > 1 && overlay.atMs() - samples.element().atMs > OVER_MS) {
-      samples.remove();
-    }
-    samples.add(new Sample(overlay.atMs(), counts));
+    samples = current;
   }
 
   /** The rate of a peer in a topic, both as the newest overlay has them. */
   Rate of(Member peer, Membership topic) {
-    var counter = counter(peer, topic);
-    for (var sample : samples) {
-      var before = sample.counts.get(counter);
-      double seconds = (samples.getLast().atMs - sample.atMs) / 1e3;
-      if (before != null && seconds > 0) {
-        return new Rate(
-            (topic.published() - before.published()) / seconds,
-            (topic.received() - before.received()) / seconds);
-      }
+    var window = samples.getOrDefault(counter(peer, topic), List.of());
+    if (window.size() < 2) {
+      return Rate.NONE;
     }
-    return Rate.NONE;
+    var first = window.getFirst();
+    double seconds = (window.getLast().atMs - first.atMs) / 1e3;
+    return new Rate(
+        (topic.published() - first.counts.published()) / seconds,
+        (topic.received() - first.counts.received()) / seconds);
+  }
+
+  private static long total(Membership counts) {
+    return counts.published() + counts.received();
   }
 
   private static Counter counter(Member peer, Membership topic) {

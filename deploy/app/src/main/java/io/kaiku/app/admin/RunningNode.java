@@ -15,7 +15,9 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.net.HttpURLConnection;
 import java.net.URI;
-import java.util.function.Predicate;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -87,21 +89,32 @@ final class RunningNode {
     return read(get("/api/overlay"), Overlay.class);
   }
 
-  /** Shows a watcher the overlay whenever it has changed, until he has seen enough. */
-  void follow(Predicate<Overlay> hasEnough) {
+  /** Passes each new overlay and its members' report times to a watcher until that returns true. */
+  void follow(BiPredicate<Overlay, Map<String, Long>> hasEnough) {
     var path = "/api/stream";
     try (var lines = new BufferedReader(new InputStreamReader(open(path, null, null), UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        if (line.length() > DATA.length()
-            && line.startsWith(DATA)
-            && hasEnough.test(read(line.substring(DATA.length()), Overlay.class))) {
-          return;
+        if (line.length() > DATA.length() && line.startsWith(DATA)) {
+          var data = line.substring(DATA.length());
+          if (hasEnough.test(read(data, Overlay.class), reportTimes(json(data)))) {
+            return;
+          }
         }
       }
       throw new IOException("it has ended");
     } catch (IOException e) {
       throw gone(e);
     }
+  }
+
+  private static Map<String, Long> reportTimes(JsonNode overlay) {
+    var times = new HashMap<String, Long>();
+    for (var peer : overlay.path("peers")) {
+      if (peer.hasNonNull("reportedMs")) {
+        times.put(peer.path("id").asText(), peer.path("reportedMs").asLong());
+      }
+    }
+    return times;
   }
 
   private String ask(String path, @Nullable Token token, byte @Nullable [] body) {

@@ -7,6 +7,7 @@ import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.streams.overlay.Overlay;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -60,9 +61,9 @@ public final class TopCommand implements Callable<Integer> {
     var board = new Board();
     long end = System.nanoTime() + SETTLED_NANOS;
     node.follow(
-        overlay -> {
+        (overlay, reportTimes) -> {
           board.reach(reach());
-          var lines = board.lines(overlay, Integer.MAX_VALUE);
+          var lines = board.lines(overlay, reportTimes, Integer.MAX_VALUE);
           if (System.nanoTime() - end < 0) {
             return false;
           }
@@ -76,9 +77,9 @@ public final class TopCommand implements Callable<Integer> {
     var board = new Board();
     try (var screen = new Screen(output.stream())) {
       node.follow(
-          overlay -> {
+          (overlay, reportTimes) -> {
             board.reach(reach());
-            show(screen, board, overlay);
+            show(screen, board, overlay, reportTimes);
             return output.isBroken();
           });
     }
@@ -88,10 +89,10 @@ public final class TopCommand implements Callable<Integer> {
     return node.json(node.get("/api/reach"));
   }
 
-  private static void show(Screen screen, Board board, Overlay overlay) {
+  private static void show(Screen screen, Board board, Overlay overlay, Map<String, Long> reportTimes) {
     var size = Screen.Size.now();
     screen.show(
-        board.lines(overlay, size.lines()).stream()
+        board.lines(overlay, reportTimes, size.lines()).stream()
             .map(line -> coloured(line.tone(), Board.clean(line.text(), size.columns())))
             .toList());
   }

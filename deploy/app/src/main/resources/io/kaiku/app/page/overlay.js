@@ -23,6 +23,7 @@ export class Overlay {
       ...peer,
       name: peer.name || shortId(peer.id),
       dataCentre: peer.dataCentre || null,
+      reportedMs: peer.reportedMs ?? document.atMs,
     }));
     peers.sort(byPlaceAndName);
     this.peers = new Map(peers.map((peer) => [peer.id, peer]));
@@ -74,7 +75,7 @@ export class Overlay {
       const rtts = links.map(({ rttMs }) => rttMs).filter((rttMs) => rttMs !== null);
       wan.links = links.length;
       wan.rttMs = rtts.sort((a, b) => a - b)[rtts.length >> 1] ?? null;
-      wan.bytes.read(atMs, new Map(links.map(({ pair, bytes }) => [pair, bytes])));
+      wan.bytes.read(atMs, links.map(({ traffic }) => traffic).filter(Boolean));
       if (!wan.dataCentres.every((name) => this.dataCentres.has(name))) {
         this.wans.delete(pair);
       }
@@ -83,8 +84,8 @@ export class Overlay {
 
   #followTopics(atMs) {
     const published = groupBy(
-      [...this.peers.values()].flatMap(({ id, topics }) =>
-        topics.map(({ name, published }) => ({ id, name, published })),
+      [...this.peers.values()].flatMap(({ id, topics, reportedMs }) =>
+        topics.map(({ name, published }) => ({ key: id, name, count: published, reportedMs })),
       ),
       ({ name }) => name,
     );
@@ -92,8 +93,7 @@ export class Overlay {
     this.topics = new Map(
       this.document.topics.map((topic) => {
         const events = before.get(topic.name)?.events ?? new Meter();
-        const counts = published.get(topic.name) ?? [];
-        events.read(atMs, new Map(counts.map(({ id, published }) => [id, published])));
+        events.read(atMs, published.get(topic.name) ?? []);
         return [topic.name, { ...topic, events }];
       }),
     );
@@ -114,13 +114,15 @@ export class Overlay {
 /** What is known of each two connected peers, from one of them or from both. */
 function linksOf(peers) {
   const links = new Map();
-  for (const { id, connections } of peers.values()) {
+  for (const { id, connections, reports, reportedMs } of peers.values()) {
     for (const { peer: other, rttMs, bytesIn, bytesOut } of connections) {
       if (peers.has(other)) {
         const pair = pairOf(id, other);
-        const link = links.get(pair) ?? { pair, ends: [id, other], rttMs: null, bytes: 0 };
+        const link = links.get(pair) ?? { pair, ends: [id, other], rttMs: null };
         link.rttMs ??= rttMs;
-        link.bytes = Math.max(link.bytes, bytesIn + bytesOut);
+        if (reports) {
+          link.traffic ??= { key: `${id}\0${other}`, count: bytesIn + bytesOut, reportedMs };
+        }
         links.set(pair, link);
       }
     }
@@ -147,26 +149,37 @@ class Line {
   }
 }
 
-/** How fast the sum of some counters grows, though they come, go and start again from nothing. */
+/**
+ * How fast the sum of some counters grows, though they come, go and start again from nothing. Each
+ * counter is measured between two of its reports, by the times of those reports: a document repeats
+ * a report until the next one arrives.
+ */
 class Meter {
   perSecond = new Line();
-  #counters = new Map();
-  #sums = [];
+  #samples = new Map();
+  #startedMs = null;
 
+  /** Takes the current counters, each as `{ key, count, reportedMs }`. */
   read(atMs, counters) {
-    let sum = this.#sums.at(-1)?.sum ?? 0;
-    for (const [name, count] of counters) {
-      const before = this.#counters.get(name) ?? count;
-      sum += count < before ? count : count - before;
+    const before = this.#samples;
+    this.#samples = new Map();
+    let rate = 0;
+    let complete = true;
+    for (const { key, count, reportedMs } of counters) {
+      const older = (it) => it.reportedMs < reportedMs && it.count <= count;
+      const samples = (before.get(key) ?? []).filter(older);
+      while (samples[1]?.reportedMs <= reportedMs - RATE_MS) {
+        samples.shift();
+      }
+      const [first] = samples;
+      rate += first ? ((count - first.count) * 1000) / (reportedMs - first.reportedMs) : 0;
+      complete &&= Boolean(first);
+      this.#samples.set(key, [...samples, { count, reportedMs }]);
     }
-    this.#counters = counters;
-    this.#sums = this.#sums.filter((it) => it.atMs < atMs);
-    while (this.#sums[1]?.atMs <= atMs - RATE_MS) {
-      this.#sums.shift();
-    }
-    const [first] = this.#sums;
-    this.#sums.push({ atMs, sum });
-    this.perSecond.add(atMs, first ? ((sum - first.sum) * 1000) / (atMs - first.atMs) : null);
+    // The first rate waits until every counter has two reports, unless new ones keep appearing.
+    this.#startedMs ??= atMs;
+    const known = complete || typeof this.rate === 'number' || atMs - this.#startedMs > RATE_MS;
+    this.perSecond.add(atMs, known ? rate : null);
   }
 
   get rate() {
