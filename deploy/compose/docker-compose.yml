@@ -19,6 +19,8 @@ x-environment: &environment
   KAIKU_TOPIC: ${KAIKU_TOPIC}
   KAIKU_NETWORK_KEY: /run/kaiku/network.key
   KAIKU_ADMIN: 0.0.0.0:9464 # `kaiku health` asks there
+  KAIKU_ADMIN_AUTH: api # other containers on these networks need the token to see peers and addresses; /metrics stays open
+  KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token # also for `kaiku top` and the other commands inside a container
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 
 # The profile nat: each data centre is a node on a host whose only way to the others is a router that masquerades.

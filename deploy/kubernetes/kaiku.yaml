@@ -26,7 +26,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: kaiku}
-      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"} # scrapes need read.token: see README.md
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
@@ -46,7 +46,9 @@ spec:
             - {name: KAIKU_SEED, value: "kaiku:4001"}
             - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
+            - {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
             - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
+            - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
           ports:
             - {name: libp2p, containerPort: 4001}
             - {name: admin, containerPort: 9464}

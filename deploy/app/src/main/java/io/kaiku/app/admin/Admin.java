@@ -100,13 +100,13 @@ public final class Admin implements AutoCloseable {
       telemetry.trace(live.peer());
       var metricsAddress = metricsOptions.address();
       if (metricsAddress.isPresent()) {
-        metricsServer = AdminServer.startMetrics(metricsAddress.get(), telemetry.route());
+        metricsServer = AdminServer.startMetrics(metricsAddress.get(), Api.metricsRoute(telemetry::text));
         LoggerFactory.getLogger(Admin.class)
             .warn("--metrics-port and --metrics-host are deprecated; --admin also serves /metrics");
       }
     }
     if (address != null && telemetry != null) {
-      serve(address, new Api(live, hasSeeds, telemetry, reload, settings).routes());
+      serve(address, new Api(live, hasSeeds, telemetry::text, reload, settings).routes());
     }
   }
 
@@ -119,7 +119,7 @@ public final class Admin implements AutoCloseable {
   public void startBreakable(
       LivePeer live, BiFunction<String, JsonNode, CompletionStage<String>> breaker) {
     if (address != null && telemetry != null) {
-      serve(address, new Api(live, () -> false, telemetry, TreeMap::new, List::of).routesOfDemo(breaker));
+      serve(address, new Api(live, () -> false, telemetry::text, TreeMap::new, List::of).routesOfDemo(breaker));
     }
   }
 

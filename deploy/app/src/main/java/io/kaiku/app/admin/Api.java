@@ -52,14 +52,14 @@ final class Api {
   private final Readiness readiness;
   private final Newest overlay;
   private final LiveDocument stream;
-  private final Telemetry telemetry;
+  private final Supplier<String> metrics;
   private final Supplier<SortedMap<String, Boolean>> reload;
   private final Supplier<List<String>> settings;
 
   Api(
       LivePeer live,
       BooleanSupplier hasSeeds,
-      Telemetry telemetry,
+      Supplier<String> metrics,
       Supplier<SortedMap<String, Boolean>> reload,
       Supplier<List<String>> settings) {
     this.live = live;
@@ -68,7 +68,7 @@ final class Api {
     this.readiness = new Readiness(peer, hasSeeds, System::nanoTime);
     this.overlay = new Newest(peer.overlay());
     this.stream = new LiveDocument("overlay", overlay::get);
-    this.telemetry = telemetry;
+    this.metrics = metrics;
     this.reload = reload;
     this.settings = settings;
   }
@@ -77,7 +77,7 @@ final class Api {
     return List.of(
         new Route("GET", "/livez", Scope.PUBLIC, this::alive),
         new Route("GET", "/readyz", Scope.PUBLIC, this::ready),
-        telemetry.route(),
+        metricsRoute(metrics),
         new Route("GET", "/api/openapi.json", Scope.PUBLIC, Api::description),
         new Route("GET", "/api/peer", call -> call.json(200, self())),
         new Route("GET", "/api/peers", call -> call.answer(peer.peers().thenApply(Api::peers))),
@@ -93,6 +93,15 @@ final class Api {
         new Route("GET", "/api/diagnosis", Scope.ADMIN, this::diagnose),
         new Route("PUT", "/api/log-levels/{logger}", Api::logLevel),
         new Route("POST", "/api/reload", this::reload));
+  }
+
+  /** Returns the route that Prometheus scrapes. */
+  static Route metricsRoute(Supplier<String> metrics) {
+    return new Route(
+        "GET",
+        "/metrics",
+        Scope.METRICS,
+        call -> call.text(200, "text/plain; version=0.0.4; charset=utf-8", metrics.get()));
   }
 
   /** The same, and what breaks things. The overlay then says that it can be broken. */

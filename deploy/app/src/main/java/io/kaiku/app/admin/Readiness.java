@@ -79,7 +79,7 @@ final class Readiness {
   }
 
   /** Returns what to report while no peer is connected, or empty if none has to be. */
-  private static Optional<String> discoveryFailure(Config settings) {
+  static Optional<String> discoveryFailure(Config settings) {
     if (!settings.getList("kaiku.rendezvous.points").isEmpty()) {
       return Optional.of("no rendezvous point is connected, nor any other peer");
     }

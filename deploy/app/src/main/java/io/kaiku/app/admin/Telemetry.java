@@ -51,16 +51,7 @@ final class Telemetry implements AutoCloseable {
     return new Telemetry(config, reporter);
   }
 
-  /** Returns the route that Prometheus scrapes. */
-  Route route() {
-    return new Route(
-        "GET",
-        "/metrics",
-        Route.Scope.METRICS,
-        call -> call.text(200, "text/plain; version=0.0.4; charset=utf-8", text()));
-  }
-
-  private synchronized String text() {
+  synchronized String text() {
     long nanos = cpuNanos();
     cpu.increment(nanos - countedNanos);
     countedNanos = nanos;

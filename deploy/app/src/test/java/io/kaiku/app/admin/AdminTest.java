@@ -61,7 +61,7 @@ class AdminTest {
         new Api(
                 live,
                 () -> true,
-                telemetry,
+                telemetry::text,
                 () -> new TreeMap<>(Map.of("a", true, "b", false)),
                 () -> List.of("a = 1"))
             .routes();
@@ -224,7 +224,7 @@ class AdminTest {
         var other =
             start(
                 new Token(null),
-                new Api(lonely, () -> true, telemetry, TreeMap::new, List::of).routes())) {
+                new Api(lonely, () -> true, telemetry::text, TreeMap::new, List::of).routes())) {
       var answer = CLIENT.send(request(other, "/readyz").build(), BodyHandlers.ofString());
 
       assertThat(answer.statusCode()).isEqualTo(503);

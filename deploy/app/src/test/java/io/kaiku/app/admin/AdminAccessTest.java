@@ -1,0 +1,145 @@
+package io.kaiku.app.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.app.admin.AccessPolicy.Mode;
+import io.kaiku.app.peer.LivePeer;
+import io.kaiku.streams.Peer;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.TreeMap;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Which requests the admin server accepts, over real sockets and for the node's real routes. */
+class AdminAccessTest {
+  private static final String ADMIN = "admin-token-0123456789";
+  private static final String READ = "read-token-0123456789";
+  private static final List<String> PUBLIC = List.of("/livez", "/readyz", "/api/openapi.json");
+  private static final Token NONE = new Token(null);
+
+  private static Token admin;
+  private static Token read;
+  private static List<Route> routes;
+
+  /** Keeps the method, path and scope of each route; every endpoint responds with 200. */
+  @BeforeAll
+  static void start(@TempDir Path directory) throws IOException {
+    admin = new Token(Files.writeString(directory.resolve("admin"), ADMIN));
+    read = new Token(Files.writeString(directory.resolve("read"), READ));
+    try (var live = LivePeer.start(Peer.builder().listen(LivePeer.LOOPBACK))) {
+      routes =
+          new Api(live, () -> false, () -> "", TreeMap::new, List::of)
+              .routes().stream()
+                  .map(
+                      route ->
+                          new Route(
+                              route.method(),
+                              route.path().replaceAll("[{}]", ""),
+                              route.scope(),
+                              call -> call.text(200, "text/plain", "ok")))
+                  .toList();
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource(Mode.class)
+  void eachRouteNeedsTheTokenThatTheModeSays(Mode mode) throws IOException {
+    try (var server = serve(new AccessPolicy(mode, admin, read, List.of()))) {
+      for (var route : routes) {
+        var path = route.path();
+        boolean adminOnly = !route.method().equals("GET") || path.equals("/api/diagnosis");
+        boolean open =
+            switch (mode) {
+              case WRITES -> !adminOnly;
+              case API -> PUBLIC.contains(path) || path.equals("/metrics");
+              case ALL -> PUBLIC.contains(path);
+            };
+        var request = route.method() + " " + path;
+
+        assertThat(status(server, request, "localhost", "")).as(request).isEqualTo(open ? 200 : 401);
+        assertThat(status(server, request, "localhost", READ + "x")).as(request).isEqualTo(open ? 200 : 401);
+        assertThat(status(server, request, "localhost", READ)).as(request).isEqualTo(adminOnly ? 403 : 200);
+        assertThat(status(server, request, "localhost", ADMIN)).as(request).isEqualTo(200);
+      }
+      assertThat(status(server, "HEAD /api/peers", "localhost", "")).isEqualTo(mode == Mode.WRITES ? 200 : 401);
+      assertThat(status(server, "GET /page.js", "localhost", "")).isEqualTo(200);
+    }
+  }
+
+  @Test
+  void acceptsClusterNamesAndConfiguredNamesOnly() throws IOException {
+    try (var server = serve(AccessPolicy.openReads(NONE, "Admin.example.org", "*.kaiku"))) {
+      for (var host :
+          List.of(
+              "kaiku.default.svc",
+              "kaiku-0.kaiku.default.svc.cluster.local.:9464",
+              "host.docker.internal",
+              "kaiku-0.kaiku:9464",
+              "admin.EXAMPLE.org")) {
+        assertThat(status(server, "GET /metrics", host, "")).as(host).isEqualTo(200);
+      }
+      for (var host : List.of("example.org", "x.admin.example.org", "a.svc.example", "a.xkaiku")) {
+        assertThat(status(server, "GET /metrics", host, "")).as(host).isEqualTo(421);
+      }
+    }
+  }
+
+  @Test
+  void acceptsAnyNameWhenAllReadsNeedAToken() throws IOException {
+    try (var server = serve(new AccessPolicy(Mode.ALL, NONE, read, List.of()))) {
+      assertThat(status(server, "GET /readyz", "kaiku-0.kaiku", "")).isEqualTo(200);
+      assertThat(status(server, "GET /metrics", "kaiku-0.kaiku", READ)).isEqualTo(200);
+      assertThat(status(server, "GET /metrics", "kaiku-0.kaiku", "")).isEqualTo(401);
+    }
+  }
+
+  @Test
+  void rejectsOptionsThatCannotWork() {
+    assertThatThrownBy(new AccessPolicy(Mode.ALL, NONE, NONE, List.of())::validate)
+        .hasMessageContaining("--admin-auth all needs a token");
+    assertThatThrownBy(new AccessPolicy(Mode.WRITES, admin, read, List.of())::validate)
+        .hasMessageContaining("add --admin-auth");
+    assertThatThrownBy(AccessPolicy.openReads(NONE, "example.org:443")::validate)
+        .hasMessageContaining("without scheme or port");
+    assertThatThrownBy(() -> Mode.parse("yes")).hasMessageContaining("writes, api or all");
+  }
+
+  @Test
+  void clientsSendTheirTokenWhenTheNodeDemandsOne() {
+    try (var server = serve(new AccessPolicy(Mode.API, admin, read, List.of()))) {
+      var node = RunningNode.at(server.url());
+      assertThatThrownBy(() -> node.get("/api/peers")).hasMessageContaining("requires a token");
+
+      node.readWith(new Token(Path.of("no such file")));
+      assertThat(node.get("/metrics")).isEqualTo("ok");
+
+      node.readWith(read);
+      assertThat(node.get("/api/peers")).isEqualTo("ok");
+    }
+  }
+
+  private static AdminServer serve(AccessPolicy policy) {
+    return AdminServer.start(AdminAddress.parse("0"), policy, routes);
+  }
+
+  private static int status(AdminServer server, String request, String host, String token)
+      throws IOException {
+    var url = URI.create(server.url());
+    try (var socket = new Socket(url.getHost(), url.getPort())) {
+      var authorization = token.isEmpty() ? "" : "Authorization: Bearer " + token + "\r\n";
+      var head = request + " HTTP/1.1\r\nHost: " + host + "\r\n" + authorization + "\r\n";
+      socket.getOutputStream().write(head.getBytes(UTF_8));
+      return Integer.parseInt(new String(socket.getInputStream().readNBytes(12), UTF_8).substring(9));
+    }
+  }
+}
