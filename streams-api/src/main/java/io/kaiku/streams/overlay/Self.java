@@ -92,7 +92,7 @@ final class Self {
     names.addAll(pubSub.joined());
     names.remove(PubSub.OVERLAY);
     return names.stream()
-        .map(name -> Map.entry(name, traffic.of(name).events())) // counts go on while it sorts
+        .map(name -> Map.entry(name, traffic.peek(name).events())) // counts go on while it sorts
         .sorted(BUSIEST)
         .limit(Status.MAX_TOPICS)
         .map(topic -> membership(topic.getKey()))
@@ -101,7 +101,7 @@ final class Self {
 
   private Overlay.Membership membership(String topic) {
     TopicState state = pubSub.state(topic);
-    Traffic.Counts counts = traffic.of(topic);
+    Traffic.Counts counts = traffic.peek(topic);
     return new Overlay.Membership(
         topic,
         state.joined(),

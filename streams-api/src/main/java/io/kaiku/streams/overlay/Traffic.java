@@ -21,6 +21,9 @@ import java.util.function.Consumer;
  */
 final class Traffic implements PubSub.Witness {
 
+  /** Topics that are counted. A status names only the busiest, so the quietest are evicted. */
+  static final int MAX_TOPICS = 4_096;
+
   /** Further ones of one topic are traced only after so many shares of this peer. */
   private static final int TOPIC_SHARES = 10;
 
@@ -79,10 +82,30 @@ final class Traffic implements PubSub.Witness {
     return topics.keySet();
   }
 
-  /** The counts of a topic. */
+  /** Returns the counts of a topic, which are all zero if it has none. */
+  Counts peek(String topic) {
+    Counts known = topics.get(topic);
+    return known == null ? new Counts() : known;
+  }
+
+  /** Returns the counts of a topic, and starts them if it has none. */
   Counts of(String topic) {
     Counts known = topics.get(topic);
-    return known == null ? topics.computeIfAbsent(topic, first -> new Counts()) : known;
+    if (known != null) {
+      return known;
+    }
+    if (topics.size() >= MAX_TOPICS) {
+      evictQuietHalf();
+    }
+    return topics.computeIfAbsent(topic, first -> new Counts());
+  }
+
+  private void evictQuietHalf() {
+    topics.entrySet().stream()
+        .map(topic -> Map.entry(topic.getKey(), topic.getValue().events()))
+        .sorted(Map.Entry.comparingByValue())
+        .limit(MAX_TOPICS / 2)
+        .forEach(quiet -> topics.remove(quiet.getKey()));
   }
 
   /** The traced events that came after a moment, the oldest first; forgets those before. */
