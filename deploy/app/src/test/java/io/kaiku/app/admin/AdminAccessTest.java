@@ -66,12 +66,19 @@ class AdminAccessTest {
             };
         var request = route.method() + " " + path;
 
-        assertThat(status(server, request, "localhost", "")).as(request).isEqualTo(open ? 200 : 401);
-        assertThat(status(server, request, "localhost", READ + "x")).as(request).isEqualTo(open ? 200 : 401);
-        assertThat(status(server, request, "localhost", READ)).as(request).isEqualTo(adminOnly ? 403 : 200);
+        assertThat(status(server, request, "localhost", ""))
+            .as(request)
+            .isEqualTo(open ? 200 : 401);
+        assertThat(status(server, request, "localhost", READ + "x"))
+            .as(request)
+            .isEqualTo(open ? 200 : 401);
+        assertThat(status(server, request, "localhost", READ))
+            .as(request)
+            .isEqualTo(adminOnly ? 403 : 200);
         assertThat(status(server, request, "localhost", ADMIN)).as(request).isEqualTo(200);
       }
-      assertThat(status(server, "HEAD /api/peers", "localhost", "")).isEqualTo(mode == Mode.WRITES ? 200 : 401);
+      assertThat(status(server, "HEAD /api/peers", "localhost", ""))
+          .isEqualTo(mode == Mode.WRITES ? 200 : 401);
       assertThat(status(server, "GET /page.js", "localhost", "")).isEqualTo(200);
     }
   }
@@ -139,7 +146,8 @@ class AdminAccessTest {
       var authorization = token.isEmpty() ? "" : "Authorization: Bearer " + token + "\r\n";
       var head = request + " HTTP/1.1\r\nHost: " + host + "\r\n" + authorization + "\r\n";
       socket.getOutputStream().write(head.getBytes(UTF_8));
-      return Integer.parseInt(new String(socket.getInputStream().readNBytes(12), UTF_8).substring(9));
+      return Integer.parseInt(
+          new String(socket.getInputStream().readNBytes(12), UTF_8).substring(9));
     }
   }
 }

@@ -70,7 +70,9 @@ class LiveDocumentTest {
   private static AdminServer serve(java.util.function.Supplier<String> document) {
     var live = new LiveDocument("state", document);
     return AdminServer.start(
-        AdminAddress.parse("0"), AccessPolicy.openReads(new Token(null)), List.of(new Route("GET", "/live", live::serve)));
+        AdminAddress.parse("0"),
+        AccessPolicy.openReads(new Token(null)),
+        List.of(new Route("GET", "/live", live::serve)));
   }
 
   private static final class Reader implements AutoCloseable {

@@ -36,7 +36,17 @@ class RatesTest {
     var topic = new Overlay.Membership("orders", true, List.of(), published, 0, 0);
     var member =
         new Overlay.Member(
-            "a", "a", "eu", "", true, 0L, List.of(), List.of(), List.of(), List.of(topic), List.of());
+            "a",
+            "a",
+            "eu",
+            "",
+            true,
+            0L,
+            List.of(),
+            List.of(),
+            List.of(),
+            List.of(topic),
+            List.of());
     rates.read(
         new Overlay(nowMs, "self", null, null, 0, List.of(member), List.of(), List.of(), List.of()),
         Map.of("a", reportedMs));

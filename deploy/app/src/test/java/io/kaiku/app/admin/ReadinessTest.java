@@ -36,7 +36,8 @@ class ReadinessTest {
   @Test
   void aNodeThatDiscoversPeersIsReadyOnlyWithAConnection() {
     var absent =
-        "/ip4/127.0.0.1/tcp/1/p2p/" + Identity.generate(KeyType.ED25519, new SecureRandom()).peerId();
+        "/ip4/127.0.0.1/tcp/1/p2p/"
+            + Identity.generate(KeyType.ED25519, new SecureRandom()).peerId();
     try (var other = peer().startBlocking()) {
       needsAConnection(other, builder -> builder.rendezvous(absent), "rendezvous point");
       needsAConnection(other, builder -> builder.relays(absent), "relay");

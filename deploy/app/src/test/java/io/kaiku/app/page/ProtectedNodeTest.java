@@ -36,7 +36,8 @@ class ProtectedNodeTest {
     Files.writeString(directory.resolve("admin.token"), "admin-token-0123456789\n");
     Files.writeString(directory.resolve("read.token"), READ_TOKEN + "\n");
     var arguments = new ArrayList<>(List.of("node", "--json", "--listen", KaikuProcess.LOOPBACK));
-    arguments.addAll(List.of("--topic", "orders", "--dht", "server", "--admin", "0", "--metrics-port", "0"));
+    arguments.addAll(
+        List.of("--topic", "orders", "--dht", "server", "--admin", "0", "--metrics-port", "0"));
     Pattern.compile("name: KAIKU_(ADMIN_\\w+), value: ([^}]+)}")
         .matcher(Files.readString(Path.of("../kubernetes/kaiku.yaml")))
         .results()
@@ -75,9 +76,10 @@ class ProtectedNodeTest {
         var trace = command("trace", "order");
         var why = command("peers", "--why", id);
         var bundle = command("support-bundle", directory.resolve("bundle.zip").toString())) {
-      assertThat(top.event("overlay").path("peers").path(0).path("reportedMs").asLong()).isPositive();
+      assertThat(top.event("overlay").path("peers").path(0).path("reportedMs").asLong())
+          .isPositive();
       assertThat(trace.event("error").path("message").asText()).contains("did you mean orders?");
-      assertThat(why.lines()).noneMatch(line -> line.contains("token"));
+      assertThat(why.event("error").path("message").asText()).contains("nothing was decided");
       assertThat(bundle.event("supportBundle").path("parts"))
           .extracting(JsonNode::asText)
           .contains("peers.json", "overlay.json", "metrics.txt");
@@ -134,7 +136,8 @@ class ProtectedNodeTest {
   }
 
   private static void signIn(String token) {
-    browser.evaluate("document.forms[0].token.value = '" + token + "'; document.forms[0].requestSubmit()");
+    browser.evaluate(
+        "document.forms[0].token.value = '" + token + "'; document.forms[0].requestSubmit()");
   }
 
   private static KaikuProcess command(String... command) {
