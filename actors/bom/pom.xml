@@ -20,6 +20,7 @@
     <netty.version>4.2.18.Final</netty.version>
     <pekko.version>1.7.0</pekko.version>
     <kamon.version>2.7.7</kamon.version>
+    <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>
 
   <dependencyManagement>
@@ -175,10 +176,21 @@
         <artifactId>kamon-system-metrics_2.13</artifactId>
         <version>${kamon.version}</version>
       </dependency>
+      <!-- Not used here; applications that import this BOM may rely on its version. -->
       <dependency>
         <groupId>io.kamon</groupId>
         <artifactId>kamon-opentelemetry_2.13</artifactId>
         <version>${kamon.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.opentelemetry</groupId>
+        <artifactId>opentelemetry-exporter-otlp</artifactId>
+        <version>${opentelemetry.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.opentelemetry</groupId>
+        <artifactId>opentelemetry-sdk-extension-autoconfigure</artifactId>
+        <version>${opentelemetry.version}</version>
       </dependency>
       <dependency>
         <groupId>io.kamon</groupId>
@@ -275,6 +287,11 @@
       <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-api</artifactId>
+        <version>2.0.20</version>
+      </dependency>
+      <dependency>
+        <groupId>org.slf4j</groupId>
+        <artifactId>jul-to-slf4j</artifactId>
         <version>2.0.20</version>
       </dependency>
       <dependency>

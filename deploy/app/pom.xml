@@ -84,8 +84,17 @@
       <artifactId>kamon-system-metrics_2.13</artifactId>
     </dependency>
     <dependency>
-      <groupId>io.kamon</groupId>
-      <artifactId>kamon-opentelemetry_2.13</artifactId>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-exporter-otlp</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-sdk-extension-autoconfigure</artifactId>
+    </dependency>
+    <!-- OpenTelemetry logs through java.util.logging. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>jul-to-slf4j</artifactId>
     </dependency>
     <!-- Finds what keeps people from using the page. -->
     <dependency>

@@ -90,7 +90,9 @@ record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> h
         .map(AccessPolicy::canonical)
         .anyMatch(
             pattern ->
-                pattern.startsWith("*") ? name.endsWith(pattern.substring(1)) : name.equals(pattern));
+                pattern.startsWith("*")
+                    ? name.endsWith(pattern.substring(1))
+                    : name.equals(pattern));
   }
 
   private static String canonical(String host) {
@@ -108,10 +110,12 @@ record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> h
           ? Optional.empty()
           : reject(
               401,
-              "this node requires a token for reading; send the header Authorization: Bearer TOKEN");
+              "this node requires a token for reading; send the header Authorization: Bearer"
+                  + " TOKEN");
     }
     if (!adminToken.exists()) {
-      return reject(403, "no admin token is configured; start the node with --admin-token-file FILE");
+      return reject(
+          403, "no admin token is configured; start the node with --admin-token-file FILE");
     }
     return mayRead
         ? reject(403, "this token may only read; use the one in --admin-token-file")

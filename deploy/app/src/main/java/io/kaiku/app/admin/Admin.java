@@ -49,7 +49,8 @@ public final class Admin implements AutoCloseable {
       names = "--admin-read-token-file",
       paramLabel = "FILE",
       description =
-          "A second bearer token that may only read, for Prometheus and viewers of the web console.")
+          "A second bearer token that may only read, for Prometheus and viewers of the web"
+              + " console.")
   private @Nullable Path readTokenFile;
 
   @Option(
@@ -74,14 +75,19 @@ public final class Admin implements AutoCloseable {
       policy().validate();
       Logging.remember();
     }
-    if (metricsOptions.address().isPresent() || address != null || Traces.areWanted()) {
+    if (metricsOptions.address().isPresent()
+        || address != null
+        || OtlpSettings.isEnabled(System.getenv())) {
       telemetry = Telemetry.start();
     }
   }
 
   private AccessPolicy policy() {
     return new AccessPolicy(
-        AccessPolicy.Mode.parse(auth), new Token(tokenFile), new Token(readTokenFile), hosts);
+        AccessPolicy.Mode.parse(auth),
+        new Token(tokenFile),
+        new Token(readTokenFile, "--admin-read-token-file"),
+        hosts);
   }
 
   /**
@@ -100,7 +106,8 @@ public final class Admin implements AutoCloseable {
       telemetry.trace(live.peer());
       var metricsAddress = metricsOptions.address();
       if (metricsAddress.isPresent()) {
-        metricsServer = AdminServer.startMetrics(metricsAddress.get(), Api.metricsRoute(telemetry::text));
+        metricsServer =
+            AdminServer.startMetrics(metricsAddress.get(), Api.metricsRoute(telemetry::text));
         LoggerFactory.getLogger(Admin.class)
             .warn("--metrics-port and --metrics-host are deprecated; --admin also serves /metrics");
       }
@@ -119,7 +126,10 @@ public final class Admin implements AutoCloseable {
   public void startBreakable(
       LivePeer live, BiFunction<String, JsonNode, CompletionStage<String>> breaker) {
     if (address != null && telemetry != null) {
-      serve(address, new Api(live, () -> false, telemetry::text, TreeMap::new, List::of).routesOfDemo(breaker));
+      serve(
+          address,
+          new Api(live, () -> false, telemetry::text, TreeMap::new, List::of)
+              .routesOfDemo(breaker));
     }
   }
 

@@ -77,7 +77,8 @@ final class AdminServer implements AutoCloseable {
     var limit = new NetworkConnectionLimit(CONNECTIONS, connector);
     limit.setEndPointIdleTimeout(IDLE_WHEN_FULL_MS);
     server.addBean(limit);
-    server.setErrorHandler((request, response, callback) -> answerError(request, response, callback, notFoundHint));
+    server.setErrorHandler(
+        (request, response, callback) -> answerError(request, response, callback, notFoundHint));
     server.setHandler(handler);
     try {
       server.start();
@@ -90,7 +91,9 @@ final class AdminServer implements AutoCloseable {
               "cannot serve at %s:%d (%s); %s",
               address.host(),
               address.port(),
-              e.getCause() == null || e.getCause().getMessage() == null ? e.getMessage() : e.getCause().getMessage(),
+              e.getCause() == null || e.getCause().getMessage() == null
+                  ? e.getMessage()
+                  : e.getCause().getMessage(),
               bindRemedy),
           e);
     }
@@ -119,7 +122,8 @@ final class AdminServer implements AutoCloseable {
     return files;
   }
 
-  private static boolean answerError(Request request, Response response, Callback callback, String notFoundHint) {
+  private static boolean answerError(
+      Request request, Response response, Callback callback, String notFoundHint) {
     var message = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
     new Call(request, response, callback, "")
         .refuse(
@@ -173,7 +177,12 @@ final class AdminServer implements AutoCloseable {
       var host = Request.getServerName(request);
       if (!policy.acceptsHost(host, name)) {
         new Call(request, response, callback, "")
-            .refuse(421, "the host name " + host + " is not allowed; use the address, or start the node with --admin-host " + host);
+            .refuse(
+                421,
+                "the host name "
+                    + host
+                    + " is not allowed; use the address, or start the node with --admin-host "
+                    + host);
         return true;
       }
       return serve(request, response, callback);
@@ -209,7 +218,8 @@ final class AdminServer implements AutoCloseable {
     /** Returns whether the request may use the route, and sends the rejection if it may not. */
     private boolean authorize(Route route, Call call) {
       var rejection =
-          policy.authorize(route.scope(), call.request().getHeaders().get(HttpHeader.AUTHORIZATION));
+          policy.authorize(
+              route.scope(), call.request().getHeaders().get(HttpHeader.AUTHORIZATION));
       rejection.ifPresent(
           why -> {
             if (why.status() == 401) {

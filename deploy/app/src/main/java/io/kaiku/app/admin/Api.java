@@ -146,7 +146,8 @@ final class Api {
       var unused =
           readiness
               .check()
-              .thenAccept(reason -> reason.ifPresentOrElse(why -> health(call, why), () -> alive(call)));
+              .thenAccept(
+                  reason -> reason.ifPresentOrElse(why -> health(call, why), () -> alive(call)));
     }
   }
 

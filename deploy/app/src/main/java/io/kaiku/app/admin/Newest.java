@@ -1,11 +1,11 @@
 package io.kaiku.app.admin;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Map;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.OverlayMonitor;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;

@@ -4,8 +4,8 @@ import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.Overlay.Member;
 import io.kaiku.streams.overlay.Overlay.Membership;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 

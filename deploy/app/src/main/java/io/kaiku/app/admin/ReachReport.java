@@ -9,11 +9,11 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.streams.Reach;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
-import java.nio.file.Path;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 

@@ -60,7 +60,8 @@ final class RunningNode {
     }
     if (!address.matches("https?://[\\w.:\\[\\]-]+(/[\\w./~-]*)?")) {
       throw new CommandException(
-          ExitCode.USAGE, "--admin is [HOST:]PORT or an http(s) URL without a query, not " + address);
+          ExitCode.USAGE,
+          "--admin is [HOST:]PORT or an http(s) URL without a query, not " + address);
     }
     return address.replaceFirst("/$", "") + path;
   }

@@ -27,7 +27,6 @@ final class Telemetry implements AutoCloseable {
             modules.prometheus-reporter.enabled = no
             modules.host-metrics.enabled = no
             modules.process-metrics.enabled = no
-            modules.otel-trace-reporter.enabled = no
           }
           """);
 
@@ -60,8 +59,8 @@ final class Telemetry implements AutoCloseable {
 
   /** Sends traces of the events of a peer, if the environment says where to. */
   void trace(Peer peer) {
-    if (Traces.areWanted()) {
-      traces = new Traces(peer, config);
+    if (OtlpSettings.isEnabled(System.getenv())) {
+      traces = new Traces(peer, System.getenv(), config);
     }
   }
 

@@ -89,7 +89,8 @@ public final class TopCommand implements Callable<Integer> {
     return node.json(node.get("/api/reach"));
   }
 
-  private static void show(Screen screen, Board board, Overlay overlay, Map<String, Long> reportTimes) {
+  private static void show(
+      Screen screen, Board board, Overlay overlay, Map<String, Long> reportTimes) {
     var size = Screen.Size.now();
     screen.show(
         board.lines(overlay, reportTimes, size.lines()).stream()

@@ -55,7 +55,9 @@ public final class TraceCommand implements Callable<Integer> {
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
-      description = "The file with the token of the node, for publishing, and for reading if the node requires it.")
+      description =
+          "The file with the token of the node, for publishing, and for reading if the node"
+              + " requires it.")
   private @Nullable Path tokenFile;
 
   @Mixin private final RunningNode node = new RunningNode();

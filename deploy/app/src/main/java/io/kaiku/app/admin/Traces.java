@@ -1,27 +1,36 @@
 package io.kaiku.app.admin;
 
 import com.typesafe.config.Config;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.overlay.Sighting;
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanContext;
+import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.api.trace.TraceFlags;
+import io.opentelemetry.api.trace.TraceState;
+import io.opentelemetry.api.trace.Tracer;
+import io.opentelemetry.context.Context;
+import io.opentelemetry.exporter.otlp.internal.OtlpSpanExporterProvider;
+import io.opentelemetry.sdk.autoconfigure.ResourceConfiguration;
+import io.opentelemetry.sdk.autoconfigure.spi.ConfigProperties;
+import io.opentelemetry.sdk.autoconfigure.spi.ConfigurationException;
+import io.opentelemetry.sdk.autoconfigure.spi.internal.DefaultConfigProperties;
+import io.opentelemetry.sdk.resources.Resource;
+import io.opentelemetry.sdk.trace.IdGenerator;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
+import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import kamon.otel.OpenTelemetryTraceReporter;
-import kamon.otel.OtlpTraceService;
-import kamon.tag.TagSet;
-import kamon.trace.Identifier;
-import kamon.trace.Span;
-import kamon.trace.Trace;
-import scala.concurrent.ExecutionContext;
-import scala.jdk.javaapi.CollectionConverters;
+import kamon.Kamon;
+import kamon.tag.Tag;
+import org.slf4j.bridge.SLF4JBridgeHandler;
 
 /**
  * Sends the way of traced events to a collector of OpenTelemetry, each hop as a span. A member
@@ -29,81 +38,124 @@ import scala.jdk.javaapi.CollectionConverters;
  * members send separately is one tree, and nothing is added to the event.
  */
 final class Traces implements AutoCloseable {
-  private static final int MOST = 1_000;
-  private static final long PAUSE_S = 1;
+  private static final int MAX_QUEUED_SPANS = 1_000;
+  private static final Duration EXPORT_INTERVAL = Duration.ofSeconds(1);
+  private static final long FLUSH_TIMEOUT_S = 2;
   private static final int TRACE_BYTES = 16;
   private static final int SPAN_BYTES = 8;
 
-  private final BlockingQueue<Sighting> sightings = new ArrayBlockingQueue<>(MOST);
-  private final ScheduledExecutorService sender =
-      Executors.newSingleThreadScheduledExecutor(
-          Thread.ofPlatform().daemon().name("kaiku-traces").factory());
-  private final OpenTelemetryTraceReporter reporter;
   private final String self;
-  private final TagSet selfTags;
+  private final String dataCentre;
+  private final NextIds ids = new NextIds();
+  private final SdkTracerProvider provider;
+  private final Tracer tracer;
   private final Registration listening;
 
-  Traces(Peer peer, Config config) {
+  /**
+   * Starts to export.
+   *
+   * @throws CommandException if a variable or setting is invalid
+   */
+  Traces(Peer peer, Map<String, String> environment, Config config) {
     this.self = peer.id().toString();
-    this.selfTags =
-        TagSet.of("kaiku.peer", self).withTag("kaiku.data_centre", peer.dataCentre(peer.id()));
-    this.reporter =
-        new OpenTelemetryTraceReporter(
-            OtlpTraceService::apply, ExecutionContext.fromExecutor(Runnable::run));
-    reporter.reconfigure(config);
-    this.listening = peer.overlay().listen(sightings::offer);
-    var unused = sender.scheduleWithFixedDelay(this::send, PAUSE_S, PAUSE_S, TimeUnit.SECONDS);
+    this.dataCentre = peer.dataCentre(peer.id());
+    if (!SLF4JBridgeHandler.isInstalled()) {
+      SLF4JBridgeHandler.removeHandlersForRootLogger();
+      SLF4JBridgeHandler.install();
+    }
+    this.provider = provider(OtlpSettings.properties(environment, config), ids);
+    this.tracer = provider.get("kaiku");
+    this.listening = peer.overlay().listen(this::export);
   }
 
-  /** Whether the environment names a collector, as OpenTelemetry has it. */
-  static boolean areWanted() {
-    return System.getenv().keySet().stream()
-        .anyMatch(name -> name.matches("OTEL_EXPORTER_OTLP_(TRACES_)?ENDPOINT"));
+  private static SdkTracerProvider provider(Map<String, String> settings, IdGenerator ids) {
+    try {
+      var properties = DefaultConfigProperties.createFromMap(settings);
+      var resource = resource(properties);
+      var exporter = new OtlpSpanExporterProvider().createExporter(properties);
+      return SdkTracerProvider.builder()
+          .setResource(resource)
+          .setIdGenerator(ids)
+          .addSpanProcessor(
+              BatchSpanProcessor.builder(exporter)
+                  .setMaxQueueSize(MAX_QUEUED_SPANS)
+                  .setScheduleDelay(EXPORT_INTERVAL)
+                  .build())
+          .build();
+    } catch (ConfigurationException | IllegalArgumentException | IllegalStateException e) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "cannot export traces (" + e.getMessage() + "); correct the OTEL_* environment variables",
+          e);
+    }
   }
 
-  private Span.Finished span(Sighting sighting) {
+  private static Resource resource(ConfigProperties properties) {
+    var environment = Kamon.environment();
+    var defaults =
+        Resource.getDefault().toBuilder()
+            .put("service.name", "kaiku")
+            .put("service.instance.id", environment.instance())
+            .put("host.name", environment.host());
+    environment
+        .tags()
+        .all()
+        .foreach(tag -> defaults.put(tag.key(), String.valueOf(Tag.unwrapValue(tag))));
+    return defaults.build().merge(ResourceConfiguration.createEnvironmentResource(properties));
+  }
+
+  /** Queues the span of one hop without blocking; the span is dropped if the queue is full. */
+  private synchronized void export(Sighting sighting) {
     boolean own = sighting.publisher().equals(self);
     var at = Instant.EPOCH.plusNanos((long) (sighting.atMs() * 1e6));
-    var trace = identifier(sighting.event(), TRACE_BYTES);
-    return new Span.Finished(
-        identifier(sighting.event() + self, SPAN_BYTES),
-        Trace.create(trace, kamon.trace.Trace$SamplingDecision$Sample$.MODULE$),
-        own ? Identifier.Empty() : identifier(sighting.event() + sighting.via(), SPAN_BYTES),
-        (own ? "send " : "receive ") + sighting.topic(),
-        false,
-        false,
-        at,
-        at,
-        own ? kamon.trace.Span$Kind$Producer$.MODULE$ : kamon.trace.Span$Kind$Consumer$.MODULE$,
-        kamon.trace.Span$Position$Unknown$.MODULE$,
-        selfTags
-            .withTag("messaging.system", "kaiku")
-            .withTag("messaging.destination.name", sighting.topic())
-            .withTag("messaging.message.id", sighting.event()),
-        TagSet.Empty(),
-        CollectionConverters.asScala(List.<Span.Mark>of()).toSeq(),
-        CollectionConverters.asScala(List.<Span.Link>of()).toSeq());
+    ids.trace = identifier(sighting.event(), TRACE_BYTES);
+    ids.span = identifier(sighting.event() + self, SPAN_BYTES);
+    tracer
+        .spanBuilder((own ? "send " : "receive ") + sighting.topic())
+        .setParent(own ? Context.root() : previousHop(sighting))
+        .setSpanKind(own ? SpanKind.PRODUCER : SpanKind.CONSUMER)
+        .setAttribute("kaiku.peer", self)
+        .setAttribute("kaiku.data_centre", dataCentre)
+        .setAttribute("messaging.system", "kaiku")
+        .setAttribute("messaging.destination.name", sighting.topic())
+        .setAttribute("messaging.message.id", sighting.event())
+        .setStartTimestamp(at)
+        .startSpan()
+        .end(at);
   }
 
-  private static Identifier identifier(String of, int bytes) {
-    var id = Sha256.of(Bytes.utf8(of)).slice(0, bytes);
-    return new Identifier(id.hex(), id.toArray());
+  private Context previousHop(Sighting sighting) {
+    var span = identifier(sighting.event() + sighting.via(), SPAN_BYTES);
+    return Context.root()
+        .with(
+            Span.wrap(
+                SpanContext.createFromRemoteParent(
+                    ids.trace, span, TraceFlags.getSampled(), TraceState.getDefault())));
   }
 
-  private void send() {
-    var batch = new ArrayList<Sighting>();
-    sightings.drainTo(batch);
-    if (!batch.isEmpty()) {
-      var spans = batch.stream().map(this::span).toList();
-      reporter.reportSpans(CollectionConverters.asScala(spans).toSeq());
-    }
+  private static String identifier(String of, int bytes) {
+    return Sha256.of(Bytes.utf8(of)).slice(0, bytes).hex();
   }
 
   @Override
   public void close() {
     listening.close();
-    sender.shutdownNow();
-    send();
-    reporter.stop();
+    provider.shutdown().join(FLUSH_TIMEOUT_S, TimeUnit.SECONDS);
+  }
+
+  /** Gives the SDK the ids of the span that {@link #export} is starting, under its lock. */
+  private static final class NextIds implements IdGenerator {
+    String trace = "";
+    String span = "";
+
+    @Override
+    public String generateTraceId() {
+      return trace;
+    }
+
+    @Override
+    public String generateSpanId() {
+      return span;
+    }
   }
 }

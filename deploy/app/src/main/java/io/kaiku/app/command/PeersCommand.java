@@ -8,13 +8,13 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.peer.Failures;
 import io.kaiku.app.peer.LivePeer;
-import java.nio.file.Path;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RemotePeer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -65,7 +65,8 @@ public final class PeersCommand implements Callable<Integer> {
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
-      description = "With --admin: the file with a token of that node, if it requires one for reading.")
+      description =
+          "With --admin: the file with a token of that node, if it requires one for reading.")
   private @Nullable Path tokenFile;
 
   @Mixin private final PeerOptions options = new PeerOptions();

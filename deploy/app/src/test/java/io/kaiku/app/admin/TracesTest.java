@@ -48,7 +48,9 @@ class TracesTest {
                 .listen(LivePeer.LOOPBACK)
                 .seeds(publisher.addresses().getFirst().toString())
                 .startBlocking()) {
-      var traces = List.of(new Traces(publisher, config), new Traces(subscriber, config));
+      var traces =
+          List.of(
+              new Traces(publisher, Map.of(), config), new Traces(subscriber, Map.of(), config));
       subscriber.topic("orders").join();
       publisher
           .topic("orders")
