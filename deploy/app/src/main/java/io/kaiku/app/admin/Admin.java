@@ -33,8 +33,8 @@ public final class Admin implements AutoCloseable {
       names = "--admin-token-file",
       paramLabel = "FILE",
       description =
-          "Who sends the first line of FILE as a bearer token may change things over HTTP"
-              + " (default: nobody).")
+          "The bearer token that allows changes over HTTP: the first line of FILE that is not blank"
+              + " or a comment (default: no changes).")
   private @Nullable Path tokenFile;
 
   @Option(

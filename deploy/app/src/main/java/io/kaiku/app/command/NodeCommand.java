@@ -69,7 +69,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       Logging.levels(logLevels);
     }
     var output = console.output();
-    var newcomer = options.makeKey();
+    boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
         var live = LivePeer.start(peer(options))) {
@@ -88,11 +88,11 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
         reload.atHangup(output); // before anybody hears that we are ready, for else it ends us
       }
       live.announce(output, true);
-      newcomer.ifPresent(
-          identity ->
-              output.notice(
-                  Fields.event("key").put("peerId", identity.peerId().toString()),
-                  () -> "there was no key file, so one was made for this new peer"));
+      if (newKey) {
+        output.notice(
+            Fields.event("key").put("peerId", peer.id().toString()),
+            () -> "there was no key file, so one was made for this new peer");
+      }
       admin.announce(output);
       return EventPrinter.print(live, topicOptions, topics, output, 0);
     }
