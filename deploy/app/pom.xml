@@ -34,11 +34,6 @@
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster_2.13</artifactId>
     </dependency>
-    <!-- The cluster needs it, and kaiku-node leaves it out. -->
-    <dependency>
-      <groupId>org.apache.pekko</groupId>
-      <artifactId>pekko-protobuf-v3_2.13</artifactId>
-    </dependency>
     <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
