@@ -16,6 +16,8 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -273,6 +275,15 @@ class LauncherTest {
     assertThat(builds).doesNotExist();
     Files.delete(holder);
     assertThat(end(launcher).out()).contains("<node>");
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void theCLocaleBecomesUtf8AndOtherLocalesStay() throws IOException {
+    script(jdk.resolve("bin/java"), "printf '<%s>' \"$LC_ALL\"");
+
+    assertThat(kaiku(Map.of("LC_ALL", "C"), "node").out()).isEqualTo("<C.UTF-8>");
+    assertThat(kaiku(Map.of("LC_ALL", "fi_FI"), "node").out()).isEqualTo("<fi_FI>");
   }
 
   private Path lockDirectory() {
