@@ -20,7 +20,6 @@ import java.util.Optional;
  * @param listen what it binds
  * @param announce what it tells others to dial instead, if there is any
  * @param dataFolder where it keeps what it knows for its next life
- * @param minAckTimeout the least time that a sender waits for an acknowledgement
  */
 public record PeerConfig(
     String network,
@@ -28,7 +27,6 @@ public record PeerConfig(
     List<Multiaddr> announce,
     Optional<Path> dataFolder,
     Duration identifyDeadline,
-    Duration minAckTimeout,
     SwarmConfig swarm,
     Restart restart,
     Shutdown shutdown) {
@@ -36,7 +34,7 @@ public record PeerConfig(
   private static final String KEY = "kaiku.node.";
   private static final int MAX_NETWORK_BYTES = 64;
 
-  /** Checks the name of the network and the timeouts. */
+  /** Checks the name of the network and the deadline. */
   public PeerConfig {
     require(
         network.equals(PeerLabels.clean(network))
@@ -46,8 +44,6 @@ public record PeerConfig(
         PeerLabels.clean(network));
     require(
         identifyDeadline.isPositive(), "identify-deadline", "must be positive", identifyDeadline);
-    require(
-        minAckTimeout.toMillis() > 0, "min-ack-timeout", "must be at least 1 ms", minAckTimeout);
   }
 
   /** How fast an actor that threw is started again. */
@@ -104,7 +100,6 @@ public record PeerConfig(
         list(node, KEY, "announce", Multiaddr::parse),
         dataFolder(node),
         node.getDuration("identify-deadline"),
-        node.getDuration("min-ack-timeout"),
         SwarmConfig.parse(all),
         new Restart(
             node.getDuration("restart.min-backoff"), node.getDuration("restart.max-backoff")),
@@ -127,7 +122,6 @@ public record PeerConfig(
         announce,
         dataFolder,
         identifyDeadline,
-        minAckTimeout,
         swarm,
         restart,
         shutdown);

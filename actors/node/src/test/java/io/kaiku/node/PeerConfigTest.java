@@ -80,7 +80,6 @@ class PeerConfigTest {
           kaiku.node.listen = ["nonsense"]                | kaiku.node.listen
           kaiku.node.network = "a\\nb"                    | kaiku.node.network
           kaiku.node.identify-deadline = 0s               | kaiku.node.identify-deadline
-          kaiku.node.min-ack-timeout = 0s                 | kaiku.node.min-ack-timeout
           kaiku.node.restart.max-backoff = 1ms            | kaiku.node.restart.max-backoff
           kaiku.node.shutdown.flush = 1h                  | kaiku.node.shutdown.deadline
           kaiku.swarm.connections.low = 100000            | kaiku.swarm.connections.low

@@ -56,6 +56,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   static final Bytes QUESTION = Varint.delimited(Bytes.EMPTY);
 
   private static final long FLUSH_POLL_MS = 10;
+  private static final long DEFAULT_MIN_ACK_TIMEOUT_MS = 200;
 
   /** How long peers may take to read the last of what was written, in milliseconds. */
   private static final long READ_MS = 2_000;
@@ -80,7 +81,6 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private Registration registration;
 
   private Runnable gauge = () -> {};
-  private long minAckTimeoutMs;
 
   private @Nullable M encodedMessage;
   private String encodedProtocol = "";
@@ -102,7 +102,6 @@ public final class LinkCarrier<M> implements Carrier<M> {
     host = newHost;
     inbound = new LinkInbound<>(config, codec, newHost, this::inboundOpened);
     ProtocolContext context = newHost.context();
-    minAckTimeoutMs = context.swarm().config().minAckTimeout().toMillis();
     registration = context.swarm().handle(config.protocols(), inbound);
     gauge =
         Metrics.gaugeOfBytes(
@@ -235,6 +234,11 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   /** How long the receipt of what is sent to a peer now may take; see {@link Link#patienceMs}. */
   public long patienceMs(PeerId peer) {
+    return patienceMs(peer, DEFAULT_MIN_ACK_TIMEOUT_MS);
+  }
+
+  /** Like {@link #patienceMs(PeerId)}, with the given minimum acknowledgement timeout. */
+  public long patienceMs(PeerId peer, long minAckTimeoutMs) {
     Link link = links.get(peer);
     return link == null ? 0 : link.patienceMs(minAckTimeoutMs, nowMs());
   }

@@ -202,11 +202,6 @@ public final class Swarm {
     return dial(Optional.of(peer), Optional.empty(), true);
   }
 
-  /** Returns the configuration that the local peer was started with. */
-  public PeerConfig config() {
-    return hub.settings().config();
-  }
-
   /** How tries have ended, and what was decided on that. */
   public Beliefs beliefs() {
     return hub.beliefs();
@@ -237,7 +232,7 @@ public final class Swarm {
    * seen. Whoever makes them closes them; what they dial is not known to the swarm.
    */
   public List<Transport> newTransports() {
-    PeerConfig config = config();
+    PeerConfig config = hub.settings().config();
     return hub.settings()
         .transports()
         .create(
