@@ -15,6 +15,7 @@
 
   <properties>
     <module.name>io.kaiku.netty</module.name>
+    <test.forks>2</test.forks>
   </properties>
 
   <dependencies>
