@@ -1,6 +1,9 @@
 package io.kaiku.netty.websocket;
 
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.text.Pem;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -20,12 +23,9 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
@@ -43,8 +43,7 @@ final class Certificates {
 
   private static final String OTHER = "give the PEM file that the authority has made";
 
-  private static final Pattern BLOCK =
-      Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----([^-]+)-----END \\1-----");
+  private static final int MAX_BYTES = 16 << 20;
 
   private final WebSocketConfig config;
   private @Nullable SslContext showing;
@@ -200,21 +199,17 @@ final class Certificates {
 
   /** The contents of all blocks with a label. */
   private static List<byte[]> blocks(String setting, Path file, String label) {
-    List<byte[]> found = new ArrayList<>();
     try {
-      Matcher matcher = BLOCK.matcher(Files.readString(file));
-      while (matcher.find()) {
-        if (matcher.group(1).equals(label)) {
-          found.add(Base64.getMimeDecoder().decode(matcher.group(2)));
-        }
-      }
-      return found;
+      return Pem.parse(TextReader.readBytes(file, MAX_BYTES)).stream()
+          .filter(block -> block.label().equals(label))
+          .map(block -> block.content().toArray())
+          .toList();
     } catch (NoSuchFileException e) {
       throw new FileUnusable(setting, "there is no file " + file, OTHER, e);
     } catch (AccessDeniedException e) {
       throw unusable(setting, file, "may not be read by this user", "let it read the file");
-    } catch (IOException | IllegalArgumentException e) {
-      throw unusable(setting, file, "cannot be read: " + e.getMessage(), OTHER);
+    } catch (IOException | MalformedException e) {
+      throw unusable(setting, file, "cannot be read: " + TextReader.describe(e), OTHER);
     }
   }
 
