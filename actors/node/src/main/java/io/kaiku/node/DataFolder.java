@@ -2,23 +2,36 @@ package io.kaiku.node;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.protocol.Notes;
+import java.io.EOFException;
 import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.h2.mvstore.DataUtils;
 import org.h2.mvstore.MVMap;
 import org.h2.mvstore.MVStore;
 import org.h2.mvstore.MVStoreException;
+import org.h2.mvstore.SingleFileStore;
 import org.h2.mvstore.type.ByteArrayDataType;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The folder in which a peer keeps what it knows for its next life, in one file that is whole after
- * a crash. Only one peer uses it at a time.
+ * The database in a peer's data directory: one MVStore file with a map for each module. It survives
+ * a crash, and only one peer can use it at a time.
+ *
+ * <p>Everything in it can be learned again, so a corrupt file is renamed and replaced with an empty
+ * one. MVStore reads pages lazily; all are therefore read once when the file is opened. Damage that
+ * appears later is handled in the same way, but only once, so that a failing disk does not fill up
+ * with copies. Pages have no checksum, so an entry that makes its module throw counts as damage,
+ * too; otherwise that module would restart forever. No storage failure reaches a module.
  */
 final class DataFolder implements Notes.Book {
   private static final Logger LOG = LoggerFactory.getLogger(DataFolder.class);
@@ -27,52 +40,137 @@ final class DataFolder implements Notes.Book {
   private static final int CACHE_MIB = 4;
 
   private final Path file;
-  private final MVStore store;
   private final AtomicBoolean writes = new AtomicBoolean();
+  private volatile MVStore store;
 
-  private DataFolder(Path file) {
+  /** Guarded by this. */
+  private boolean mayReplace = true;
+
+  private DataFolder(Path file) throws IOException {
     this.file = file;
-    this.store =
-        new MVStore.Builder()
-            .fileName(file.toString())
-            .cacheSize(CACHE_MIB)
-            .backgroundExceptionHandler((thread, failure) -> complain(failure))
-            .open();
+    MVStore opened;
+    try {
+      opened = openStore();
+    } catch (RuntimeException e) {
+      if (!isCorruption(e)) {
+        throw e;
+      }
+      setAside(e);
+      opened = openStore();
+    }
+    store = opened;
     writes.set(true);
   }
 
   /**
-   * Opens a folder, which is made if there is none. A file that cannot be read is put aside.
+   * Opens a directory, creating it if necessary. A corrupt database is set aside.
    *
-   * @throws FileUnusable if the folder cannot be used, or another peer does
+   * @throws FileUnusable if the directory is inaccessible, in use, or of a newer format
    */
   static DataFolder open(Path folder) {
-    Path file = folder.resolve(FILE).toAbsolutePath();
+    DataFolder opened;
     try {
-      Files.createDirectories(folder);
-      return opened(file);
-    } catch (IOException e) {
-      throw unusable(folder, String.valueOf(e.getMessage()), "give one that it may write to", e);
-    } catch (MVStoreException e) {
-      boolean locked = e.getErrorCode() == DataUtils.ERROR_FILE_LOCKED;
-      throw locked
-          ? unusable(folder, "another peer uses it", "give each peer a folder of its own", e)
-          : unusable(folder, String.valueOf(e.getMessage()), "give one that it may write to", e);
+      Files.createDirectories(DataFormat.check(folder));
+      opened = new DataFolder(folder.resolve(FILE).toAbsolutePath());
+    } catch (IOException | MVStoreException e) {
+      throw unusable(folder, e);
+    }
+    try {
+      DataFormat.record(folder);
+    } catch (IOException e) { // harmless as long as a missing version means the current one
+      LOG.warn("Cannot write the format version of {}: {}", folder, TextReader.describe(e));
+    }
+    return opened;
+  }
+
+  /** Opens the file and reads every page of every map. */
+  private MVStore openStore() {
+    var fileStore = new SingleFileStore(new HashMap<>(Map.of("cacheSize", CACHE_MIB)));
+    MVStore opened = null;
+    try {
+      fileStore.open(file.toString(), false, null);
+      opened =
+          new MVStore.Builder()
+              .adoptFileStore(fileStore)
+              .backgroundExceptionHandler((thread, failure) -> complainUnlessCorrupt(failure))
+              .open();
+      for (String module : opened.getMapNames()) {
+        MVMap<byte[], byte[]> map = map(opened, module);
+        if (!module.equals(map.getName())) {
+          throw new IllegalStateException(module + " refers to the map of " + map.getName());
+        }
+        map.forEach((key, note) -> {});
+      }
+      return opened;
+    } catch (RuntimeException | AssertionError | OutOfMemoryError e) {
+      if (opened == null) {
+        fileStore.close(); // a failed constructor does not always release the file lock
+      } else {
+        opened.closeImmediately();
+      }
+      // A damaged length field makes MVStore allocate an array of any size.
+      throw e instanceof MVStoreException known
+          ? known
+          : DataUtils.newMVStoreException(DataUtils.ERROR_FILE_CORRUPT, "{0}", e.toString());
     }
   }
 
-  private static DataFolder opened(Path file) throws IOException {
-    try {
-      return new DataFolder(file);
-    } catch (MVStoreException e) {
-      if (e.getErrorCode() != DataUtils.ERROR_FILE_CORRUPT) {
-        throw e;
-      }
-      Path aside = file.resolveSibling(FILE + ".broken-" + System.currentTimeMillis());
-      Files.move(file, aside);
-      LOG.error("{} cannot be read and was renamed to {}; what it held is gone", file, aside, e);
-      return new DataFolder(file);
-    }
+  private static MVMap<byte[], byte[]> map(MVStore store, String module) {
+    return store.openMap(
+        module,
+        new MVMap.Builder<byte[], byte[]>()
+            .keyType(ByteArrayDataType.INSTANCE)
+            .valueType(ByteArrayDataType.INSTANCE));
+  }
+
+  /**
+   * Returns whether the content of the file caused a failure, as opposed to a lock, a permission, a
+   * full disk or a newer MVStore. Damaged content surfaces as almost any unchecked exception.
+   */
+  private static boolean isCorruption(Throwable failure) {
+    Throwable cause = failure.getCause();
+    return switch (failure) {
+      case EOFException truncated -> true;
+      case IOException e -> false;
+      case InterruptedException e -> false;
+      case OutOfMemoryError e -> false;
+      case MVStoreException e ->
+          switch (e.getErrorCode()) {
+            case DataUtils.ERROR_FILE_LOCKED,
+                DataUtils.ERROR_WRITING_FAILED,
+                DataUtils.ERROR_UNSUPPORTED_FORMAT ->
+                false;
+            case DataUtils.ERROR_CLOSED -> cause != null && isCorruption(cause);
+            default -> cause == null || isCorruption(cause);
+          };
+      default -> cause == null || isCorruption(cause);
+    };
+  }
+
+  private void setAside(Throwable damage) throws IOException {
+    Path aside = file.resolveSibling(FILE + ".broken-" + System.currentTimeMillis());
+    Files.move(file, aside);
+    LOG.warn(
+        "{} is corrupt and was renamed to {}; its peers and records are lost. Cause: {}",
+        file,
+        aside.getFileName(),
+        damage.toString());
+  }
+
+  private static FileUnusable unusable(Path folder, Exception failure) {
+    int code = failure instanceof MVStoreException e ? e.getErrorCode() : 0;
+    Exception cause = failure.getCause() instanceof IOException io ? io : failure;
+    String why =
+        cause instanceof FileAlreadyExistsException
+            ? "it is not a directory"
+            : TextReader.describe(cause);
+    return switch (code) {
+      case DataUtils.ERROR_FILE_LOCKED ->
+          unusable(folder, "another peer uses it", "give each peer a folder of its own", failure);
+      case DataUtils.ERROR_UNSUPPORTED_FORMAT ->
+          unusable(folder, why, "use the version of h2-mvstore that wrote " + FILE, failure);
+      default -> unusable(folder, why, "give one that it may write to", failure);
+    };
   }
 
   private static FileUnusable unusable(Path folder, String why, String remedy, Throwable cause) {
@@ -82,36 +180,58 @@ final class DataFolder implements Notes.Book {
 
   @Override
   public Notes of(String module) {
-    MVMap<byte[], byte[]> notes =
-        store.openMap(
-            module,
-            new MVMap.Builder<byte[], byte[]>()
-                .keyType(ByteArrayDataType.INSTANCE)
-                .valueType(ByteArrayDataType.INSTANCE));
     return new Notes() {
       @Override
       public void put(Bytes key, Bytes note) {
-        attempt(() -> notes.put(key.toArray(), note.toArray()));
+        attempt(module, notes -> notes.put(key.toArray(), note.toArray()));
       }
 
       @Override
       public void remove(Bytes key) {
-        attempt(() -> notes.remove(key.toArray()));
+        attempt(module, notes -> notes.remove(key.toArray()));
       }
 
       @Override
       public void forEach(BiConsumer<Bytes, Bytes> each) {
-        attempt(() -> notes.forEach((key, note) -> each.accept(Bytes.wrap(key), Bytes.wrap(note))));
+        attempt(
+            module,
+            notes -> notes.forEach((key, note) -> each.accept(Bytes.wrap(key), Bytes.wrap(note))));
       }
     };
   }
 
-  /** A full disk, for example, costs the next life its knowledge, and this one nothing. */
-  private void attempt(Runnable work) {
+  /** Runs an operation on the map of a module. MVStore detects some damage by assertions. */
+  private void attempt(String module, Consumer<MVMap<byte[], byte[]>> operation) {
+    MVStore target = store;
     try {
-      work.run();
-    } catch (MVStoreException e) {
+      operation.accept(map(target, module));
+    } catch (RuntimeException | AssertionError e) {
+      failed(target, e);
+    }
+  }
+
+  private synchronized void failed(MVStore target, Throwable failure) {
+    if (!target.equals(store)) {
+      return; // another thread has replaced it
+    }
+    if (!mayReplace || target.isReadOnly() || !isCorruption(failure)) {
+      complain(failure);
+      return;
+    }
+    mayReplace = false;
+    try {
+      target.closeImmediately();
+      setAside(failure);
+      store = openStore();
+    } catch (IOException | MVStoreException e) {
       complain(e);
+    }
+  }
+
+  /** Corruption is left to the next operation, because the store cannot be closed from within. */
+  private void complainUnlessCorrupt(Throwable failure) {
+    if (!isCorruption(failure)) {
+      complain(failure);
     }
   }
 
@@ -124,13 +244,27 @@ final class DataFolder implements Notes.Book {
 
   /** What others still want to write then is of no interest, and no error. */
   @Override
-  public void close() {
+  public synchronized void close() {
+    mayReplace = false;
     boolean whole = writes.getAndSet(false);
     try {
-      store.close();
-    } catch (MVStoreException e) {
+      closeStore();
+    } catch (IOException | RuntimeException e) {
       writes.set(whole);
       complain(e);
+    }
+  }
+
+  /** Damage to the allocation tables shows only when the store is written, at the latest here. */
+  private void closeStore() throws IOException {
+    try {
+      store.close();
+    } catch (RuntimeException | AssertionError e) {
+      if (!isCorruption(e)) {
+        throw e;
+      }
+      store.closeImmediately();
+      setAside(e);
     }
   }
 }

@@ -90,7 +90,7 @@ public final class MemberCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     var output = console.output();
     admin.prepare();
-    var unused = options.makeKey();
+    var unused = options.createKeyIfMissing();
     try (admin;
         var live = LivePeer.start(options.peer(LivePeer.LOOPBACK))) {
       var topic = topicOptions.topic(live, TOPIC);

@@ -1,0 +1,82 @@
+package io.kaiku.node;
+
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.SYNC;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.text.TextReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * The format version of a data directory, a decimal number in the file {@code format-version}. A
+ * directory without that file has version 1.
+ *
+ * <p>The version is not stored in the database, because opening the database modifies it.
+ */
+final class DataFormat {
+  private static final int CURRENT = 1;
+  private static final String FILE = "format-version";
+  private static final int MAX_BYTES = 4 << 10;
+
+  private DataFormat() {}
+
+  /**
+   * Checks that this release can use a directory, which need not exist. Writes nothing.
+   *
+   * @return the directory
+   * @throws FileUnusable if its version is newer or cannot be read
+   */
+  static Path check(Path directory) {
+    Path file = directory.resolve(FILE);
+    if (!Files.exists(file)) {
+      return directory;
+    }
+    int version = read(file);
+    if (version > CURRENT) {
+      throw new FileUnusable(
+          PeerHandle.DATA_FOLDER,
+          "the data directory "
+              + directory
+              + " has format version "
+              + version
+              + ", but this release supports only version "
+              + CURRENT,
+          "run the newer release that wrote it, or use another directory",
+          null);
+    }
+    return directory;
+  }
+
+  /** Writes the version file atomically if it is missing. The caller holds the database lock. */
+  static void record(Path directory) throws IOException {
+    Path file = directory.resolve(FILE);
+    if (!Files.exists(file)) {
+      Path draft = directory.resolve(FILE + ".new");
+      Files.writeString(draft, CURRENT + "\n", CREATE, TRUNCATE_EXISTING, WRITE, SYNC);
+      Files.move(draft, file, ATOMIC_MOVE);
+    }
+  }
+
+  private static int read(Path file) {
+    try (TextReader reader = TextReader.open(file, MAX_BYTES)) {
+      TextReader.Line line = reader.nextEntry();
+      String text = line == null ? "" : line.textBeforeComment();
+      if (!text.matches("[1-9][0-9]{0,8}")) {
+        throw new MalformedException("it contains no version number");
+      }
+      return Integer.parseInt(text);
+    } catch (IOException | MalformedException e) {
+      throw new FileUnusable(
+          PeerHandle.DATA_FOLDER,
+          "the format version in " + file + " cannot be read: " + TextReader.describe(e),
+          "restore that file, or use another directory",
+          e);
+    }
+  }
+}
