@@ -502,6 +502,11 @@ public final class Peer implements AutoCloseable {
   /**
    * A topic with these rules, on which all its peers must agree.
    *
+   * <p>The rules outlive subscriptions. Once more than {@code
+   * kaiku.gossipsub.limits.peer.max-topics} unused topics have rules, those of the least recently
+   * used are released: the returned object still applies them, but {@link #topic(String)} no longer
+   * finds them.
+   *
    * @throws KaikuException.TopicRefused if it has other rules already
    */
   public Topic topic(String name, TopicRules rules) {
@@ -513,7 +518,11 @@ public final class Peer implements AutoCloseable {
     return topics.router();
   }
 
-  /** The topics that were used here, by name. */
+  /**
+   * Returns the topics of this peer, sorted by name: those with a subscription or a registration,
+   * and the most recent of those that have rules, were published to, or were only looked up. Any
+   * other topic is released when its last subscription or registration is closed.
+   */
   public List<Topic> topics() {
     return topics.all();
   }

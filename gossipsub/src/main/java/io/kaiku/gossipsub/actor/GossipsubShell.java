@@ -84,7 +84,10 @@ final class GossipsubShell
   private final ActorRef<GossipsubModule.Request> self;
   private final long incarnation;
   private final MachineActor.Driver<GossipsubCommand> driver;
+
+  /** Each step holds its monitor, so that other threads can call {@link #stateOf}. */
   private final Gossipsub router;
+
   private final LinkCarrier<Rpc> carrier;
   private final Judging judging;
   private final ExchangedPeers exchanged;
@@ -160,6 +163,7 @@ final class GossipsubShell
     this.exchanged = new ExchangedPeers(context, cpu);
     this.worth = new MeshWorth(context.swarm()::value);
     this.movedAtMs = tools.clock().nowMs() - GATHER_MS;
+    locals.routerView = this::stateOf;
     self.tell(new Begin());
   }
 
@@ -190,11 +194,15 @@ final class GossipsubShell
     return (in, nowMs, out) -> {
       if (in instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT) {
         long beganNanos = System.nanoTime();
-        router.handle(in, nowMs, out);
+        synchronized (router) {
+          router.handle(in, nowMs, out);
+        }
         heartbeat(nowMs);
         metrics.heartbeatNanos.accept(System.nanoTime() - beganNanos);
       } else {
-        router.handle(in, nowMs, out);
+        synchronized (router) {
+          router.handle(in, nowMs, out);
+        }
       }
     };
   }
@@ -444,6 +452,8 @@ final class GossipsubShell
         }
         return;
       }
+      // Rules that were set just before this publish must reach the router first.
+      locals.topics.takeChanged().forEach(this::tell);
       driver.command(next);
       if (next instanceof GossipsubCommand.Publish one
           && one.message().data().size() > SMALL_BYTES) {
@@ -501,7 +511,10 @@ final class GossipsubShell
       sieve.leave(topic);
     }
     if (!Objects.equals(wanted.config(), known.config())) {
-      driver.command(new GossipsubCommand.Configure(topic, config));
+      driver.command(
+          wanted.equals(Wanted.NOTHING)
+              ? new GossipsubCommand.Release(topic)
+              : new GossipsubCommand.Configure(topic, config));
     }
     if (!config.validated() || !wanted.joined()) {
       judging.leave(topic);
@@ -528,15 +541,19 @@ final class GossipsubShell
   }
 
   private void show(String topic) {
-    boolean joined = told.getOrDefault(topic, Wanted.NOTHING).joined();
+    locals.topics.told(stateOf(topic));
+  }
 
-    locals.topics.told(
-        new TopicState(
-            topic,
-            joined,
-            router.peersOf(topic),
-            router.meshOf(topic),
-            router.partialPeersOf(topic)));
+  /** May be called on any thread; waits for one step of the router at most. */
+  private TopicState stateOf(String topic) {
+    synchronized (router) {
+      return new TopicState(
+          topic,
+          router.hasJoined(topic),
+          router.peersOf(topic),
+          router.meshOf(topic),
+          router.partialPeersOf(topic));
+    }
   }
 
   /** No more messages come; those that wait for subscribers are still theirs. */
@@ -562,6 +579,7 @@ final class GossipsubShell
   private void sayFarewell(Runnable flushed) {
     parting = true;
     locals.publications.stop();
+    locals.topics.takeChanged().forEach(this::tell);
     for (var next = locals.publications.next(topic -> true);
         next != null;
         next = locals.publications.next(topic -> true)) {

@@ -34,6 +34,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
@@ -78,6 +79,9 @@ public final class PubSub {
   final Map<PeerId, Double> rated = new ConcurrentHashMap<>();
 
   volatile Map<PeerId, Score> scores = Map.of();
+
+  /** Reads the state of any topic from the current router. */
+  volatile Function<String, TopicState> routerView = TopicState::alone;
 
   /** Passed from each router to its successor; null until the first one has started. */
   volatile @Nullable SeenMessages seen;
@@ -187,7 +191,12 @@ public final class PubSub {
       LOG.info(
           "events of {} are not signed: any member can publish in the name of any other", topic);
     }
-    topics.configure(named(topic), config);
+    topics.configure(checkName(topic), config);
+  }
+
+  /** Releases the rules of a topic; the defaults apply to its next use. */
+  public void unconfigure(String topic) {
+    topics.unconfigure(topic);
   }
 
   /** How it is configured. */
@@ -268,7 +277,7 @@ public final class PubSub {
    * @throws IllegalStateException if it has one
    */
   public Registration validate(String topic, Validator validator) {
-    return topics.validate(named(topic), validator);
+    return topics.validate(checkName(topic), validator);
   }
 
   /**
@@ -277,7 +286,7 @@ public final class PubSub {
    * @param sink takes them; null: nobody here does
    */
   public Registration join(String topic, @Nullable Sink sink) {
-    return topics.join(named(topic), sink);
+    return topics.join(checkName(topic), sink);
   }
 
   /**
@@ -336,9 +345,10 @@ public final class PubSub {
     return topics.joined();
   }
 
-  /** How a topic is doing. */
+  /** Returns the current state of a topic, whether or not this peer uses it. */
   public TopicState state(String topic) {
-    return topics.state(named(topic));
+    TopicState tracked = topics.tracked(checkName(topic));
+    return tracked != null ? tracked : routerView.apply(topic);
   }
 
   /**
@@ -346,7 +356,7 @@ public final class PubSub {
    * a thread that the observer may block, and skips states that are outdated then.
    */
   public Registration watch(String topic, Consumer<TopicState> observer) {
-    return topics.watch(named(topic), observer);
+    return topics.watch(state(topic), observer);
   }
 
   /**
@@ -423,6 +433,7 @@ public final class PubSub {
   void lost(long incarnation) {
     if (incarnation == incarnations.get()) {
       router = null;
+      routerView = TopicState::alone;
       topics.routerLost();
     }
   }
@@ -455,7 +466,8 @@ public final class PubSub {
 
   /** Who publishes signs, beside the router. */
   private GossipMessage write(String topic, Bytes data, boolean wished) {
-    return author.write(named(topic), data, rules(topic).policy(), topics.traces(topic, wished));
+    return author.write(
+        checkName(topic), data, rules(topic).policy(), topics.traces(topic, wished));
   }
 
   private void wake() {
@@ -467,7 +479,12 @@ public final class PubSub {
     }
   }
 
-  private String named(String topic) {
+  /**
+   * Returns the name if it is a valid topic name.
+   *
+   * @throws IllegalArgumentException if it is not
+   */
+  public String checkName(String topic) {
     PerPeer limits = settings.router().limits().peer();
     if (!limits.isTopicName(topic)) {
       throw new IllegalArgumentException(

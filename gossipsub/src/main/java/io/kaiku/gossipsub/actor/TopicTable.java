@@ -57,6 +57,7 @@ final class TopicTable {
   /** Topics whose state somebody watches. */
   private final Set<String> watched = ConcurrentHashMap.newKeySet();
 
+  private int joinedTopics;
   private long announcedBytes;
   private boolean complete;
 
@@ -76,6 +77,10 @@ final class TopicTable {
     /** Whether its subscribers are no secret. */
     boolean isOpen() {
       return config == null || config.access().subscribers() == null;
+    }
+
+    boolean isTracked() {
+      return state.joined() || !watchers.isEmpty();
     }
 
     boolean isWanted() {
@@ -106,6 +111,9 @@ final class TopicTable {
 
   /** Topics that were changed since the last call. */
   synchronized List<String> takeChanged() {
+    if (changed.isEmpty()) {
+      return List.of();
+    }
     List<String> names = new ArrayList<>(changed);
     changed.clear();
     return names;
@@ -131,6 +139,14 @@ final class TopicTable {
     change(topic);
   }
 
+  synchronized void unconfigure(String topic) {
+    Entry entry = entries.get(topic);
+    if (entry != null && entry.config != null) {
+      entry.config = null;
+      left(topic, entry);
+    }
+  }
+
   synchronized @Nullable Validator validator(String topic) {
     Entry entry = entries.get(topic);
     return entry == null ? null : entry.validator;
@@ -153,6 +169,9 @@ final class TopicTable {
 
   /** Joins a topic for a sink, which is there before the router can see that it is joined. */
   synchronized Registration join(String topic, @Nullable Sink sink) {
+    if (!wanted(topic).joined()) {
+      reserveSlot(topic);
+    }
     Entry entry = entry(topic);
     entry.joins++;
     change(topic);
@@ -164,7 +183,9 @@ final class TopicTable {
     }
     return once(
         () -> {
-          entry.joins--;
+          if (--entry.joins == 0) {
+            releaseSlot(topic);
+          }
           entry.sinks.remove(sink);
           left(topic, entry);
         });
@@ -226,14 +247,22 @@ final class TopicTable {
         .toList();
   }
 
-  synchronized TopicState state(String topic) {
+  /**
+   * Returns the state of a topic that is joined or watched; null for others, which is not kept
+   * current.
+   */
+  synchronized @Nullable TopicState tracked(String topic) {
     Entry entry = entries.get(topic);
-    return entry == null ? TopicState.alone(topic) : entry.state;
+    return entry != null && entry.isTracked() ? entry.state : null;
   }
 
   /** Watches the state of a topic, beginning with the present one. */
-  synchronized Registration watch(String topic, Consumer<TopicState> observer) {
+  synchronized Registration watch(TopicState current, Consumer<TopicState> observer) {
+    String topic = current.topic();
     Entry entry = entry(topic);
+    if (!entry.isTracked()) {
+      entry.state = current;
+    }
     Watcher watcher = new Watcher(observer, executor);
     entry.watchers.add(watcher);
     watched.add(topic);
@@ -275,13 +304,13 @@ final class TopicTable {
   }
 
   private Entry entry(String topic) {
-    Entry known = entries.get(topic);
-    if (known != null) {
-      return known;
-    }
+    return entries.computeIfAbsent(topic, first -> new Entry(TopicState.alone(topic)));
+  }
+
+  /** Only joined topics count towards the limits, because only they are announced to peers. */
+  private void reserveSlot(String topic) {
     int most = settings.router().limits().peer().maxTopics();
-    int own = entries.containsKey(PubSub.OVERLAY) ? 1 : 0;
-    if (entries.size() - own >= most) {
+    if (joinedTopics + slots(topic) > most) {
       throw new IllegalStateException(
           most
               + " topics are in use, and other peers need not know more of one: leave some, or"
@@ -295,10 +324,17 @@ final class TopicTable {
               + " bytes, and every new peer is told them: choose shorter names, leave some topics,"
               + " or raise kaiku.gossipsub.limits.max-rpc-bytes at every peer");
     }
-    Entry entry = new Entry(TopicState.alone(topic));
-    entries.put(topic, entry);
+    joinedTopics += slots(topic);
     announcedBytes += announcedBytes(topic);
-    return entry;
+  }
+
+  private void releaseSlot(String topic) {
+    joinedTopics -= slots(topic);
+    announcedBytes -= announcedBytes(topic);
+  }
+
+  private static int slots(String topic) {
+    return topic.equals(PubSub.OVERLAY) ? 0 : 1;
   }
 
   private static int announcedBytes(String topic) {
@@ -312,8 +348,8 @@ final class TopicTable {
 
   private void left(String topic, Entry entry) {
     change(topic);
-    if (!entry.isWanted() && entries.remove(topic, entry)) {
-      announcedBytes -= announcedBytes(topic);
+    if (!entry.isWanted()) {
+      entries.remove(topic, entry);
     }
   }
 

@@ -128,6 +128,11 @@ public final class Gossipsub
     context.outflow.flush();
   }
 
+  /** Returns whether the router has joined a topic. */
+  public boolean hasJoined(String topic) {
+    return context.topics.joined(topic) != null;
+  }
+
   /** The peers in our mesh of a topic, in the order in which they entered it. */
   public List<PeerId> meshOf(String topic) {
     LocalTopic local = context.topics.get(topic);
@@ -218,6 +223,7 @@ public final class Gossipsub
       case GossipsubCommand.SendPart(var to, var part) -> partials.send(to, part);
       case GossipsubCommand.Configure(var topic, var config) ->
           subscriptions.configure(topic, config);
+      case GossipsubCommand.Release(var topic) -> context.topics.release(topic);
       case GossipsubCommand.Subscribe(var topics) -> subscriptions.subscribe(topics);
       case GossipsubCommand.Unsubscribe(var topics) -> subscriptions.unsubscribe(topics);
       case GossipsubCommand.Greet(var peer) -> subscriptions.greetAgain(peer);

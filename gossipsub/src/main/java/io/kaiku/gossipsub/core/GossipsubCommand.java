@@ -12,6 +12,12 @@ public sealed interface GossipsubCommand {
   record Configure(String topic, TopicConfig config) implements GossipsubCommand {}
 
   /**
+   * Releases the rules of a topic that is not joined. They still protect its cached and pending
+   * messages until the topic expires or is used again.
+   */
+  record Release(String topic) implements GossipsubCommand {}
+
+  /**
    * Joins topics: their messages are delivered and forwarded from now on. Other peers are told of
    * all of them at once.
    */

@@ -54,6 +54,10 @@ final class LocalTopics {
     final long sinceMs;
     TopicConfig config;
     boolean joined;
+
+    /** Whether its rules end with its next use or its expiry. */
+    boolean released;
+
     long usedMs;
     private int toldPeers;
     private List<Mesh.Member> toldMesh = List.of();
@@ -92,6 +96,17 @@ final class LocalTopics {
     LocalTopic topic = topics.get(name);
     if (topic != null) {
       topic.config = topicConfig;
+      topic.released = false;
+    }
+  }
+
+  /** See {@link GossipsubCommand.Release}. */
+  void release(String name) {
+    LocalTopic topic = topics.get(name);
+    if (topic == null) {
+      configured.remove(name);
+    } else {
+      topic.released = true;
     }
   }
 
@@ -112,6 +127,8 @@ final class LocalTopics {
               seen.of(name),
               others.take(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
+    } else if (topic.released) {
+      configure(name, config.topicDefaults());
     }
     topic.usedMs = nowMs;
     return topic;
@@ -139,6 +156,9 @@ final class LocalTopics {
       LocalTopic topic = all.next();
       if (!topic.joined && topic.unheard.isEmpty() && nowMs - topic.usedMs > ttlMs) {
         all.remove();
+        if (topic.released) {
+          configured.remove(topic.name);
+        }
         for (Neighbour peer : peers.all()) {
           if (topic.peers.get(peer.number)) {
             others.add(peer, topic.name);

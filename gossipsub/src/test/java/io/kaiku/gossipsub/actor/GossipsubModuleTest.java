@@ -260,7 +260,8 @@ class GossipsubModuleTest {
   void topicsBeyondTheLimitAreRefusedInWords() {
     PubSub few = peers.start(1, "limits.peer.max-topics = 3").pubSub();
     Registration first = few.join("a", null);
-    few.configure("b", TopicConfig.unsigned());
+    few.join("b", null);
+    few.configure("rules alone take no slot", TopicConfig.unsigned());
     Collector collector = Collector.ofOthers();
     few.join("c", collector);
     few.join("a", null);

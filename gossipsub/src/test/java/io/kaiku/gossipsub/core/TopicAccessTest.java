@@ -48,6 +48,27 @@ class TopicAccessTest {
   }
 
   @Test
+  void releasedRulesStillProtectPendingMessagesUntilTheTopicExpires() {
+    router.does(new Configure("t", CLOSED)).publishes(1, "t", DATA);
+
+    router.does(new GossipsubCommand.Release("t")).up(4).receives(4, sub("t"));
+
+    assertThat(router.pushed()).isEmpty();
+    router.beats(70);
+    assertThat(router.gossipsub.context.topics.configOf("t")).isNotEqualTo(CLOSED);
+  }
+
+  @Test
+  void theNextUseOfAReleasedTopicHasTheDefaultRules() {
+    router.does(new Configure("t", CLOSED)).joins("t");
+    router.does(new GossipsubCommand.Unsubscribe(List.of("t")));
+
+    router.does(new GossipsubCommand.Release("t")).joins("t").withPeers("t", 4, 4);
+
+    assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(4));
+  }
+
+  @Test
   void openTopicsAreToldToEverybody() {
     router.does(new Configure("t", CLOSED)).joins("t").joins("open").up(4);
 

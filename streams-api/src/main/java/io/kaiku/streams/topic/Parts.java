@@ -14,6 +14,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,11 +56,20 @@ public final class Parts implements AutoCloseable {
   private final Rarely complaints = new Rarely();
   private final Registration registration;
 
-  Parts(String topic, PubSub pubSub, BiConsumer<PeerId, Part> handler) {
+  /**
+   * Starts the exchange.
+   *
+   * @param exchange joins the topic and passes its partial messages to the given consumer
+   */
+  Parts(
+      String topic,
+      PubSub pubSub,
+      BiConsumer<PeerId, Part> handler,
+      Function<BiConsumer<PeerId, Extension.Partial>, Registration> exchange) {
     this.topic = topic;
     this.pubSub = pubSub;
     this.handler = handler;
-    this.registration = pubSub.exchangeParts(topic, this::take);
+    this.registration = exchange.apply(this::take);
   }
 
   /** The connected peers that exchange parts; {@link Topic#onPeers} tells when they change. */

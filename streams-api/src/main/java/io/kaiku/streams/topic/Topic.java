@@ -6,7 +6,6 @@ import io.kaiku.gossipsub.actor.TopicState;
 import io.kaiku.gossipsub.actor.publish.PublishException;
 import io.kaiku.gossipsub.actor.publish.Published;
 import io.kaiku.gossipsub.core.GossipsubCommand;
-import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Rarely;
@@ -24,6 +23,7 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +47,7 @@ public final class Topic {
   private final PubSub pubSub;
   private final Rarely complaints = new Rarely();
   private final Tally tally;
+  private final @Nullable TopicRules rules;
 
   /**
    * A topic of a peer.
@@ -57,25 +58,12 @@ public final class Topic {
     this.name = name;
     this.topics = topics;
     this.pubSub = topics.pubSub();
-    var unused =
-        checked(
-            () -> {
-              TopicConfig config =
-                  rules == null
-                      ? pubSub.defaults()
-                      : pubSub.settings().profile(rules.config(), rules.settings());
-              var profile = topics.profileOf(name);
-              if (profile != null) {
-                pubSub.configure(name, profile.over(config, pubSub.settings()));
-              } else if (rules != null) {
-                pubSub.configure(name, config);
-              }
-              if (rules != null) {
-                rules.validator().ifPresent(this::validate);
-              }
-              return pubSub.state(name);
-            });
-    this.tally = topics.tally(name);
+    this.rules = rules;
+    this.tally = topics.tally(checked(() -> pubSub.checkName(name)));
+  }
+
+  @Nullable TopicRules rules() {
+    return rules;
   }
 
   /** Its name. */
@@ -107,7 +95,7 @@ public final class Topic {
    * io.kaiku.streams.overlay.Overlay#events}, if somebody watches the overlay.
    */
   public CompletionStage<Handed> publishTraced(Bytes data) {
-    return handed(pubSub.publishTraced(name, data));
+    return handed(inUse(true, () -> pubSub.publishTraced(name, data)));
   }
 
   /**
@@ -116,14 +104,16 @@ public final class Topic {
    * @return who has each; fails if one of them does, which does not stop the others
    */
   public CompletionStage<List<Handed>> publishAll(List<Bytes> batch) {
-    var each =
-        pubSub.publishAll(name, batch).stream()
-            .map(one -> handed(one).toCompletableFuture())
-            .toList();
-    return Attended.of(
-        CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
-            .thenApply(done -> each.stream().map(CompletableFuture::join).toList()),
-        this::complain);
+    Supplier<CompletionStage<List<Handed>>> publish =
+        () -> {
+          var each =
+              pubSub.publishAll(name, batch).stream()
+                  .map(one -> handed(one).toCompletableFuture())
+                  .toList();
+          return CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
+              .thenApply(done -> each.stream().map(CompletableFuture::join).toList());
+        };
+    return Attended.of(inUse(true, publish), this::complain);
   }
 
   /**
@@ -133,7 +123,10 @@ public final class Topic {
    * @param handler called on a virtual thread, one part at a time
    */
   public Parts exchangeParts(BiConsumer<PeerId, Parts.Part> handler) {
-    return checked(() -> new Parts(name, pubSub, handler));
+    return checked(
+        () ->
+            new Parts(
+                name, pubSub, handler, taker -> holding(() -> pubSub.exchangeParts(name, taker))));
   }
 
   /**
@@ -141,11 +134,48 @@ public final class Topic {
    * hop-by-hop}.
    */
   public String signaturePolicy() {
+    var unused = topics.registry().register(this);
     return pubSub.rules(name).policy().toString();
   }
 
   private CompletionStage<Handed> publish(Bytes data, long maxBlockMs) {
-    return handed(pubSub.publish(name, data, maxBlockMs));
+    return handed(inUse(true, () -> pubSub.publish(name, data, maxBlockMs)));
+  }
+
+  /** Keeps the topic in use, and so its rules applied, until the operation completes. */
+  private <T> CompletionStage<T> inUse(boolean publishing, Supplier<CompletionStage<T>> operation) {
+    Registration use;
+    try {
+      use = topics.registry().use(this, publishing);
+    } catch (KaikuException.TopicRefused otherRules) {
+      return CompletableFuture.failedStage(otherRules);
+    }
+    try {
+      return operation.get().whenComplete((result, failure) -> use.close());
+    } catch (RuntimeException e) {
+      use.close();
+      throw e;
+    }
+  }
+
+  /** Keeps the topic in use until the registration that {@code open} returns is closed. */
+  private io.kaiku.node.protocol.Registration holding(
+      Supplier<io.kaiku.node.protocol.Registration> open) {
+    Registration use = topics.registry().use(this, false);
+    try {
+      var opened = open.get();
+      return () -> {
+        opened.close();
+        use.close();
+      };
+    } catch (RuntimeException e) {
+      use.close();
+      throw e;
+    }
+  }
+
+  io.kaiku.node.protocol.Registration joinWith(PubSub.@Nullable Sink sink) {
+    return holding(() -> pubSub.join(name, sink));
   }
 
   private CompletionStage<Handed> handed(CompletionStage<Published> published) {
@@ -181,7 +211,7 @@ public final class Topic {
    */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
     Objects.requireNonNull(subscriber, "subscriber");
-    return checked(() -> topics.subscribe(name, tally, buffer, subscriber));
+    return checked(() -> topics.subscribe(this, tally, buffer, subscriber));
   }
 
   /** A subscription of its own for each subscriber. */
@@ -198,10 +228,10 @@ public final class Topic {
 
   /** Takes part in the topic without a subscriber, until the registration is closed. */
   public Registration join() {
-    return checked(() -> pubSub.join(name, null)::close);
+    return checked(() -> joinWith(null)::close);
   }
 
-  /** Who takes part now. */
+  /** Returns the current peers of the topic, whether or not this peer uses it. */
   public TopicPeers peers() {
     return checked(() -> peers(pubSub.state(name)));
   }
@@ -211,7 +241,8 @@ public final class Topic {
    * thread, skipping states that are outdated by then.
    */
   public Registration onPeers(Consumer<TopicPeers> observer) {
-    return checked(() -> pubSub.watch(name, state -> observer.accept(peers(state)))::close);
+    return checked(
+        () -> holding(() -> pubSub.watch(name, state -> observer.accept(peers(state))))::close);
   }
 
   /**
@@ -221,7 +252,7 @@ public final class Topic {
    */
   public CompletionStage<TopicPeers> ready(int peers, Duration atMost) {
     return Failures.translated(
-        checked(() -> pubSub.ready(name, peers, Math.max(1, atMost.toMillis())))
+        checked(() -> inUse(false, () -> pubSub.ready(name, peers, Math.max(1, atMost.toMillis()))))
             .thenApply(Topic::peers),
         cause ->
             cause instanceof TimeoutException late
@@ -229,20 +260,25 @@ public final class Topic {
                 : new KaikuException.Stopped("waiting for peers of " + name));
   }
 
-  private void validate(Validator validator) {
-    var unused =
-        pubSub.validate(
+  /** Installs the validator of this topic's rules, if there is one. */
+  Registration installValidator() {
+    Validator validator = rules == null ? null : rules.validator().orElse(null);
+    if (validator == null) {
+      return () -> {};
+    }
+    return pubSub.validate(
             name,
             asked ->
                 validator
                     .judge(
                         TopicMessage.of(
                             asked.id(), asked.message(), asked.from(), System.currentTimeMillis()))
-                    .thenApply(Topic::verdict));
+                    .thenApply(Topic::verdict))
+        ::close;
   }
 
   /** What the layer below refuses is a setting of the topic; it says the remedy after a colon. */
-  private <T> T checked(java.util.function.Supplier<T> action) {
+  <T> T checked(Supplier<T> action) {
     try {
       return action.get();
     } catch (IllegalArgumentException | IllegalStateException | ConfigException e) {

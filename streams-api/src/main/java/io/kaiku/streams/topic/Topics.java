@@ -18,7 +18,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,9 +35,12 @@ public final class Topics {
   private final StreamsConfig config;
   private final Counters counters;
   private final MessageBuffer.Held held;
-  private final Map<String, Topic> topics = new HashMap<>();
-  private final Map<String, TopicRules> rules = new HashMap<>();
+  private final TopicRegistry registry;
   private final Map<String, Tally> tallies = new HashMap<>();
+
+  /** Shared by the topics that have no metrics of their own. */
+  private final Tally unshown = new Tally();
+
   private final List<Runnable> metrics = new ArrayList<>();
   private final Set<Subscription> unfinished = ConcurrentHashMap.newKeySet();
 
@@ -52,6 +54,7 @@ public final class Topics {
     this.pubSub = pubSub;
     this.peer = peer;
     this.config = config;
+    this.registry = new TopicRegistry(pubSub, config.topics());
     this.held = new MessageBuffer.Held(config.maxHeldBytes());
   }
 
@@ -98,8 +101,8 @@ public final class Topics {
   }
 
   /** The topic as its rules are. */
-  public synchronized Topic get(String name) {
-    return topics.computeIfAbsent(name, unused -> new Topic(name, this, null));
+  public Topic get(String name) {
+    return registry.register(new Topic(name, this, null));
   }
 
   /**
@@ -107,39 +110,30 @@ public final class Topics {
    *
    * @throws KaikuException.TopicRefused if it has others
    */
-  public synchronized Topic get(String name, TopicRules wanted) {
-    TopicRules known = rules.get(name);
-    if (known == null) {
-      Topic topic = new Topic(name, this, wanted);
-      topics.put(name, topic);
-      rules.put(name, wanted);
-      return topic;
-    }
-    if (known != wanted && !known.isSameAs(wanted)) {
-      throw new KaikuException.TopicRefused(
-          name, "it has other rules already", "give the same TopicRules, or none");
-    }
-    return get(name);
+  public Topic get(String name, TopicRules wanted) {
+    return registry.register(new Topic(name, this, wanted));
   }
 
   /** A topic of which an object was made anew goes on; metrics show the first hundred topics. */
-  Tally tally(String topic) {
-    return tallies.computeIfAbsent(
-        topic,
-        first -> {
-          Tally tally = new Tally();
-          if (tallies.size() < SHOWN && !topic.equals(PubSub.OVERLAY)) {
-            metrics.addAll(tally.show(peer, topic));
-            Map<String, String> tags = Map.of("peer", peer, "topic", topic);
-            for (String name : List.of(MetricNames.TOPIC_PEERS, "gossipsub.peers.total")) {
-              metrics.add(Metrics.gauge(name, tags, () -> pubSub.state(topic).peers().size()));
-            }
-            for (String name : List.of(MetricNames.TOPIC_MESH, "gossipsub.mesh.peers.total")) {
-              metrics.add(Metrics.gauge(name, tags, () -> pubSub.state(topic).meshPeers().size()));
-            }
-          }
-          return tally;
-        });
+  synchronized Tally tally(String topic) {
+    Tally known = tallies.get(topic);
+    if (known != null) {
+      return known;
+    }
+    if (tallies.size() >= SHOWN || topic.equals(PubSub.OVERLAY)) {
+      return unshown;
+    }
+    Tally tally = new Tally();
+    tallies.put(topic, tally);
+    metrics.addAll(tally.show(peer, topic));
+    Map<String, String> tags = Map.of("peer", peer, "topic", topic);
+    for (String name : List.of(MetricNames.TOPIC_PEERS, "gossipsub.peers.total")) {
+      metrics.add(Metrics.gauge(name, tags, () -> pubSub.state(topic).peers().size()));
+    }
+    for (String name : List.of(MetricNames.TOPIC_MESH, "gossipsub.mesh.peers.total")) {
+      metrics.add(Metrics.gauge(name, tags, () -> pubSub.state(topic).meshPeers().size()));
+    }
+    return tally;
   }
 
   /** What is below all topics. */
@@ -152,9 +146,9 @@ public final class Topics {
     metrics.forEach(Runnable::run);
   }
 
-  /** Those that were used, by name. */
-  public synchronized List<Topic> all() {
-    return topics.values().stream()
+  /** Returns the topics that {@link TopicRegistry} retains, sorted by name. */
+  public List<Topic> all() {
+    return registry.all().stream()
         .filter(topic -> !topic.name().equals(PubSub.OVERLAY))
         .sorted(Comparator.comparing(Topic::name))
         .toList();
@@ -164,9 +158,8 @@ public final class Topics {
     return pubSub;
   }
 
-  /** What operators have said of a topic; null: nothing. */
-  StreamsConfig.@Nullable Profile profileOf(String topic) {
-    return config.topics().get(topic);
+  TopicRegistry registry() {
+    return registry;
   }
 
   long maxBlockMs() {
@@ -174,10 +167,10 @@ public final class Topics {
   }
 
   Subscription subscribe(
-      String topic, Tally tally, Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
+      Topic topic, Tally tally, Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
     Buffer bounded = buffer.orElse(config.events(), config.bytes());
-    Subscription subscription = new Subscription(topic, bounded, held, subscriber, VIRTUAL);
-    subscription.begin(sink -> pubSub.join(topic, sink));
+    Subscription subscription = new Subscription(topic.name(), bounded, held, subscriber, VIRTUAL);
+    subscription.begin(topic::joinWith);
     unfinished.add(subscription);
     tally.begun(subscription);
     var unused =
