@@ -23,8 +23,6 @@ final class Beyond {
   /** The longest wait for an answer, and for how long a data centre that was late counts so. */
   private static final long PATIENCE_MS = 1_000;
 
-  private static final long SLACK_MS = 200;
-
   /** Peers choose their labels; further ones are neither waited for nor named. */
   private static final int MAX_DATA_CENTRES = 32;
 
@@ -34,6 +32,7 @@ final class Beyond {
   volatile Supplier<Map<String, Boolean>> known = Map::of;
 
   private final LongSupplier clock;
+  private final long minTimeoutMs;
 
   /** By topic and data centre. */
   private final LinkedHashMap<String, Map<String, Answers>> topics = new LinkedHashMap<>();
@@ -42,7 +41,7 @@ final class Beyond {
   private long lookedMs;
 
   /** How a data centre answers, judged by one message at a time. */
-  private static final class Answers {
+  private final class Answers {
     private @Nullable Bytes sample;
     private long sentMs;
     private long usualMs = PATIENCE_MS;
@@ -69,11 +68,12 @@ final class Beyond {
     }
 
     private long patienceMs() {
-      return Math.min(PATIENCE_MS, SLACK_MS + 2 * usualMs);
+      return Math.min(Math.max(minTimeoutMs, PATIENCE_MS), minTimeoutMs + 2 * usualMs);
     }
   }
 
-  Beyond(LongSupplier clock) {
+  Beyond(LongSupplier clock, long minTimeoutMs) {
+    this.minTimeoutMs = minTimeoutMs;
     this.clock = clock;
   }
 

@@ -27,6 +27,7 @@ import java.util.Locale;
  * @param maxRpcBytes the largest RPC that is read, in bytes
  * @param maxWaiting how many messages of ours may be on their way
  * @param maxWaitingBytes what their payload may take, in bytes
+ * @param minAckTimeoutMs the least time that a publisher waits for an acknowledgement
  * @param verifiers how many signatures are verified at a time
  * @param maxConcurrentVerdicts how many messages of one topic its validator judges at a time
  * @param direct the addresses of direct peers
@@ -38,6 +39,7 @@ public record GossipsubSettings(
     int maxRpcBytes,
     int maxWaiting,
     long maxWaitingBytes,
+    long minAckTimeoutMs,
     int verifiers,
     int maxConcurrentVerdicts,
     List<Multiaddr> direct,
@@ -68,6 +70,9 @@ public record GossipsubSettings(
             + maxWaiting
             + " and "
             + maxWaitingBytes);
+    require(
+        minAckTimeoutMs >= 1,
+        "publish.min-ack-timeout must be at least 1 ms, not " + minAckTimeoutMs);
     require(
         verifiers >= 1 && verifiers <= 64,
         "validation.verifiers is 1 to 64, or auto, not " + verifiers);
@@ -158,6 +163,7 @@ public record GossipsubSettings(
         bytes(config, "limits.max-rpc-bytes"),
         config.getInt("publish.max-waiting"),
         share(config.getBytes("publish.max-waiting-bytes")),
+        config.getDuration("publish.min-ack-timeout").toMillis(),
         config.getString("validation.verifiers").equals("auto")
             ? Math.clamp(Runtime.getRuntime().availableProcessors(), 1, 8)
             : config.getInt("validation.verifiers"),

@@ -264,7 +264,7 @@ final class GossipsubShell
               token,
               id,
               peers,
-              carrier::patienceMs,
+              peer -> carrier.patienceMs(peer, locals.settings().minAckTimeoutMs()),
               locals.beyond.expected(topic, id, peers, router::dataCentreOf));
       case GossipsubEvent.Missed(String topic, int count) -> missed(topic, count);
       case GossipsubEvent.Unclaimed(String topic) -> metrics.unclaimed(topic);

@@ -161,7 +161,7 @@ public final class PubSub {
 
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
     this.author = MessageAuthor.of(identity, tools.clock().nowMs() * NANOS_PER_MILLI);
-    this.beyond = new Beyond(tools.clock()::nowMs);
+    this.beyond = new Beyond(tools.clock()::nowMs, settings.minAckTimeoutMs());
     this.settings = settings;
     this.tools = tools;
     this.executor = executor;

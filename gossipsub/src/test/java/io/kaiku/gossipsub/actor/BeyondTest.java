@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class BeyondTest {
   private long nowMs = 1_000;
-  private final Beyond beyond = new Beyond(() -> nowMs);
+  private final Beyond beyond = new Beyond(() -> nowMs, 200);
 
   BeyondTest() {
     beyond.known = () -> Map.of("us", false, "ap", true);

@@ -67,7 +67,7 @@ class GossipsubSettingsTest {
     GossipsubSettings settings =
         with(
             "validation { verifiers = 3, max-concurrent = 9 }",
-            "publish { max-waiting = 7, max-waiting-bytes = 65537 }");
+            "publish { max-waiting = 7, max-waiting-bytes = 65537, min-ack-timeout = 5s }");
     assertThat(settings)
         .isEqualTo(
             new GossipsubSettings(
@@ -75,6 +75,7 @@ class GossipsubSettingsTest {
                 settings.maxRpcBytes(),
                 7,
                 65_537,
+                5_000,
                 3,
                 9,
                 List.of(),
