@@ -29,6 +29,11 @@ final class ClassPathChecks {
   /** Pekko reports mixed versions with a plain exception, which links to this rule. */
   private static final String MIXED_PEKKO = "mixed-versioning-is-not-allowed";
 
+  private static final String PEKKO_REMEDY =
+      "put <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-bom_2.13</artifactId>"
+          + "<version>1.7.0</version><type>pom</type><scope>import</scope></dependency>"
+          + " into the dependencyManagement of your pom; any version from 1.4.0 on will do";
+
   private ClassPathChecks() {}
 
   /** Rejects a Netty that cannot work, and warns once about one that is only outdated. */
@@ -39,6 +44,19 @@ final class ClassPathChecks {
           "netty.version",
           "Kaiku needs Netty 4.2, and an older one is on the class path",
           remedy.get());
+    }
+  }
+
+  /** Rejects a Pekko that lacks the newest API that Kaiku uses, the base class of its actors. */
+  static void requirePekko() {
+    try {
+      Class.forName(
+          "org.apache.pekko.actor.typed.javadsl.AbstractMatchingBehavior",
+          false,
+          ClassPathChecks.class.getClassLoader());
+    } catch (ClassNotFoundException e) {
+      throw new KaikuException.Misconfigured(
+          "pekko.version", "the Pekko on the class path is too old for Kaiku", PEKKO_REMEDY, e);
     }
   }
 
@@ -57,10 +75,7 @@ final class ClassPathChecks {
           new KaikuException.Misconfigured(
               "pekko.version",
               "the Pekko modules on the class path have different versions",
-              "add <dependency><groupId>org.apache.pekko</groupId>"
-                  + "<artifactId>pekko-bom_2.13</artifactId><version>YOUR PEKKO VERSION</version>"
-                  + "<type>pom</type><scope>import</scope></dependency>"
-                  + " to the dependencyManagement of your pom",
+              PEKKO_REMEDY,
               failure));
     }
     List<String> missing = missingDefaults();

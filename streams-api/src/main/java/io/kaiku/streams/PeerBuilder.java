@@ -309,6 +309,7 @@ public final class PeerBuilder {
   private CompletionStage<Peer> tryBegin() {
     try {
       ClassPathChecks.requireNetty();
+      ClassPathChecks.requirePekko();
       return begin();
     } catch (Exception | LinkageError e) { // Pekko throws checked exceptions undeclared
       return CompletableFuture.failedFuture(startFailure(e));

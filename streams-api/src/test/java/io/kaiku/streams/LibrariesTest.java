@@ -45,6 +45,14 @@ class LibrariesTest {
         .hasMessageContaining("<netty.version>" + version("netty-common") + "</netty.version>");
   }
 
+  @Test
+  void namesTheBomWhenPekkoIsTooOld() {
+    assertThatThrownBy(
+            () -> call(Starts.class, "org.apache.pekko.actor.typed.javadsl.AbstractMatching"))
+        .hasMessageContaining(
+            "pekko-bom_2.13</artifactId><version>" + version("pekko-actor_2.13") + "</version>");
+  }
+
   /** Starts a bus that uses what every bus uses. */
   public static final class Starts implements Callable<String> {
     @Override
