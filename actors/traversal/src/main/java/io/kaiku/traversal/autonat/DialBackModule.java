@@ -16,7 +16,6 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
-import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.reach.autonat.AutonatMessage;
 import io.kaiku.reach.autonat.AutonatMessage.Data;
 import io.kaiku.reach.autonat.AutonatMessage.DataWanted;
@@ -24,12 +23,15 @@ import io.kaiku.reach.autonat.AutonatMessage.Outcome;
 import io.kaiku.reach.autonat.AutonatMessage.Paid;
 import io.kaiku.reach.autonat.AutonatV1;
 import io.kaiku.reach.autonat.DialBacks;
+import io.kaiku.traversal.udp.Udp;
+import java.net.InetAddress;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
 /**
  * Dials others when they ask for it, so that they learn where they can be reached. Its actor is
@@ -54,11 +56,18 @@ public final class DialBackModule
   static final List<String> VERSIONS = List.of(AutonatMessage.REQUEST, AutonatV1.ID);
 
   private final AutonatSettings settings;
+  private final Predicate<InetAddress> hasRoute;
 
   /** A module with these settings. */
   public DialBackModule(AutonatSettings settings) {
+    this(settings, Udp::hasRouteTo);
+  }
+
+  /** Creates a module that learns from {@code hasRoute} whether it has a route to a host. */
+  DialBackModule(AutonatSettings settings, Predicate<InetAddress> hasRoute) {
     super("autonat", DialBacks.Dialed.class, VERSIONS);
     this.settings = settings;
+    this.hasRoute = hasRoute;
   }
 
   @Override
@@ -72,7 +81,7 @@ public final class DialBackModule
 
   @Override
   protected Carrier<AutonatMessage> carrier() {
-    return new Dialing(settings);
+    return new Dialing(settings, hasRoute);
   }
 
   /** Who asks need not answer such questions itself. */
@@ -100,6 +109,7 @@ public final class DialBackModule
     private static final int SMALLEST_PIECE = 1_024;
 
     private final AutonatSettings settings;
+    private final Predicate<InetAddress> hasRoute;
 
     @SuppressWarnings("NullAway.Init") // start comes first
     private OpenQuestions<AutonatMessage> questions;
@@ -110,7 +120,8 @@ public final class DialBackModule
     private List<Transport> transports = List.of();
     private Registration served = () -> {};
 
-    Dialing(AutonatSettings settings) {
+    Dialing(AutonatSettings settings, Predicate<InetAddress> hasRoute) {
+      this.hasRoute = hasRoute;
       this.settings = settings;
     }
 
@@ -212,13 +223,16 @@ public final class DialBackModule
           .dial(Dial.to(address).expecting(wanted.peer()))
           .connection()
           .thenCompose(connection -> tellNonce(connection, wanted.nonce()))
-          .exceptionally(cause -> isOurs(cause) ? Outcome.REFUSED : Outcome.NOT_REACHED);
+          .exceptionally(cause -> outcomeOfFailedDial(address));
     }
 
-    /** Who has no IPv6 cannot say whether others are reached by it. */
-    private static boolean isOurs(Throwable cause) {
-      String why = String.valueOf(SwarmException.causeOf(cause).getMessage());
-      return why.contains("Network is unreachable");
+    /**
+     * A host without a route to an address, such as one without IPv6, cannot judge it. The dial
+     * error does not reveal this: its text is localized, and Netty reports a missing local route
+     * and a rejection by the remote firewall as the same exception.
+     */
+    private Outcome outcomeOfFailedDial(Multiaddr address) {
+      return address.ip().filter(hasRoute).isPresent() ? Outcome.NOT_REACHED : Outcome.REFUSED;
     }
 
     private CompletionStage<Outcome> tellNonce(Connection connection, OptionalLong nonce) {

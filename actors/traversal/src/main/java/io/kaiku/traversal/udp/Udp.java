@@ -2,6 +2,7 @@ package io.kaiku.traversal.udp;
 
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -59,6 +60,18 @@ public final class Udp {
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * Returns whether this host has a route to another host, and a source address that can leave the
+   * link. It sends no packet and does not block.
+   */
+  public static boolean hasRouteTo(InetAddress host) {
+    try {
+      return host.isLinkLocalAddress() || !sourceTo(host).isLinkLocalAddress();
+    } catch (IOException | UncheckedIOException noRoute) {
+      return false;
+    }
   }
 
   /** The address of ours from which packets go to a host; none is sent. */
