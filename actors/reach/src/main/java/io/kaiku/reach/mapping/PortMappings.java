@@ -20,7 +20,10 @@ import java.util.Set;
  */
 public final class PortMappings
     implements Machine<PortMappings.Command, Void, PortMappings.Due, PortMappings.Event> {
-  /** What a lease is asked for; it outlives a crash of ours by no more. */
+  /**
+   * The requested lease. A mapping outlives a crash by at most this long, except on UPnP gateways
+   * that support only permanent mappings.
+   */
   public static final int LEASE_SECONDS = 1_200;
 
   private static final long SOONEST_MS = 2_000;

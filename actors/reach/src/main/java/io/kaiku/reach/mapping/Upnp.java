@@ -1,5 +1,6 @@
 package io.kaiku.reach.mapping;
 
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.reach.mapping.PortMappings.Inside;
 import java.net.InetAddress;
@@ -32,6 +33,11 @@ public record Upnp(String type, URI control) {
               "",
               ""));
 
+  /** A mapping in the table of a gateway. */
+  public record Entry(Inside port, int outside) {}
+
+  private static final String DESCRIPTION = "Kaiku";
+  private static final Pattern PORT = Pattern.compile("[1-9]\\d{0,4}");
   private static final Pattern LOCATION = Pattern.compile("(?im)^location: *(\\S{1,256})");
   private static final Pattern TYPE =
       Pattern.compile("urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]");
@@ -80,8 +86,36 @@ public record Upnp(String type, URI control) {
         + argument("InternalPort", port.port())
         + argument("InternalClient", self.getHostAddress())
         + argument("Enabled", 1)
-        + argument("PortMappingDescription", "Kaiku")
+        + argument("PortMappingDescription", DESCRIPTION)
         + argument("LeaseDuration", seconds);
+  }
+
+  /** Returns the arguments of {@code GetGenericPortMappingEntry}. */
+  public static String entryAt(int index) {
+    return argument("PortMappingIndex", index);
+  }
+
+  /**
+   * Parses a response to {@code GetGenericPortMappingEntry}; empty unless it describes a permanent
+   * mapping that Kaiku has made for this host.
+   */
+  public static Optional<Entry> ownPermanentEntry(String response, InetAddress self) {
+    String transport = field(response, "NewProtocol");
+    int inside = port(field(response, "NewInternalPort"));
+    int outside = port(field(response, "NewExternalPort"));
+    boolean isOwn =
+        field(response, "NewPortMappingDescription").equals(DESCRIPTION)
+            && field(response, "NewInternalClient").equals(self.getHostAddress())
+            && field(response, "NewLeaseDuration").equals("0");
+    return isOwn && inside > 0 && outside > 0 && List.of("TCP", "UDP").contains(transport)
+        ? Optional.of(new Entry(new Inside(Protocol.valueOf(transport), inside), outside))
+        : Optional.empty();
+  }
+
+  /** Returns a port number, or 0 if the text is not one. */
+  private static int port(String text) {
+    int number = PORT.matcher(text).matches() ? Integer.parseInt(text) : 0;
+    return number < 65_536 ? number : 0;
   }
 
   /** The body that asks for an action. */

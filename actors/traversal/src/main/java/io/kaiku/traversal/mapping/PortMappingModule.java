@@ -98,8 +98,7 @@ public final class PortMappingModule extends MachineModule<Command, Void, PortMa
           try {
             router.unmap();
           } catch (IOException | MalformedException e) {
-            LOG.warn(
-                "the router keeps our ports mapped until their lease ends: {}", e.getMessage());
+            LOG.warn("the port mappings could not be removed from the gateway: {}", e.getMessage());
           } finally {
             flushed.run();
           }

@@ -23,6 +23,9 @@ import java.net.Proxy;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.channels.DatagramChannel;
+import java.nio.channels.NetworkChannel;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,22 +35,29 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Our default gateway, asked by PCP, NAT-PMP and UPnP until one of them maps a port. It blocks, and
  * is for one virtual thread at a time; an interrupt ends what it waits for.
  */
 final class Router {
+  private static final Logger LOG = LoggerFactory.getLogger(Router.class);
   private static final Path ROUTES = Path.of("/proc/net/route");
   private static final InetSocketAddress SSDP = new InetSocketAddress("239.255.255.250", 1900);
   private static final int HTTP_MS = 3_000;
   private static final int LONGEST_DOCUMENT = 128 << 10;
   private static final String PORT_IS_TAKEN = "718";
   private static final String ONLY_PERMANENT = "725";
+
+  /** How many entries of the gateway's table are searched for stale mappings. */
+  private static final int MAX_ENTRIES = 128;
 
   private enum Dialect {
     PCP,
@@ -69,7 +79,27 @@ final class Router {
   /** The outside ports that we have had, which we ask for again. */
   private final Map<Inside, Integer> held = new LinkedHashMap<>();
 
+  private final @Nullable InetAddress fixedGateway;
+  private final InetSocketAddress ssdp;
   private @Nullable Upnp service;
+
+  /** Whether the gateway has refused a UPnP lease, so that its mappings never expire. */
+  private boolean isPermanent;
+
+  private boolean hasRemovedStale;
+
+  /** Uses the default gateway. */
+  Router() {
+    fixedGateway = null;
+    ssdp = SSDP;
+  }
+
+  /** Uses only UPnP, with the gateway that answers SSDP searches at this address. */
+  Router(InetSocketAddress ssdp) {
+    this.fixedGateway = ssdp.getAddress();
+    this.ssdp = ssdp;
+    dialects.retainAll(List.of(Dialect.UPNP));
+  }
 
   /** Makes or renews mappings. */
   PortMappings.Granted map(List<Inside> ports) {
@@ -90,7 +120,15 @@ final class Router {
       }
       if (!leases.isEmpty()) {
         Collections.swap(dialects, 0, dialects.indexOf(dialect));
-        return new PortMappings.Granted(leases, "by " + dialect);
+        boolean permanent = dialect == Dialect.UPNP && isPermanent;
+        if (permanent && !hasRemovedStale) {
+          hasRemovedStale = true;
+          LOG.warn(
+              "the gateway supports only permanent port mappings; if this process is killed, they"
+                  + " stay open until a peer on this host maps its ports again");
+          removeStale();
+        }
+        return new PortMappings.Granted(leases, "by " + dialect + (permanent ? ", permanent" : ""));
       }
       service = null;
     }
@@ -100,6 +138,41 @@ final class Router {
             + failures
             + "; allow one of them there, or forward a port by hand and name it in"
             + " kaiku.node.announce");
+  }
+
+  /** Deletes the permanent mappings that killed peers of this host have left behind. */
+  private void removeStale() {
+    try {
+      Upnp known = Objects.requireNonNull(service);
+      InetAddress self = Udp.sourceTo(gateway());
+      List<Upnp.Entry> own = new ArrayList<>();
+      for (int index = 0; index < MAX_ENTRIES; index++) {
+        String response = act(known, "GetGenericPortMappingEntry", Upnp.entryAt(index));
+        if (!response.contains("GetGenericPortMappingEntryResponse")) {
+          break; // the end of the table
+        }
+        Upnp.ownPermanentEntry(response, self).ifPresent(own::add);
+      }
+      for (Upnp.Entry entry : own) {
+        Integer current = held.get(entry.port());
+        if (current == null ? isFree(self, entry.port()) : current != entry.outside()) {
+          var unused = act(known, "DeletePortMapping", Upnp.mapping(entry.port(), entry.outside()));
+        }
+      }
+    } catch (IOException e) {
+      LOG.warn("stale port mappings could not be removed from the gateway: {}", e.getMessage());
+    }
+  }
+
+  /** Returns whether no process of this host, such as another peer, uses a port. */
+  private static boolean isFree(InetAddress self, Inside port) {
+    try (NetworkChannel probe =
+        port.transport() == Protocol.TCP ? SocketChannel.open() : DatagramChannel.open()) {
+      probe.bind(new InetSocketAddress(self, port.port()));
+      return true;
+    } catch (IOException inUse) {
+      return false;
+    }
   }
 
   /** Ends all mappings. */
@@ -167,15 +240,16 @@ final class Router {
         outside = random.nextInt(10_000, 65_536);
       } else if (left > 0 && error.equals(ONLY_PERMANENT)) {
         lease = 0;
+        isPermanent = true;
       } else {
         throw new MalformedException("it refuses with code " + error);
       }
     }
   }
 
-  private static Upnp find(InetAddress gateway) throws IOException {
+  private Upnp find(InetAddress gateway) throws IOException {
     URI location =
-        Upnp.location(gateway, fromGateway(gateway, SSDP, Upnp.SEARCH))
+        Upnp.location(gateway, fromGateway(gateway, ssdp, Upnp.SEARCH))
             .orElseThrow(() -> new IOException("it names no description of itself"));
     for (Upnp candidate : Upnp.services(location, read(open(location)))) {
       if (addressOf(candidate).matches("[1-9].*")) {
@@ -219,7 +293,10 @@ final class Router {
   }
 
   /** Java does not know routes. Linux lists them in a file; elsewhere x.y.z.1 is assumed. */
-  private static InetAddress gateway() throws IOException {
+  private InetAddress gateway() throws IOException {
+    if (fixedGateway != null) {
+      return fixedGateway;
+    }
     if (!Files.isReadable(ROUTES)) {
       byte[] own =
           Udp.sourceTo(InetAddress.getByAddress(new byte[] {(byte) 192, 0, 2, 1})).getAddress();
