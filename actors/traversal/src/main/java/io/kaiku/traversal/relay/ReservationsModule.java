@@ -114,7 +114,7 @@ public final class ReservationsModule
     boolean hidden =
         !settings.serves()
             && !context.self().listenAddresses().isEmpty()
-            && !context.self().isPublic();
+            && !context.self().isPublicOverIp4();
     int least = settings.via().isEmpty() ? settings.find() : Math.min(1, settings.find());
     return new Reservations.Keep(
         settings.via().stream().map(relay -> relay.peerId().orElseThrow()).distinct().toList(),
