@@ -436,7 +436,8 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
 
   /** Asks as many as it may, and ends when there is nobody left to ask or to wait for. */
   private void advance(Outbox<Message, Long, Event> out) {
-    boolean waiting = false;
+    // Late peers are still awaited, up to the request deadline, while there is no response at all.
+    boolean waiting = answers == 0 && !asked.isEmpty();
     for (int path = 0; path < config.paths; path++) {
       waiting |= advance(path, out);
     }

@@ -101,6 +101,18 @@ class LookupTest {
   }
 
   @Test
+  void waitsForALateServerWhileNoneHasResponded() {
+    var lookup = lookup(Lookup.Goal.nearest(KEY), 3, 3, 1, 1);
+    nowMs = Lookup.LATE_MS;
+    tell(lookup, new In.Fired<>(asked.get(SimPeer.numbered(1)).exchange()));
+    assertThat(events).noneMatch(Lookup.Event.Ended.class::isInstance);
+
+    answers(lookup, 1, null, List.of());
+
+    assertThat(events.getLast()).isEqualTo(new Lookup.Event.Ended(List.of(contact(1)), 0));
+  }
+
+  @Test
   void waitsForNobodyWhoIsLateOrGone() {
     var lookup = lookup(Lookup.Goal.nearest(KEY), 3, 3, 1, 1, 2, 3);
     nowMs = Lookup.LATE_MS;
