@@ -18,10 +18,12 @@ import io.kaiku.streams.PeerBuilder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
+import java.util.regex.Pattern;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -43,7 +45,8 @@ import picocli.CommandLine.Spec;
     })
 public final class DhtCommand implements Runnable {
   private static final long ANSWER_S = 60;
-  private static final String NAME = "What is provided: any text, of which the SHA-256 counts.";
+  private static final String NAME = "A CID, or any other text, whose SHA-256 is then the key.";
+  private static final String KEY = "Such as /text/greeting, /pk/PEERID or /ipns/NAME.";
 
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -61,13 +64,9 @@ public final class DhtCommand implements Runnable {
       int of(Dht dht, LivePeer live, Output output);
     }
 
-    /** For a key in this namespace, whose rules only its servers need to know. */
-    int use(String key, Use what) {
-      var parts = key.split("/", 3);
-      if (parts.length < 3 || !parts[0].isEmpty()) {
-        throw new CommandException(ExitCode.USAGE, "a key is like /text/greeting, not " + key);
-      }
-      return use(options.peer().openNamespaces(List.of(parts[1])), what);
+    /** Leaves it to the servers to validate the values of these namespaces. */
+    int use(List<String> unvalidated, Use what) {
+      return use(options.peer().openNamespaces(unvalidated), what);
     }
 
     int use(Use what) {
@@ -100,6 +99,51 @@ public final class DhtCommand implements Runnable {
               step.what() == Dht.Step.What.ANSWERED ? " names " + step.closer() : ""));
     }
   }
+
+  /** Turns the key arguments into bytes. */
+  static final class KeyForm {
+    private static final Pattern LIKE_A_CID = Pattern.compile("(Qm|baf)\\w{40,}");
+
+    @Option(
+        names = "--literal",
+        description = "Use the argument as plain text, even if it is a CID or ends in a PeerId.")
+    private boolean literal;
+
+    Bytes contentKey(String name) {
+      Bytes hashed = Dht.keyOf(name);
+      Bytes key = literal ? hashed : Dht.contentKey(name);
+      if (!literal && key.equals(hashed) && LIKE_A_CID.matcher(name).matches()) {
+        System.err.println("kaiku: " + name + " is not a valid CID; using it as plain text");
+      }
+      return key;
+    }
+
+    ValueKey valueKey(String text) {
+      var parts = text.split("/", 3);
+      if (parts.length < 3 || !parts[0].isEmpty()) {
+        throw new CommandException(ExitCode.USAGE, "a key is like /text/greeting, not " + text);
+      }
+      Bytes plain = Bytes.utf8(text);
+      Bytes key = literal ? plain : Dht.valueKey(text);
+      if (!key.equals(plain)) {
+        return new ValueKey(key, List.of());
+      }
+      if (!literal && List.of("pk", "peer").contains(parts[1])) {
+        var unused = peerId(parts[2]); // throws, and names what is wrong with it
+      }
+      if (!literal && parts[1].equals("ipns")) {
+        System.err.println("kaiku: " + parts[2] + " is not an IPNS name; using it as plain text");
+      }
+      return new ValueKey(plain, List.of(parts[1]));
+    }
+  }
+
+  /**
+   * The key of a value.
+   *
+   * @param unvalidated its namespace, unless this peer knows how to validate its values
+   */
+  record ValueKey(Bytes bytes, List<String> unvalidated) {}
 
   @Override
   public void run() {
@@ -136,13 +180,23 @@ public final class DhtCommand implements Runnable {
       name = "provide",
       description = "Say that this peer has something, and be there for it until told to end.")
   int provide(
-      @Parameters(paramLabel = "NAME", description = NAME) String name, @Mixin Joining joining) {
+      @Parameters(paramLabel = "NAME", description = NAME) String name,
+      @Mixin KeyForm form,
+      @Mixin Joining joining) {
+    var key = form.contentKey(name);
     return joining.use(
         (dht, live, output) -> {
-          int told = await(dht.provide(Dht.keyOf(name)), "providing");
+          int told = await(dht.provide(key), "providing");
           output.event(
               Fields.event("provided").put("name", name).put("told", told),
-              () -> told + " peers know that " + live.peer().id() + " has it; Ctrl-C ends that");
+              () ->
+                  told == 0
+                      ? "no server has stored the record; it is announced again once this peer has"
+                          + " an address (see --listen and --via); Ctrl-C ends that"
+                      : told
+                          + " peers know that "
+                          + live.peer().id()
+                          + " has it; Ctrl-C ends that");
           awaitEnd();
           return ExitCode.OK;
         });
@@ -157,15 +211,17 @@ public final class DhtCommand implements Runnable {
               defaultValue = "20",
               description = "So many at most (default: ${DEFAULT-VALUE}).")
           int count,
+      @Mixin KeyForm form,
       @Mixin Joining joining) {
     if (count < 1) {
       throw new CommandException(ExitCode.USAGE, "--count is at least 1");
     }
+    var key = form.contentKey(name);
     return joining.use(
         (dht, live, output) -> {
           int found =
               await(
-                  dht.findProviders(Dht.keyOf(name), count)
+                  dht.findProviders(key, count)
                       .map(
                           provider -> {
                             var peer = provider.peer().toString();
@@ -183,45 +239,60 @@ public final class DhtCommand implements Runnable {
 
   @Command(name = "get", description = "Get the value of a key.")
   int get(
-      @Parameters(paramLabel = "KEY", description = "Such as /text/greeting.") String key,
+      @Parameters(paramLabel = "KEY", description = KEY) String key,
+      @Option(
+              names = "--output",
+              paramLabel = "FILE",
+              description = "Write the value to this file.")
+          @Nullable Path file,
+      @Mixin KeyForm form,
       @Mixin Joining joining) {
+    var parsed = form.valueKey(key);
     return joining.use(
-        key,
+        parsed.unvalidated(),
         (dht, live, output) -> {
-          var value = await(dht.get(Bytes.utf8(key)), "the search");
+          var value = await(dht.get(parsed.bytes()), "the search");
+          if (file != null && value.isPresent()) {
+            write(file, value.get());
+          }
           output.event(
               Fields.event("value")
                   .put("key", key)
-                  .put("value", value.map(Bytes::utf8).orElse(null)),
-              () -> value.map(Bytes::utf8).orElse("there is no value"));
+                  .put("value", value.map(Bytes::utf8).orElse(null))
+                  .put("base64", value.map(DhtCommand::base64).orElse(null)),
+              () ->
+                  value.map(bytes -> file == null ? bytes.utf8() : "").orElse("there is no value"));
           return value.isEmpty() ? ExitCode.FAILED : ExitCode.OK;
         });
   }
 
   @Command(
       name = "put",
-      description = "Store a value of at most 8 KiB, which others keep for two days.")
+      description =
+          "Store a value of at most 8 KiB (IPNS: 10 KiB), which others keep for two days.")
   int put(
-      @Parameters(index = "0", paramLabel = "KEY", description = "Such as /text/greeting.")
-          String key,
+      @Parameters(index = "0", paramLabel = "KEY", description = KEY) String key,
       @Parameters(index = "1", arity = "0..1", paramLabel = "VALUE", description = "The value.")
           @Nullable String value,
       @Option(names = "--file", paramLabel = "FILE", description = "The value is in this file.")
           @Nullable Path file,
+      @Mixin KeyForm form,
       @Mixin Joining joining) {
     if ((value == null) == (file == null)) {
       throw new CommandException(ExitCode.USAGE, "name a VALUE, or a --file that has it");
     }
     var bytes = file == null ? Bytes.utf8(String.valueOf(value)) : read(file);
+    var parsed = form.valueKey(key);
     return joining.use(
-        key,
+        parsed.unvalidated(),
         (dht, live, output) -> {
-          int took = await(dht.put(Bytes.utf8(key), bytes), "storing");
+          int took = await(dht.put(parsed.bytes(), bytes), "storing");
           output.event(
               Fields.event("stored").put("key", key).put("took", took),
               () ->
                   took == 0
-                      ? "nobody took it: the servers may not know its namespace"
+                      ? "nobody took it: the servers may not know its namespace, or have a better"
+                          + " value"
                       : took + " peers have it");
           return took == 0 ? ExitCode.FAILED : ExitCode.OK;
         });
@@ -262,6 +333,18 @@ public final class DhtCommand implements Runnable {
       return PeerId.parse(text);
     } catch (MalformedException e) {
       throw new CommandException(ExitCode.USAGE, text + " is no PeerId: " + e.getMessage(), e);
+    }
+  }
+
+  private static String base64(Bytes value) {
+    return Base64.getEncoder().encodeToString(value.toArray());
+  }
+
+  private static void write(Path file, Bytes value) {
+    try {
+      Files.write(file, value.toArray());
+    } catch (IOException e) {
+      throw new CommandException(ExitCode.FAILED, "cannot write " + file + ": " + e, e);
     }
   }
 
