@@ -7,7 +7,6 @@ import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Fields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.Failures;
 import io.kaiku.app.peer.LivePeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.id.PeerId;
@@ -34,7 +33,6 @@ import picocli.CommandLine.Parameters;
       "          kaiku perf eu-1.example.org:4001 --upload 1GiB --download 1GiB"
     })
 public final class PerfCommand implements Callable<Integer> {
-  private static final long OPEN_S = 30;
 
   @Parameters(
       paramLabel = "ADDR",
@@ -92,9 +90,7 @@ public final class PerfCommand implements Callable<Integer> {
   }
 
   private static long measure(LivePeer live, PeerId remote, long up, long down) {
-    var substream =
-        Failures.await(live.peer().open(remote, Perf.PROTOCOL), "opening " + Perf.PROTOCOL, OPEN_S);
-    return Perf.run(substream, up, down);
+    return Perf.run(live.open(remote, Perf.PROTOCOL), up, down);
   }
 
   private static void print(Output output, String direction, long bytes, long nanos) {

@@ -8,8 +8,11 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Addresses;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
+import io.kaiku.streams.PeerSubstream;
+import io.kaiku.streams.RemotePeer;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -26,6 +29,7 @@ public final class LivePeer implements AutoCloseable {
   public static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
 
   private static final long START_S = 30;
+  private static final long OPEN_S = 30;
   private static final long STOP_S = 8;
 
   private final Peer peer;
@@ -80,6 +84,34 @@ public final class LivePeer implements AutoCloseable {
   /** Connects to whoever answers there. */
   public PeerId connect(String address) {
     return Failures.await(peer.connect(address), "dialing " + address, START_S);
+  }
+
+  /** Opens a substream, and explains in terms of the CLI if only a limited relay is available. */
+  public PeerSubstream open(PeerId remote, String protocol) {
+    try {
+      return Failures.await(peer.open(remote, protocol), "opening " + protocol, OPEN_S);
+    } catch (KaikuException.SubstreamFailed e) {
+      if (!hasOnlyLimitedConnections(remote)) {
+        throw e;
+      }
+      throw new CommandException(
+          ExitCode.FAILED,
+          remote
+              + " is reachable only through a relay that limits time and bytes; use `kaiku stream"
+              + " --limited` for a short exchange, or run the relay as `kaiku relay --unlimited`",
+          e);
+    }
+  }
+
+  /** Opens a substream, also over a relay that limits time and bytes. */
+  public PeerSubstream openLimited(PeerId remote, String protocol) {
+    return Failures.await(peer.openLimited(remote, protocol), "opening " + protocol, OPEN_S);
+  }
+
+  private boolean hasOnlyLimitedConnections(PeerId remote) {
+    return Failures.await(peer.peers(), "listing the peers", OPEN_S).stream()
+        .filter(known -> known.id().equals(remote) && known.connected())
+        .anyMatch(known -> known.connections().stream().allMatch(RemotePeer.Link::limited));
   }
 
   @Override
