@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -90,7 +92,15 @@ func dhtAnswer(ctx context.Context, d *kad.IpfsDHT, op, rest string) (fields, er
 		if err != nil {
 			return nil, err
 		}
-		return fields{}, d.Provide(ctx, key, true)
+		return fields{"cid": key.String()}, d.Provide(ctx, key, true)
+	case "dht-add-providers":
+		return fields{}, addProviders(ctx, d, rest)
+	case "dht-ipns-record":
+		return newIpnsRecord(d, rest)
+	case "dht-ipns-publish":
+		return fields{}, publishIpns(ctx, d, rest)
+	case "dht-ipns-resolve":
+		return resolveIpns(ctx, d, rest)
 	case "dht-find-providers":
 		key, err := contentKey(rest)
 		if err != nil {
@@ -102,8 +112,33 @@ func dhtAnswer(ctx context.Context, d *kad.IpfsDHT, op, rest string) (fields, er
 		}
 		return fields{"providers": []peer.ID{provider.ID}}, nil
 	default:
-		return nil, errors.New("unknown: use dht-find-peer, dht-put, dht-get, dht-provide or dht-find-providers")
+		return nil, errors.New("unknown: use dht-find-peer, dht-put, dht-get, dht-provide, dht-find-providers, " +
+			"dht-add-providers, dht-ipns-record, dht-ipns-publish or dht-ipns-resolve")
 	}
+}
+
+// addProviders stores generated providers of a name locally; the arguments are NAME COUNT.
+func addProviders(ctx context.Context, d *kad.IpfsDHT, arguments string) error {
+	var name string
+	var count int
+	if _, err := fmt.Sscan(arguments, &name, &count); err != nil {
+		return err
+	}
+	key, err := contentKey(name)
+	if err != nil {
+		return err
+	}
+	for i := range count {
+		id, err := contentKey(strconv.Itoa(i))
+		if err != nil {
+			return err
+		}
+		provider := peer.AddrInfo{ID: peer.ID(id.Hash()), Addrs: d.Host().Addrs()}
+		if err := d.ProviderStore().AddProvider(ctx, key.Hash(), provider); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // contentKey is the SHA-256 of a name as a CID.

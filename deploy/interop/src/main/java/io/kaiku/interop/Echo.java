@@ -40,7 +40,10 @@ final class Echo {
         process -> {
           var sent = sha256();
           var received = sha256();
-          var sender = Thread.ofVirtual().start(() -> send(process.getOutputStream(), sent));
+          // Platform thwrites: a blocked pipe write holds its carrier and can starve all virtual
+          // thwrites.
+          var sender =
+              Thread.ofPlatform().daemon().start(() -> send(process.getOutputStream(), sent));
           long count =
               new DigestInputStream(process.getInputStream(), received)
                   .transferTo(OutputStream.nullOutputStream());
@@ -60,7 +63,7 @@ final class Echo {
         List.of("listen", PROTOCOL, "--json", "--listen", PeerProcess.LOCAL),
         process -> {
           var address = readReady(process).path("addresses").path(0).asText();
-          Thread.ofVirtual().start(() -> mirror(process));
+          Thread.ofPlatform().daemon().start(() -> mirror(process));
           var result = trial.apply(address);
           int exitCode = process.waitFor();
           if (exitCode != 0) {

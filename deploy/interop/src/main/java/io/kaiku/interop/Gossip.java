@@ -260,7 +260,7 @@ final class Gossip {
    */
   static void awaitMesh(PeerProcess foreign, String... wanted) {
     long deadlineNanos = System.nanoTime() + PeerProcess.PATIENCE.toNanos();
-    int asked = 0;
+    int asked = foreign.events(is("peers")).size(); // earlier answers are out of date
     while (true) {
       foreign.command("peers");
       asked++;

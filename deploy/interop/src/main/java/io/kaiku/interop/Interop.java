@@ -79,7 +79,7 @@ public final class Interop implements Callable<Integer> {
       cases.add(new Case(peer, we, "gossip-unsigned", () -> gossip.weDial(peer, "nosign")));
       cases.add(new Case(peer, we, "restart", () -> gossip.weDialAgain(peer)));
       cases.add(new Case(peer, we, "members", () -> gossip.withList(peer)));
-      cases.add(new Case(peer, we, "dht", () -> Lookups.both(peer)));
+      cases.add(new Case(peer, we, "dht", () -> Lookups.theyServe(peer)));
       var they = "they-dial";
       cases.add(new Case(peer, they, "ping", () -> probes.theyPing(peer)));
       cases.add(new Case(peer, they, "identify", () -> probes.theyIdentify(peer)));
@@ -88,6 +88,10 @@ public final class Interop implements Callable<Integer> {
       cases.add(new Case(peer, they, "gossip-signed", () -> gossip.theyDial(peer, "sign")));
       cases.add(new Case(peer, they, "gossip-unsigned", () -> gossip.theyDial(peer, "nosign")));
       cases.add(new Case(peer, they, "restart", () -> gossip.theyDialAgain(peer)));
+      cases.add(new Case(peer, they, "dht", () -> Lookups.weServe(peer)));
+      if (peer.equals("go")) {
+        cases.addAll(IpfsRecords.cases());
+      }
       cases.addAll(Versions.cases(peer, messages));
       cases.addAll(over("tls", PeerProcess.LOCAL, "tls", peer, messages));
       cases.addAll(over("ws", PeerProcess.LOCAL + "/ws", "noise", peer, messages));

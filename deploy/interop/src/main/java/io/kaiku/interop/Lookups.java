@@ -10,8 +10,9 @@ import java.util.function.Predicate;
 
 /** A DHT of our peers and foreign ones, in which each finds what the others have. */
 final class Lookups {
-  private static final String[] SERVER = {"--dht", "server"};
-  private static final String[] OUR_SERVER = {"--dht", "server", "--dht-open", "text"};
+  static final String[] SERVER = {"--dht", "server"};
+  static final String[] CLIENT = {"--dht", "client"};
+  static final String[] OUR_SERVER = {"--dht", "server", "--dht-open", "text"};
 
   /** Servers of each foreign language in the large network, and ours. */
   private static final int MANY = 9;
@@ -22,18 +23,62 @@ final class Lookups {
 
   private Lookups() {}
 
-  /** Two servers, one of each kind: what one stores, provides and knows the other one finds. */
-  static String both(String language) {
-    try (var them = PeerProcess.foreignListener(language, SERVER);
-        var us = PeerProcess.ourNode(join(List.of(OUR_SERVER), "--seed", them.address()));
-        var third =
-            PeerProcess.foreignListener(language, join(List.of(SERVER), "--seed", us.address()))) {
-      them.await("a connection", is("connected"));
-      third.await("a connection", is("connected"));
-      exchange(us, them);
-      find(us, them, third);
-      return "values, providers and peers, both ways";
+  /**
+   * A foreign peer is the only server that holds records, and each of our commands is a new client,
+   * so every result has passed through the foreign implementation.
+   */
+  static String theyServe(String language) {
+    try (var server = PeerProcess.foreignListener(language, SERVER)) {
+      patiently(() -> found(server, "took", "1", "put", "/text/ours", "from us"));
+      told(server, "dht-get /text/ours", "value", "from us");
+      patiently(() -> found(server, "value", "from us", "get", "/text/ours"));
+      try (var provider = command(server, "provide", "song", "--listen", PeerProcess.LOCAL)) {
+        provider.await("provided", is("provided"));
+        told(server, "dht-find-providers song", "providers", provider.peerId());
+        patiently(() -> found(server, "peerId", provider.peerId(), "find-providers", "song"));
+      }
+      try (var other = PeerProcess.foreignListener(language, joining(SERVER, List.of(server)))) {
+        other.await("a connection", is("identified"));
+        told(other, "dht-put /text/theirs from them", "ok", "true");
+        patiently(() -> found(server, "value", "from them", "get", "/text/theirs"));
+        patiently(
+            () -> found(server, "addresses", listenAddress(other), "find-peer", other.peerId()));
+      }
+      return "values, providers and peers from their server";
     }
+  }
+
+  /** Our node is the only server that holds records; two foreign clients meet only through it. */
+  static String weServe(String language) {
+    try (var server = PeerProcess.ourNode(OUR_SERVER);
+        var writer = PeerProcess.foreignListener(language, joining(CLIENT, List.of(server)));
+        var reader = PeerProcess.foreignListener(language, joining(CLIENT, List.of(server)))) {
+      writer.await("a connection", is("identified"));
+      reader.await("a connection", is("identified"));
+      // go and js report success even if no server was reached, so writes are repeated, too.
+      patiently(
+          () -> {
+            told(writer, "dht-put /text/theirs from them", "ok", "true");
+            told(reader, "dht-get /text/theirs", "value", "from them");
+            told(writer, "dht-provide song", "ok", "true");
+            told(reader, "dht-find-providers song", "providers", writer.peerId());
+          });
+      try (var other = PeerProcess.foreignListener(language, joining(SERVER, List.of(server)))) {
+        server.await("a connection", is("connected").and(about(other)));
+        told(reader, "dht-find-peer " + other.peerId(), "addresses", listenAddress(other));
+      }
+      return "values, providers and peers from our server";
+    }
+  }
+
+  private static Predicate<JsonNode> about(PeerProcess peer) {
+    String id = peer.peerId();
+    return event -> event.path("peerId").asText().equals(id);
+  }
+
+  /** Returns the address of a peer without its PeerId. */
+  private static String listenAddress(PeerProcess peer) {
+    return peer.address().substring(0, peer.address().indexOf("/p2p/"));
   }
 
   /** A few of ours among many foreign ones, thirty servers with three languages. */
@@ -55,6 +100,12 @@ final class Lookups {
         exchange(all.getLast(), them);
         find(all.getFirst(), them, all.get(1));
       }
+      // Without our servers, the values can only come from foreign ones.
+      all.getFirst().close();
+      all.subList(all.size() - OURS + 1, all.size()).forEach(PeerProcess::close);
+      for (var them : newest) {
+        patiently(() -> found(them, "value", "from us", "get", "/text/ours-" + them.peerId()));
+      }
       return all.size() + " servers";
     } finally {
       all.forEach(PeerProcess::close);
@@ -62,7 +113,7 @@ final class Lookups {
   }
 
   /** Each knows one other at first, somewhere in the middle of those that are there. */
-  private static String[] joining(String[] options, List<PeerProcess> others) {
+  static String[] joining(String[] options, List<PeerProcess> others) {
     return join(List.of(options), "--seed", others.get(others.size() / 2).address());
   }
 
@@ -88,7 +139,7 @@ final class Lookups {
   }
 
   /** Peers say that they have told others before these have heard it. */
-  private static void patiently(Runnable attempt) {
+  static void patiently(Runnable attempt) {
     for (int left = ATTEMPTS; ; left--) {
       try {
         attempt.run();
@@ -101,29 +152,30 @@ final class Lookups {
     }
   }
 
-  private static void found(PeerProcess us, String field, String text, String... what) {
-    var answer = ask(us, what);
+  /** Runs a {@code kaiku dht} command, and fails unless a field of its result contains the text. */
+  static void found(PeerProcess seed, String field, String text, String... what) {
+    var answer = ask(seed, what);
     if (!answer.path(field).toString().contains(text)) {
-      throw us.failed("finds " + answer + " by " + String.join(" ", what));
+      throw new InteropException("kaiku dht " + String.join(" ", what) + " prints " + answer);
     }
   }
 
-  /** The first thing that one of our commands says, as a client of our node. */
-  private static JsonNode ask(PeerProcess us, String... what) {
-    try (var command = command(us, what)) {
+  /** The first thing that one of our commands says, as a client of the seed. */
+  private static JsonNode ask(PeerProcess seed, String... what) {
+    try (var command = command(seed, what)) {
       var answer = command.await("an answer", is("ready").negate());
       command.awaitSuccess();
       return answer;
     }
   }
 
-  private static PeerProcess command(PeerProcess us, String... what) {
+  static PeerProcess command(PeerProcess seed, String... what) {
     return PeerProcess.ours(
-        join(List.of("dht"), join(List.of(what), "--seed", us.address(), "--json")));
+        join(List.of("dht"), join(List.of(what), "--seed", seed.address(), "--json")));
   }
 
-  /** Gives a command to a foreign peer until its answer has something. */
-  private static void told(PeerProcess them, String line, String field, String text) {
+  /** Gives a command to a foreign peer until its answer has something, and returns that answer. */
+  static JsonNode told(PeerProcess them, String line, String field, String text) {
     var op = line.substring(0, line.indexOf(' '));
     Predicate<JsonNode> isAnswer = event -> event.path("op").asText().equals(op);
     patiently(
@@ -135,5 +187,6 @@ final class Lookups {
             throw them.failed("answers " + line + " with " + answer);
           }
         });
+    return them.events(isAnswer).getLast();
   }
 }

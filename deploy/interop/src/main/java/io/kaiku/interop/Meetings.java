@@ -40,11 +40,13 @@ final class Meetings {
     try (var point = PeerProcess.foreignListener(language, "--rendezvous", "server");
         var one = PeerProcess.ourNode("--rendezvous", point.address())) {
       point.await("a registration", is("listed").and(of(one)));
+      Predicate<JsonNode> leaver;
       try (var other = PeerProcess.ourNode("--rendezvous", point.address())) {
         one.await("a connection", is("connected").and(of(other)));
         point.await("a registration", is("listed").and(of(other)));
+        leaver = of(other);
       }
-      point.await("a goodbye", is("unlisted"));
+      point.await("a goodbye", is("unlisted").and(leaver));
       return "two of ours";
     }
   }

@@ -108,8 +108,9 @@ public final class PeerProcess implements AutoCloseable {
     var name = program + " " + String.join(" ", arguments);
     try {
       var peer = new PeerProcess(name, new ProcessBuilder(join(command, arguments)).start());
-      Thread.ofVirtual().start(peer::readEvents);
-      Thread.ofVirtual().start(peer::readLog);
+      // Platform threads: a blocked pipe read holds its carrier and can starve all virtual threads.
+      Thread.ofPlatform().daemon().start(peer::readEvents);
+      Thread.ofPlatform().daemon().start(peer::readLog);
       return peer;
     } catch (IOException e) {
       throw new UncheckedIOException("cannot start " + name, e);

@@ -33,7 +33,7 @@ final class Relays {
     ping(address);
     try (var dialer = PeerProcess.foreign(language, "dial", address, "echo", "--bytes", BYTES)) {
       var result = dialer.await("result", is("result"));
-      if (!result.path("ok").asBoolean()) {
+      if (!result.path("ok").asBoolean() || !result.path("bytes").asText().equals(BYTES)) {
         throw dialer.failed("says " + result);
       }
       return BYTES + " B there and back in " + result.path("millis") + " ms";

@@ -5,6 +5,7 @@ import static io.kaiku.interop.PeerProcess.is;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Parts;
@@ -101,6 +102,12 @@ final class Versions {
                 .isEmpty(),
             "they find fault with us");
       }
+      for (Peer ours : List.of(one, other)) {
+        var scored = ours.router().scores().keySet().stream().map(Object::toString).toList();
+        require(
+            scored.containsAll(List.of(first.peerId(), second.peerId())),
+            "we have no score for one of their peers");
+      }
       require(
           Stream.of(one, other)
               .flatMap(peer -> peer.router().scores().values().stream())
@@ -128,9 +135,17 @@ final class Versions {
       try (Peer us = ours("", seed.address())) {
         var unused = us.topic(TOPIC).join();
         Gossip.awaitMesh(named, us.id().toString());
+        require(hasDialed(us, named), "the named peer has dialed us; we have not used their PRUNE");
       }
     }
     return "we are in a mesh with the peer that their PRUNE has named";
+  }
+
+  private static boolean hasDialed(Peer us, PeerProcess them) {
+    return us.peers().toCompletableFuture().join().stream()
+        .filter(peer -> peer.id().toString().equals(them.peerId()))
+        .flatMap(peer -> peer.connections().stream())
+        .anyMatch(RemotePeer.Link::outbound);
   }
 
   private static String weIntroduce(String language) {
