@@ -23,7 +23,7 @@ import java.util.concurrent.TimeoutException;
  */
 public final class LivePeer implements AutoCloseable {
   /** Listens on all interfaces, at a free port. */
-  public static final String ANYWHERE = "/ip4/0.0.0.0/tcp/0";
+  public static final List<String> ANYWHERE = List.of("/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0");
 
   /** Listens for this machine only, at a free port. */
   public static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
