@@ -6,6 +6,7 @@ import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
 import java.net.InetAddress;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -208,6 +209,20 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     both.addAll(components);
     both.addAll(inner.components);
     return new Multiaddr(List.copyOf(both), bytes.concat(inner.bytes));
+  }
+
+  /**
+   * Returns the part before the last occurrence of {@code inner}, or this address if there is none.
+   *
+   * @deprecated Use {@link #decapsulate(Protocol)}.
+   */
+  @Deprecated
+  public Multiaddr decapsulate(Multiaddr inner) {
+    int at =
+        inner.components.isEmpty()
+            ? -1
+            : Collections.lastIndexOfSubList(components, inner.components);
+    return at < 0 ? this : of(components.subList(0, at));
   }
 
   /** The address up to the last component of the protocol; the whole address if there is none. */
