@@ -254,6 +254,11 @@ abstract class Contest implements Callable<Integer> {
 
   private Fields document(List<Side> sides, Cores cores) {
     Fields all = Fields.document().put("bench", spec.name());
+    // Released scripts read Kaiku's own medians at the top level.
+    Side ours = sides.getFirst();
+    for (Figure figure : figures().stream().filter(ours::has).toList()) {
+      all.put(figure.name(), Samples.rounded(ours.samples(figure).median()));
+    }
     Map<String, Double> ratios = ratios(sides, false);
     if (!ratios.isEmpty()) {
       all.put("ratioToBest", Collections.min(ratios.values())).put("ratios", ratios);
