@@ -23,6 +23,7 @@
   <modules>
     <module>app</module>
     <module>dist</module>
+    <module>compat</module>
     <module>examples</module>
     <module>interop</module>
     <module>natlab</module>

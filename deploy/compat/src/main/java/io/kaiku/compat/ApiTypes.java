@@ -1,0 +1,142 @@
+package io.kaiku.compat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.tree.ClassNode;
+
+/**
+ * Computes the Java API of a build: the types that are reachable from the entry points, or from the
+ * types that the guides use, through supertypes, nested types and the signatures of public and
+ * protected members.
+ */
+final class ApiTypes {
+  /** Peer and EventBus, and the types that users need although no signature mentions them. */
+  private static final List<String> ENTRY_POINTS =
+      List.of(
+          "io/kaiku/streams/Peer",
+          "io/kaiku/streams/bus/EventBus",
+          "io/kaiku/streams/KaikuException",
+          "io/kaiku/streams/Keys",
+          "io/kaiku/streams/codec/CodecException",
+          "io/kaiku/kernel/net/SubstreamResetException");
+
+  /**
+   * No API returns a PubSub, so users cannot call a member that takes one. Such members are public
+   * only because Peer calls them from another package.
+   */
+  private static final Pattern WIRING = Pattern.compile("\\(.*/PubSub;.*\\).*");
+
+  /** The code in the guides is copied from packages with these names, and tests compare the two. */
+  private static final Pattern GUIDE_SOURCE =
+      Pattern.compile(".*/(src/main/java/io/kaiku/examples|src/test/java/.*/guide)/\\w+\\.java");
+
+  private static final Pattern GUIDE_LINK = Pattern.compile("]\\([\\w./]*/guide/\\w+\\.java\\)");
+  private static final Pattern IMPORT =
+      Pattern.compile("(?m)^import (?:static )?(io\\.kaiku(?:\\.[a-z]\\w*)*\\.[A-Z]\\w*)");
+  private static final Pattern TYPE_IN_PROSE = Pattern.compile("(?:`|-> )([A-Z]\\w+)[.`]");
+  private static final Pattern TYPE_IN_SIGNATURE = Pattern.compile("L(io/kaiku/[\\w/$]+)");
+  private static final Pattern TEST_SUPPORT = Pattern.compile(".*/(testing|guide)/.*");
+
+  private ApiTypes() {}
+
+  /** Returns the API types by internal name, without their inaccessible members. */
+  static SortedMap<String, ClassNode> of(Build build) throws IOException {
+    Map<String, byte[]> classes = build.classFiles();
+    SortedMap<String, ClassNode> api = new TreeMap<>();
+    Deque<String> pending = new ArrayDeque<>(ENTRY_POINTS);
+    pending.addAll(usedByGuides(build.source(), classes));
+    while (!pending.isEmpty()) {
+      String name = pending.remove();
+      byte[] file = classes.get(name);
+      if (file != null && !api.containsKey(name)) {
+        ClassNode type = read(file);
+        api.put(name, type);
+        pending.addAll(reachableFrom(type));
+      }
+    }
+    return api;
+  }
+
+  /** Parses a class file, and drops the members that users cannot access. */
+  static ClassNode read(byte[] classFile) {
+    ClassNode type = new ClassNode();
+    new ClassReader(classFile).accept(type, ClassReader.SKIP_CODE | ClassReader.SKIP_DEBUG);
+    type.fields.removeIf(field -> !isAccessible(field.access));
+    type.methods.removeIf(
+        method -> !isAccessible(method.access) || WIRING.matcher(method.desc).matches());
+    return type;
+  }
+
+  private static boolean isAccessible(int access) {
+    return (access & (Opcodes.ACC_PUBLIC | Opcodes.ACC_PROTECTED)) != 0;
+  }
+
+  private static List<String> reachableFrom(ClassNode type) {
+    List<String> names = new ArrayList<>(type.interfaces);
+    names.add(type.superName);
+    addTypes(type.signature, names);
+    names.addAll(ApiText.orEmpty(type.permittedSubclasses));
+    for (var nested : type.innerClasses) {
+      if (type.name.equals(nested.outerName) && isAccessible(nested.access)) {
+        names.add(nested.name);
+      }
+    }
+    for (var field : type.fields) {
+      addTypes(field.desc, names);
+      addTypes(field.signature, names);
+    }
+    for (var method : type.methods) {
+      addTypes(method.desc, names);
+      addTypes(method.signature, names);
+      names.addAll(method.exceptions);
+    }
+    return names;
+  }
+
+  private static void addTypes(@Nullable String signature, List<String> names) {
+    if (signature != null) {
+      TYPE_IN_SIGNATURE.matcher(signature).results().forEach(type -> names.add(type.group(1)));
+    }
+  }
+
+  /** Returns what the guides' code imports, and what the pages that link to that code name. */
+  private static List<String> usedByGuides(Path source, Map<String, byte[]> classes)
+      throws IOException {
+    List<String> names = new ArrayList<>();
+    for (Path file : SourceTree.files(source)) {
+      String path = file.toUri().getPath();
+      if (GUIDE_SOURCE.matcher(path).matches()) {
+        IMPORT
+            .matcher(Files.readString(file))
+            .results()
+            .forEach(type -> names.add(type.group(1).replace('.', '/')));
+      } else if (path.endsWith(".md") && GUIDE_LINK.matcher(Files.readString(file)).find()) {
+        TYPE_IN_PROSE
+            .matcher(Files.readString(file))
+            .results()
+            .forEach(type -> names.addAll(publicTypesNamed(type.group(1), classes)));
+      }
+    }
+    names.removeIf(TEST_SUPPORT.asMatchPredicate());
+    return names;
+  }
+
+  private static List<String> publicTypesNamed(String simpleName, Map<String, byte[]> classes) {
+    return classes.keySet().stream()
+        .filter(name -> name.endsWith("/" + simpleName))
+        .filter(name -> isAccessible(new ClassReader(classes.get(name)).getAccess()))
+        .toList();
+  }
+}

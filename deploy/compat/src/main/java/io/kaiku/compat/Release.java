@@ -1,0 +1,71 @@
+package io.kaiku.compat;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * A line of {@code releases.txt}, and the files that are committed for it.
+ *
+ * @param home the directory {@code deploy/compat}
+ */
+record Release(Path home, String commit) {
+
+  /** Returns all releases, the newest first. */
+  static List<Release> all(Path home) throws IOException {
+    return entries(home.resolve("releases.txt")).reversed().stream()
+        .map(commit -> new Release(home, commit))
+        .toList();
+  }
+
+  Path directory() {
+    return home.resolve("releases").resolve(commit);
+  }
+
+  /** Returns the directory of the key files and other files that the release's code wrote. */
+  Path files() {
+    return directory().resolve("files");
+  }
+
+  Path snapshotFile(Surface surface) {
+    return directory().resolve(surface.name() + ".txt");
+  }
+
+  List<String> snapshot(Surface surface) throws IOException {
+    Path file = snapshotFile(surface);
+    if (!Files.exists(file)) {
+      throw new IOException(file + " is missing; run deploy/compat/run --record " + commit);
+    }
+    return Files.readAllLines(file);
+  }
+
+  /** Returns the incompatible changes that are accepted, as the report prints them. */
+  List<String> accepted() throws IOException {
+    Path file = directory().resolve("accepted.txt");
+    return Files.exists(file) ? entries(file) : List.of();
+  }
+
+  /** Builds the release from the git history, unless it is cached. */
+  Build build() throws IOException, InterruptedException {
+    Process script =
+        new ProcessBuilder(home.resolve("build-release").toString(), commit)
+            .redirectError(ProcessBuilder.Redirect.INHERIT)
+            .start();
+    String directory = new String(script.getInputStream().readAllBytes(), UTF_8).strip();
+    if (script.waitFor() != 0) {
+      throw new IOException("release " + commit + " could not be built");
+    }
+    return Build.in(Path.of(directory));
+  }
+
+  /** Returns the lines of a file that are neither blank nor comments. */
+  private static List<String> entries(Path file) throws IOException {
+    return Files.readAllLines(file).stream()
+        .map(String::strip)
+        .filter(line -> !line.isEmpty() && !line.startsWith("#"))
+        .toList();
+  }
+}

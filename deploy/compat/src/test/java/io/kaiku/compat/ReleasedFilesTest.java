@@ -1,0 +1,109 @@
+package io.kaiku.compat;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.compat.probe.StoredFiles;
+import io.kaiku.kernel.id.KeyType;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Keys;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
+import io.kaiku.streams.RemotePeer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** The working tree opens the files that each release's own code has written. */
+class ReleasedFilesTest {
+  @TempDir Path files;
+
+  static List<Release> releases() throws IOException {
+    return WorkingTree.releases();
+  }
+
+  static Stream<Release> releasesWithADataDirectory() throws IOException {
+    return releases().stream().filter(release -> Files.exists(release.files().resolve("data")));
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  void keyFilesKeepTheirPeerIds(Release release) throws IOException {
+    Map<String, String> ids = copyFiles(release);
+    assertThat(ids).hasSizeGreaterThanOrEqualTo(2 * KeyType.values().length);
+
+    ids.forEach(
+        (name, id) -> {
+          Path file = files.resolve(name);
+          Keys keys =
+              name.endsWith(".encrypted")
+                  ? Keys.encrypted(file, StoredFiles.PASSWORD.toCharArray())
+                  : Keys.plain(file);
+          assertThat(keys.load().peerId()).as(name).hasToString(id);
+        });
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  void aPeerStartsWithEverySettingOfTheRelease(Release release) throws IOException {
+    String settings = String.join("\n", release.snapshot(new SettingsSurface()));
+
+    try (Peer peer = Peer.builder().config(settings).listen("/memory/0").startBlocking()) {
+      assertThat(peer.addresses()).isNotEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("releasesWithADataDirectory")
+  void aPeerRejoinsItsPrivateNetworkWithoutASeed(Release release) throws IOException {
+    Map<String, String> ids = copyFiles(release);
+
+    try (Peer peer = member().dataFolder(files.resolve("data")).dht(true).startBlocking()) {
+      assertThat(peer.id()).hasToString(ids.get("data/key"));
+      try (Peer other =
+              member()
+                  .keyFile(files.resolve("ed25519.key"))
+                  .listen(StoredFiles.REMEMBERED_ADDRESS)
+                  .startBlocking();
+          Peer stranger = member().keyFile(files.resolve("ecdsa.key")).startBlocking()) {
+        assertThat(peer.peers().toCompletableFuture().join())
+            .extracting(RemotePeer::id)
+            .containsExactly(other.id());
+        assertThat(peer.connect(other.id()).toCompletableFuture().join()).isEqualTo(other.id());
+        var refused = stranger.connect(peer.addresses().getFirst()).toCompletableFuture();
+        assertThatThrownBy(refused::join).hasCauseInstanceOf(KaikuException.Unreachable.class);
+      }
+    }
+    assertThat(files.resolve("data")).isDirectoryNotContaining("glob:**.broken*");
+  }
+
+  private PeerBuilder member() {
+    return Peer.builder()
+        .networkKeyFile(files.resolve("network.key"))
+        .membersFile(files.resolve("members"))
+        .listen("/memory/0");
+  }
+
+  /** Copies the files with the permissions that git does not store, and returns the PeerIds. */
+  private Map<String, String> copyFiles(Release release) throws IOException {
+    for (Path file : SourceTree.files(release.files())) {
+      Path copy = files.resolve(release.files().relativize(file));
+      Files.createDirectories(copy.getParent());
+      Files.copy(file, copy);
+      Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rw-------"));
+    }
+    Map<String, String> ids = new HashMap<>();
+    for (String line : Files.readAllLines(files.resolve("peer-ids.txt"))) {
+      ids.put(line.split(" ")[0], line.split(" ")[1]);
+    }
+    return ids;
+  }
+}
