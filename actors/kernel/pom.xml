@@ -15,7 +15,6 @@
 
   <properties>
     <module.name>io.kaiku.kernel</module.name>
-    <maven.javadoc.skip>false</maven.javadoc.skip>
   </properties>
 
   <dependencies>

@@ -87,7 +87,9 @@ public abstract sealed class KaikuException extends RuntimeException {
           messageOf(cause),
           cause instanceof TransportException.Unsupported
               ? TransportException.Unsupported.REMEDY
-              : cause instanceof TransportException.ListenFailed failed ? failed.remedy() : "choose an address of this host and a port that is free, or port 0 for any",
+              : cause instanceof TransportException.ListenFailed failed
+                  ? failed.remedy()
+                  : "choose an address of this host and a port that is free, or port 0 for any",
           cause);
     }
   }

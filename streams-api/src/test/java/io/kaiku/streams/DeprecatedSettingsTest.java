@@ -16,7 +16,8 @@ class DeprecatedSettingsTest {
   void aRenamedSettingSetsItsSuccessor() {
     Config settings = translate("kaiku.streams.publish.max-wait = 3s");
 
-    assertThat(settings.getDuration("kaiku.streams.publish.max-block")).isEqualTo(Duration.ofSeconds(3));
+    assertThat(settings.getDuration("kaiku.streams.publish.max-block"))
+        .isEqualTo(Duration.ofSeconds(3));
     assertThat(warnings)
         .containsExactly(
             "kaiku.streams.publish.max-wait is deprecated and is applied as"
@@ -54,7 +55,8 @@ class DeprecatedSettingsTest {
 
     assertThat(prefix.getInt("connections")).isEqualTo(5);
     assertThat(prefix.getDouble("per-second")).isEqualTo(0.5);
-    assertThat(prefix.getStringList("free")).containsExactly("127.0.0.0/8", "::1/128", "10.0.0.0/8");
+    assertThat(prefix.getStringList("free"))
+        .containsExactly("127.0.0.0/8", "::1/128", "10.0.0.0/8");
   }
 
   @Test

@@ -1,4 +1,9 @@
-/** A deterministic world for protocol cores: virtual time, links, loss, seeds. Pure. */
+/**
+ * A deterministic world for protocol cores: virtual time, links, loss, seeds. Pure.
+ *
+ * <p><b>Partly API:</b> {@code Latency}, {@code Loss}, {@code SimNetwork}, {@code SimPeer}, {@code
+ * Topology}. All other types are internal.
+ */
 @NullMarked
 package io.kaiku.simkit;
 

@@ -1,4 +1,8 @@
-/** Peerstore, dial ranking, connection table, limits and gater. Pure. */
+/**
+ * Peerstore, dial ranking, connection table, limits and gater. Pure.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.swarm;
 

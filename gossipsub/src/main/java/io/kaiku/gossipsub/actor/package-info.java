@@ -1,4 +1,8 @@
-/** gossipsub. */
+/**
+ * gossipsub.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.gossipsub.actor;
 

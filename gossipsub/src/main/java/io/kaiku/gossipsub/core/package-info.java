@@ -1,4 +1,8 @@
-/** gossipsub. */
+/**
+ * gossipsub.
+ *
+ * <p><b>Partly API:</b> {@code Score}. All other types are internal.
+ */
 @NullMarked
 package io.kaiku.gossipsub.core;
 

@@ -1,4 +1,8 @@
-/** identify, identify/push and ping. */
+/**
+ * identify, identify/push and ping.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.identify.actor;
 

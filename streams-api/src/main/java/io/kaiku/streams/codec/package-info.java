@@ -1,4 +1,8 @@
-/** How typed events become bytes and back. */
+/**
+ * How typed events become bytes and back.
+ *
+ * <p><b>API.</b> Later releases keep these types compatible.
+ */
 @NullMarked
 package io.kaiku.streams.codec;
 

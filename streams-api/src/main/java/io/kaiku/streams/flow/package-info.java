@@ -1,4 +1,8 @@
-/** Pekko stages over {@link java.util.concurrent.Flow}, without a mailbox for each element. */
+/**
+ * Pekko stages over {@link java.util.concurrent.Flow}, without a mailbox for each element.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.streams.flow;
 

@@ -1,4 +1,8 @@
-/** The whole overlay, as its members tell one another of themselves. */
+/**
+ * The whole overlay, as its members tell one another of themselves.
+ *
+ * <p><b>API.</b> Later releases keep these types compatible.
+ */
 @NullMarked
 package io.kaiku.streams.overlay;
 

@@ -1,4 +1,8 @@
-/** Multiaddresses (multiformats: multiaddr). */
+/**
+ * Multiaddresses (multiformats: multiaddr).
+ *
+ * <p><b>API.</b> Later releases keep these types compatible.
+ */
 @NullMarked
 package io.kaiku.kernel.addr;
 

@@ -1,4 +1,8 @@
-/** What a peer expects of the network, learnt from its own tries, as probabilities. */
+/**
+ * What a peer expects of the network, learnt from its own tries, as probabilities.
+ *
+ * <p><b>API.</b> Later releases keep these types compatible.
+ */
 @NullMarked
 package io.kaiku.kernel.belief;
 

@@ -1,4 +1,8 @@
-/** The arithmetic and the encodings beneath keys and ciphers. */
+/**
+ * The arithmetic and the encodings beneath keys and ciphers.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.kernel.crypto;
 

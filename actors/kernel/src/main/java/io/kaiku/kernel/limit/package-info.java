@@ -1,4 +1,8 @@
-/** Rates, with time as an argument. */
+/**
+ * Rates, with time as an argument.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.kernel.limit;
 

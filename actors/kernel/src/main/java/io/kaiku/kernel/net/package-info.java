@@ -15,6 +15,11 @@
  * <p>Errors. A stage fails with a {@link io.kaiku.kernel.net.TransportException}, a subscriber's
  * {@code onError} receives a {@link io.kaiku.kernel.net.SubstreamResetException}; both carry the
  * libp2p error code.
+ *
+ * <p><b>Partly API:</b> {@code Circuits}, {@code Connection}, {@code Datagrams}, {@code Dial},
+ * {@code End}, {@code Inbound}, {@code Listener}, {@code NameResolver}, {@code PendingDial}, {@code
+ * Role}, {@code StunPorts}, {@code Substream}, {@code SubstreamHandler}, {@code
+ * SubstreamResetException}, {@code Transport}. All other types are internal.
  */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.kernel.net;

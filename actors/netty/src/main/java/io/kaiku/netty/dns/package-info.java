@@ -1,3 +1,7 @@
-/** Names in addresses, looked up by DNS. */
+/**
+ * Names in addresses, looked up by DNS.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.netty.dns;

@@ -1,4 +1,8 @@
-/** Finds out what this peer looks like from outside. */
+/**
+ * Finds out what this peer looks like from outside.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.traversal.address;
 

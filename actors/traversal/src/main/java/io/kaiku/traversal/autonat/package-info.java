@@ -1,4 +1,8 @@
-/** Having others find out where they reach us, and doing the same for them. */
+/**
+ * Having others find out where they reach us, and doing the same for them.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.traversal.autonat;
 

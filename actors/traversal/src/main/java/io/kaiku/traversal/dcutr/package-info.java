@@ -1,4 +1,8 @@
-/** The actors of hole punching. */
+/**
+ * The actors of hole punching.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.traversal.dcutr;
 

@@ -1,4 +1,8 @@
-/** multistream-select 1.0.0, which agrees on a protocol (libp2p specs: connections). */
+/**
+ * multistream-select 1.0.0, which agrees on a protocol (libp2p specs: connections).
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.wire.multistream;
 

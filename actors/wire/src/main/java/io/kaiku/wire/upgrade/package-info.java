@@ -1,4 +1,8 @@
-/** From a raw connection to a secured, multiplexed one (libp2p specs: connections, "Upgrading"). */
+/**
+ * From a raw connection to a secured, multiplexed one (libp2p specs: connections, "Upgrading").
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.wire.upgrade;
 

@@ -5,6 +5,8 @@
  * in, frames and {@link io.kaiku.wire.yamux.YamuxEvent}s come out, and time is an argument. It
  * implements the libp2p specification "yamux", with the error codes that its pull request 622 adds
  * to resets.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
  */
 @NullMarked
 package io.kaiku.wire.yamux;

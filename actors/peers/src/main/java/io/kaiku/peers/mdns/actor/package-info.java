@@ -1,4 +1,8 @@
-/** Finding peers on the local network. */
+/**
+ * Finding peers on the local network.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.peers.mdns.actor;
 

@@ -1,4 +1,8 @@
-/** Finding peers on the local network (libp2p specs: discovery/mdns.md). */
+/**
+ * Finding peers on the local network (libp2p specs: discovery/mdns.md).
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.peers.mdns.core;
 
