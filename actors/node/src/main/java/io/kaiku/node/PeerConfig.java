@@ -109,9 +109,15 @@ public record PeerConfig(
             node.getDuration("shutdown.deadline")));
   }
 
-  /** The folder that the settings below {@code kaiku.node} name, if they do. */
+  /**
+   * Returns the configured data directory. Its format version is checked here, before a key can be
+   * created in it.
+   */
   private static Optional<Path> dataFolder(Config node) {
-    return Optional.of(node.getString("data-folder")).filter(name -> !name.isEmpty()).map(Path::of);
+    return Optional.of(node.getString("data-folder"))
+        .filter(name -> !name.isEmpty())
+        .map(Path::of)
+        .map(DataFormat::check);
   }
 
   /** The same, listening elsewhere. */
