@@ -59,6 +59,9 @@ final class DataFolder implements Notes.Book {
       opened = openStore();
     }
     store = opened;
+    if (opened.isReadOnly()) {
+      LOG.warn("{} is read-only for this user, so changes are lost at the next restart", file);
+    }
     writes.set(true);
   }
 
@@ -86,9 +89,9 @@ final class DataFolder implements Notes.Book {
   /** Opens the file and reads every page of every map. */
   private MVStore openStore() {
     var fileStore = new SingleFileStore(new HashMap<>(Map.of("cacheSize", CACHE_MIB)));
+    fileStore.open(file.toString(), false, null);
     MVStore opened = null;
     try {
-      fileStore.open(file.toString(), false, null);
       opened =
           new MVStore.Builder()
               .adoptFileStore(fileStore)
@@ -103,10 +106,14 @@ final class DataFolder implements Notes.Book {
       }
       return opened;
     } catch (RuntimeException | AssertionError | OutOfMemoryError e) {
-      if (opened == null) {
-        fileStore.close(); // a failed constructor does not always release the file lock
-      } else {
-        opened.closeImmediately();
+      try {
+        if (opened == null) {
+          fileStore.close(); // a failed constructor does not always release the file lock
+        } else {
+          opened.closeImmediately();
+        }
+      } catch (MVStoreException alreadyClosed) {
+        e.addSuppressed(alreadyClosed);
       }
       // A damaged length field makes MVStore allocate an array of any size.
       throw e instanceof MVStoreException known

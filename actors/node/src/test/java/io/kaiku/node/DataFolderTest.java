@@ -9,6 +9,7 @@ import io.kaiku.node.protocol.Notes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -109,7 +110,9 @@ class DataFolderTest {
   void anInaccessibleFileIsNotCorrupt() throws IOException {
     Files.createDirectory(directory.resolve("known.db"));
 
-    assertThatThrownBy(() -> DataFolder.open(directory)).isInstanceOf(FileUnusable.class);
+    assertThatThrownBy(() -> DataFolder.open(directory))
+        .isInstanceOf(FileUnusable.class)
+        .hasRootCauseInstanceOf(FileSystemException.class);
 
     assertThat(names(directory)).containsExactly("known.db");
   }

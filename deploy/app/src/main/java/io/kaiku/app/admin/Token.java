@@ -84,7 +84,13 @@ record Token(@Nullable Path file, String option) {
     if (isLongWord(first) && (entry == null || !isLongWord(entry))) {
       return first.text();
     }
-    return entry == null ? "" : entry.text();
+    if (entry == null) {
+      return "";
+    }
+    if (entry.text().chars().anyMatch(c -> c < ' ' && c != '\t')) { // HTTP cannot carry them
+      throw new MalformedException("line " + entry.number() + " contains control characters");
+    }
+    return entry.text();
   }
 
   private static boolean isLongWord(TextReader.Line line) {

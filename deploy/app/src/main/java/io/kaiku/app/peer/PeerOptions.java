@@ -3,7 +3,6 @@ package io.kaiku.app.peer;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Password;
-import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Files;
@@ -11,7 +10,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -177,10 +175,14 @@ public final class PeerOptions {
 
   /** A port on all interfaces: of TCP, and of QUIC unless a network key rules that out. */
   public String[] everywhere(int port) {
-    String tcp = "/ip4/0.0.0.0/tcp/" + port;
-    return networkKey != null && members == null
-        ? new String[] {tcp}
-        : new String[] {tcp, "/ip4/0.0.0.0/udp/" + port + "/quic-v1"};
+    var addresses = new ArrayList<String>();
+    for (var host : List.of("/ip4/0.0.0.0", "/ip6/::")) {
+      addresses.add(host + "/tcp/" + port);
+      if (networkKey == null || members != null) {
+        addresses.add(host + "/udp/" + port + "/quic-v1");
+      }
+    }
+    return addresses.toArray(String[]::new);
   }
 
   /**
@@ -192,13 +194,6 @@ public final class PeerOptions {
   public boolean createKeyIfMissing() {
     createsKey = key != null && !Files.exists(key);
     return createsKey;
-  }
-
-  /** Makes the key file if there is none yet, and returns who has it then. */
-  public Optional<Identity> makeKey() {
-    return key == null || Files.exists(key)
-        ? Optional.empty()
-        : Optional.of(password.keys(key).loadOrCreate());
   }
 
   /** What the options say of the peer, which is else as its settings say. */

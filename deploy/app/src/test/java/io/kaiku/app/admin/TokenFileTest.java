@@ -63,6 +63,13 @@ class TokenFileTest {
   }
 
   @Test
+  void aColouredCommentIsRejected() throws IOException {
+    var file = Files.writeString(directory.resolve("t"), "\033[32m# admin token\033[0m\n" + TOKEN);
+
+    assertThatThrownBy(new Token(file)::check).hasMessageContaining("line 1 contains control");
+  }
+
+  @Test
   void anErrorNamesTheCauseAndTheOption() {
     assertThatThrownBy(new Token(directory.resolve("missing"), "--other-file")::check)
         .hasMessageEndingWith("(no such file); correct --other-file");
