@@ -1,4 +1,8 @@
-/** Reads the text files and streams that users supply. */
+/**
+ * Reads the text files and streams that users supply.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.kernel.text;
 
