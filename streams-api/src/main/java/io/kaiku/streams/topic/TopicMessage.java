@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * A message of a topic.
  *
  * @param id what identifies it in the topic
- * @param author who signed it; empty where the topic carries no signatures
+ * @param author the publisher: verified in signed topics, unverified in hop-by-hop topics, and
+ *     empty in unsigned ones
  * @param from the peer that sent it to us first; our own PeerId for what we published
  * @param data the payload, as it was on the wire
  * @param receivedAtMs when it was let through, in milliseconds since 1970
