@@ -7,6 +7,7 @@ import io.kaiku.peers.actor.PeerDirectory;
 import io.kaiku.peers.actor.PeersModule;
 import io.kaiku.peers.core.PeerCard;
 import io.kaiku.peers.core.PeerExchange;
+import io.kaiku.streams.flow.Failures;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -64,7 +65,8 @@ final class Labels {
       return CompletableFuture.completedFuture(known(others));
     }
     CompletableFuture<SortedSet<String>> answer = new CompletableFuture<>();
-    Runnable end = () -> answer.complete(known(others));
+    // Runs in the peers actor or on the timer; what depends on the answer is user code.
+    Runnable end = () -> Failures.aside(() -> answer.complete(known(others)));
     waiting.add(end);
     Runnable check =
         () -> {

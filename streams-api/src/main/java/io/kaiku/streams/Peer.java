@@ -60,7 +60,9 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
+import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.dispatch.MonitorableThreadFactory;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.SystemMaterializer;
@@ -701,18 +703,27 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
-   * {@link #stop}, and waits for it; but not on a thread of the peer's own streams, which ends with
-   * it.
+   * {@link #stop}, and waits for it; but not on a thread of the peer's own streams or ActorSystem,
+   * which end with it.
    */
   @Override
   public void close() {
     CompletionStage<Done> stopped = stop();
-    Thread thread = Thread.currentThread();
-    if (thread.isVirtual()
-        ? !thread.getName().equals(StreamThreads.NAME)
-        : !thread.getName().startsWith("kaiku-")) {
+    if (!endsWithPeer(Thread.currentThread())) {
       var unused = Blocking.join(stopped);
     }
+  }
+
+  /** Returns whether stopping waits for this thread, which therefore cannot wait for the stop. */
+  private boolean endsWithPeer(Thread thread) {
+    if (thread.isVirtual()) {
+      return thread.getName().equals(StreamThreads.NAME);
+    }
+    // An ActorSystem installs its own exception handler on every thread that it creates.
+    return ground.ownsSystem()
+        && system().classicSystem() instanceof ExtendedActorSystem classic
+        && classic.threadFactory() instanceof MonitorableThreadFactory threads
+        && threads.exceptionHandler().equals(thread.getUncaughtExceptionHandler());
   }
 
   private CompletionStage<PeerId> connected(CompletionStage<Connection> dialed, String whom) {

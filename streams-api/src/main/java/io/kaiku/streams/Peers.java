@@ -109,9 +109,10 @@ final class Peers {
     private void tell(PeerChange change) {
       try {
         listener.accept(change);
-      } catch (RuntimeException e) {
+      } catch (RuntimeException | Error e) {
         LOG.warn("a listener of peers threw", e);
       }
+      serial.afterCallback();
     }
   }
 }

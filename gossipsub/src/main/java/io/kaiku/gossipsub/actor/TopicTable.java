@@ -391,11 +391,11 @@ final class TopicTable {
       }
     }
 
+    /** Each state gets a new thread, so that no thread state passes from one call to the next. */
     private void drain() {
       try {
-        for (TopicState next = latest.getAndSet(null);
-            next != null;
-            next = latest.getAndSet(null)) {
+        TopicState next = latest.getAndSet(null);
+        if (next != null) {
           observe(next);
         }
       } finally {

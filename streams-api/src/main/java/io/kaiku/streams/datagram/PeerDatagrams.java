@@ -8,6 +8,7 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.Rarely;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.flow.ByteStrings;
+import io.kaiku.streams.flow.Failures;
 import io.kaiku.streams.flow.PublisherSource;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -173,7 +174,7 @@ public final class PeerDatagrams implements AutoCloseable {
 
   /** Completes when the way has ended, whoever has closed it. */
   public CompletionStage<Done> closed() {
-    return over.copy();
+    return Failures.translated(over, cause -> new KaikuException.Stopped("a datagram flow"));
   }
 
   /** Ends it for both sides, after what was sent. Idempotent. */

@@ -88,6 +88,7 @@ public final class Aside<T> implements Flow.Publisher<T> {
       if (element != null) {
         demand.getAndUpdate(left -> left == Long.MAX_VALUE || left == VIOLATED ? left : left - 1);
         target.onNext(element);
+        serial.afterCallback();
         return true;
       }
       if (end != null && arrivals.isEmpty()) {

@@ -28,9 +28,7 @@ public final class Failures {
                     if (failure == null) {
                       translated.complete(value);
                     } else {
-                      Throwable cause = cause(failure);
-                      translated.completeExceptionally(
-                          cause instanceof KaikuException ours ? ours : translate.apply(cause));
+                      translated.completeExceptionally(translate(failure, translate));
                     }
                   };
               if (caller.equals(Thread.currentThread()) && !returned[0]) {
@@ -43,13 +41,28 @@ public final class Failures {
     return translated;
   }
 
-  /** Runs something of users on a virtual thread, on this one if it is one. */
+  /**
+   * Like {@link #translated}, but without a change of thread: for a stage that already completes on
+   * a virtual thread of its own.
+   */
+  public static <T> CompletionStage<T> mapped(
+      CompletionStage<T> stage, Function<Throwable, KaikuException> translate) {
+    return stage.exceptionallyCompose(
+        failure -> CompletableFuture.failedStage(translate(failure, translate)));
+  }
+
+  private static KaikuException translate(
+      Throwable failure, Function<Throwable, KaikuException> translate) {
+    Throwable cause = cause(failure);
+    return cause instanceof KaikuException ours ? ours : translate.apply(cause);
+  }
+
+  /**
+   * Runs user code on a new virtual thread. The current thread will not do even if it is virtual:
+   * it may run an actor, or have further callbacks to complete.
+   */
   public static void aside(Runnable task) {
-    if (Thread.currentThread().isVirtual()) {
-      task.run();
-    } else {
-      var unused = Thread.ofVirtual().name("kaiku-callback").start(task);
-    }
+    var unused = Thread.ofVirtual().name("kaiku-callback").start(task);
   }
 
   /** What a stage failed with. */

@@ -123,6 +123,7 @@ public final class Parts implements AutoCloseable {
       } catch (RuntimeException | Error thrown) {
         complain("has failed", thrown);
       }
+      serial.afterCallback();
     }
   }
 

@@ -317,6 +317,7 @@ public final class Subscription implements AutoCloseable {
     }
     for (Received next = next(); next != null; next = next()) {
       target.onNext(next);
+      serial.afterCallback();
     }
     Throwable cause;
     synchronized (lock) {

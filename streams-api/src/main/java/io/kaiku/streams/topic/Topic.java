@@ -180,7 +180,7 @@ public final class Topic {
 
   private CompletionStage<Handed> handed(CompletionStage<Published> published) {
     return Attended.of(
-        Failures.translated(
+        Failures.mapped(
             published.thenApply(
                 done -> {
                   tally.published();

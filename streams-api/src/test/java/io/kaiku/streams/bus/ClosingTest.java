@@ -2,6 +2,20 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.gossipsub.actor.GossipsubModule;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.identify.actor.IdentifyModule;
+import io.kaiku.identify.actor.IdentifySettings;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.node.NodeTransports;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.PeerSettings;
+import io.kaiku.node.PeerSupervisor;
+import io.kaiku.peers.core.PeerExchange;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Await;
 import io.kaiku.streams.testing.Logged;
@@ -145,6 +159,58 @@ class ClosingTest {
     EventBus bus = member().startBlocking();
     Await.done(bus.topic("t", Codec.utf8()).publish("x").thenAccept(published -> bus.close()));
     assertThat(Await.done(bus.peer().stopped())).isNotNull();
+  }
+
+  /** The stage completes when the wait for the subscriber's data centre times out. */
+  @Test
+  void aPublishCallbackThatWaitedForPeerMetadataRunsOnAVirtualThreadAndMayClose() {
+    EventBus bus = builder().config("kaiku.streams.publish.labels = 200ms").startBlocking();
+    NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
+    PeerHandle silent = startSubscriberThatSendsNoMetadata(transports);
+    try {
+      Await.done(bus.peer().connect(silent.self().listenAddresses().getFirst()));
+      EventTopic<String> topic = bus.topic("t", Codec.utf8());
+      Await.done(topic.ready());
+      CompletableFuture<Thread> callback = new CompletableFuture<>();
+
+      Thread.startVirtualThread(
+          () -> {
+            var unused =
+                topic
+                    .publish("x")
+                    .thenRun(
+                        () -> {
+                          bus.close();
+                          callback.complete(Thread.currentThread());
+                        });
+          });
+
+      assertThat(Await.done(callback)).matches(Thread::isVirtual, "is virtual");
+      assertThat(bus.stop().toCompletableFuture()).isDone();
+    } finally {
+      bus.close();
+      Await.done(silent.stop());
+      Await.done(transports.close());
+    }
+  }
+
+  private PeerHandle startSubscriberThatSendsNoMetadata(NodeTransports transports) {
+    var gossipsub = new GossipsubModule(GossipsubSettings.load());
+    var identify =
+        new IdentifyModule(
+            IdentifySettings.parse(ConfigFactory.load().getConfig("kaiku.identify")));
+    PeerConfig config =
+        PeerConfig.parse(ConfigFactory.empty())
+            .withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0")));
+    Identity identity = Identity.ed25519(Bytes.wrap(new byte[32]));
+    PeerHandle peer =
+        Await.done(
+            PeerSupervisor.start(
+                other.peer().system(),
+                new PeerSettings(identity, config, transports, List.of(identify, gossipsub))));
+    var unused = peer.swarm().handle(List.of(PeerExchange.PROTOCOL), substream -> {});
+    gossipsub.pubSub(peer).join("t", null);
+    return peer;
   }
 
   @Test

@@ -1,0 +1,111 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.Await;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.slf4j.MDC;
+
+/** User callbacks must not affect one another, and must not depend on the caller's thread. */
+class CallbackIsolationTest {
+  private final EventBus bus = EventBus.builder().listen("127.0.0.1:0").startBlocking();
+
+  @AfterEach
+  void stop() {
+    bus.close();
+  }
+
+  @Test
+  void threadStateDoesNotPassToTheNextEvent() {
+    EventTopic<String> topic = bus.topic("t", Codec.utf8());
+    CountDownLatch queued = new CountDownLatch(1);
+    List<String> states = new CopyOnWriteArrayList<>();
+    topic.subscribe(
+        event -> {
+          states.add(Thread.currentThread().isInterrupted() + " " + MDC.get("order"));
+          queued.await();
+          MDC.put("order", event.value());
+          Thread.currentThread().interrupt();
+        });
+
+    List.of("a", "b").forEach(event -> Await.done(topic.publish(event)));
+    queued.countDown();
+
+    Await.until("both events are handled", () -> states.size() == 2);
+    assertThat(states).containsOnly("false null");
+  }
+
+  /** More busy handlers than carrier threads; each has a backlog of 20 s. */
+  @Test
+  void cpuBoundBacklogsDoNotStarveOtherTopics() {
+    int handlers = Runtime.getRuntime().availableProcessors() + 1;
+    int backlog = 2_000;
+    EventTopic<String> busy = bus.topic("busy", Codec.utf8());
+    CountDownLatch queued = new CountDownLatch(1);
+    AtomicInteger handled = new AtomicInteger();
+    AtomicInteger started = new AtomicInteger();
+    AtomicBoolean finished = new AtomicBoolean();
+    for (int i = 0; i < handlers; i++) {
+      busy.subscribe(
+          event -> {
+            queued.await();
+            if (event.value().equals("0")) {
+              started.incrementAndGet();
+            }
+            long startNanos = System.nanoTime();
+            while (!finished.get() && System.nanoTime() - startNanos < 10_000_000) {
+              Thread.onSpinWait();
+            }
+            handled.incrementAndGet();
+          });
+    }
+    for (int i = 0; i < backlog; i++) {
+      var unused = busy.publish(String.valueOf(i));
+    }
+    Await.done(busy.publish("last"));
+    CompletableFuture<Integer> handledBeforeOther = new CompletableFuture<>();
+    EventTopic<String> other = bus.topic("other", Codec.utf8());
+    other.subscribe(event -> handledBeforeOther.complete(handled.get()));
+    queued.countDown();
+    Await.until("all handlers are busy", () -> started.get() == handlers);
+
+    try {
+      Await.done(other.publish("x"));
+      assertThat(handled.get()).as("handled before publish completed").isLessThan(backlog);
+      assertThat(Await.done(handledBeforeOther)).isLessThan(backlog);
+    } finally {
+      finished.set(true);
+    }
+  }
+
+  @Test
+  void closeWaitsWhateverTheThreadIsNamed() {
+    CompletableFuture<Boolean> stoppedOnReturn = new CompletableFuture<>();
+    Thread.ofPlatform()
+        .name("kaiku-shutdown-hook")
+        .start(
+            () -> {
+              bus.close();
+              stoppedOnReturn.complete(bus.stop().toCompletableFuture().isDone());
+            });
+
+    assertThat(Await.done(stoppedOnReturn)).isTrue();
+  }
+
+  @Test
+  void closeOnADispatcherOfTheOwnSystemDoesNotDeadlock() {
+    var system = bus.peer().system();
+
+    Await.done(CompletableFuture.runAsync(bus::close, system.executionContext()));
+
+    assertThat(Await.done(bus.stop())).isNotNull();
+  }
+}
