@@ -24,7 +24,8 @@ import java.util.Locale;
  * kaiku.gossipsub}.
  *
  * @param router the parameters of the router
- * @param maxRpcBytes the largest RPC that is read, in bytes
+ * @param maxRpcBytes the largest RPC that is read at first, in bytes
+ * @param rpcCeilingBytes how far topics with larger payloads may raise that limit
  * @param maxWaiting how many messages of ours may be on their way
  * @param maxWaitingBytes what their payload may take, in bytes
  * @param minAckTimeoutMs the least time that a publisher waits for an acknowledgement
@@ -37,6 +38,7 @@ import java.util.Locale;
 public record GossipsubSettings(
     GossipsubConfig router,
     int maxRpcBytes,
+    int rpcCeilingBytes,
     int maxWaiting,
     long maxWaitingBytes,
     long minAckTimeoutMs,
@@ -48,6 +50,10 @@ public record GossipsubSettings(
   /** What the fields of a message beside its payload may take, in bytes. */
   static final int ROOM_BYTES = 4_096;
 
+  /** The RPC size limit of other implementations. */
+  private static final int STANDARD_RPC_BYTES = 1 << 20;
+
+  private static final int MAX_RPC_BYTES = 64 << 20;
   private static final long LEAST_SHARE_BYTES = 4L << 20;
 
   /** What an id that is remembered takes, about. */
@@ -58,10 +64,11 @@ public record GossipsubSettings(
     requireFit(router.topicDefaults(), closed);
     int maxDataBytes = router.topicDefaults().maxDataBytes();
     require(
-        maxDataBytes <= maxRpcBytes - ROOM_BYTES,
+        maxDataBytes <= rpcCeilingBytes - ROOM_BYTES,
         "topic.max-data-bytes is "
             + maxDataBytes
-            + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes, to leave "
+            + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes (if that is auto,"
+            + " max-pending-bytes), to leave "
             + ROOM_BYTES
             + " bytes for other fields");
     require(
@@ -150,17 +157,27 @@ public record GossipsubSettings(
         direct.stream().allMatch(address -> address.peerId().isPresent()),
         "direct takes addresses that end in /p2p/…, not " + direct);
     Config topic = config.getConfig("topic");
+    TopicConfig defaults = profile(TopicConfig.signed(), topic, topic);
+    boolean autoRpc = config.getString("limits.max-rpc-bytes").equals("auto");
+    int maxRpcBytes =
+        autoRpc
+            ? Math.max(STANDARD_RPC_BYTES, defaults.maxDataBytes() + ROOM_BYTES)
+            : bytes(config, "limits.max-rpc-bytes");
     return new GossipsubSettings(
         new GossipsubConfig(
             mesh,
             gossip,
             timing,
             limits,
-            profile(TopicConfig.signed(), topic, topic),
+            defaults,
             score(config.getConfig("score"), topic, closed),
             dataCentre,
             direct.stream().flatMap(address -> address.peerId().stream()).toList()),
-        bytes(config, "limits.max-rpc-bytes"),
+        maxRpcBytes,
+        // A larger message would never fit into the validation queue.
+        autoRpc
+            ? Math.clamp(limits.maxPendingBytes(), STANDARD_RPC_BYTES, MAX_RPC_BYTES)
+            : maxRpcBytes,
         config.getInt("publish.max-waiting"),
         share(config.getBytes("publish.max-waiting-bytes")),
         config.getDuration("publish.min-ack-timeout").toMillis(),
@@ -280,7 +297,7 @@ public record GossipsubSettings(
 
   private static int bytes(Config config, String key) {
     long bytes = config.getBytes(key);
-    require(bytes >= 1 && bytes <= 64L << 20, key + " is 1 byte to 64 MiB, not " + bytes);
+    require(bytes >= 1 && bytes <= MAX_RPC_BYTES, key + " is 1 byte to 64 MiB, not " + bytes);
     return (int) bytes;
   }
 

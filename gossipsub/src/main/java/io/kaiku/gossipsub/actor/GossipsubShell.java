@@ -106,6 +106,9 @@ final class GossipsubShell
   @SuppressWarnings("NullAway.Init") // started comes first
   private Carrier.Host<Rpc> host;
 
+  /** The size limit of the links, which grows with the largest topic. */
+  private int maxRpcBytes;
+
   private long savedAtMs;
   private long movedAtMs;
   private @Nullable Registration moves;
@@ -129,6 +132,7 @@ final class GossipsubShell
     this.context = context;
     this.defaults = settings.router().topicDefaults();
     this.locals = locals;
+    this.maxRpcBytes = settings.maxRpcBytes();
     this.tools = context.tools();
     this.self = actor.getSelf().unsafeUpcast();
     this.incarnation = locals.begin(self);
@@ -140,7 +144,7 @@ final class GossipsubShell
     this.carrier =
         new LinkCarrier<>(
             LinkConfig.of(Gossipsub.PROTOCOLS, settings.maxRpcBytes()),
-            new RpcLinkCodec(settings.maxRpcBytes(), settings.router().dataCentre(), sieve));
+            new RpcLinkCodec(settings.rpcCeilingBytes(), settings.router().dataCentre(), sieve));
     this.router =
         new Gossipsub(
             context.localPeer(),
@@ -502,6 +506,10 @@ final class GossipsubShell
   private void tell(String topic, Wanted wanted) {
     Wanted known = told.getOrDefault(topic, Wanted.NOTHING);
     TopicConfig config = Objects.requireNonNullElse(wanted.config(), defaults);
+    if (config.maxDataBytes() > maxRpcBytes - GossipsubSettings.ROOM_BYTES) {
+      maxRpcBytes = config.maxDataBytes() + GossipsubSettings.ROOM_BYTES;
+      carrier.resize(LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes));
+    }
     if (wanted.joined()) {
       sieve.sift(
           topic,

@@ -179,12 +179,12 @@ public final class PubSub {
    * @throws IllegalArgumentException if messages may be larger than what the peer reads
    */
   public void configure(String topic, TopicConfig config) {
-    if (config.maxDataBytes() > settings.maxRpcBytes() - GossipsubSettings.ROOM_BYTES) {
+    if (config.maxDataBytes() > settings.rpcCeilingBytes() - GossipsubSettings.ROOM_BYTES) {
       throw new IllegalArgumentException(
           "messages of "
               + config.maxDataBytes()
               + " bytes do not fit: lower maxDataBytes, or raise"
-              + " kaiku.gossipsub.limits.max-rpc-bytes");
+              + " kaiku.gossipsub.limits.max-rpc-bytes (if that is auto, max-pending-bytes)");
     }
     GossipsubSettings.requireFit(config, settings.closed());
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {

@@ -73,6 +73,7 @@ class GossipsubSettingsTest {
             new GossipsubSettings(
                 settings.router(),
                 settings.maxRpcBytes(),
+                settings.rpcCeilingBytes(),
                 7,
                 65_537,
                 5_000,
@@ -94,7 +95,8 @@ class GossipsubSettingsTest {
     "mesh.d = 3, dLow <= d",
     "timing.prune-backoff = 2h, 1 h",
     "topic.signature-policy = lax, strict-no-sign",
-    "topic.max-data-bytes = 1MiB, raise kaiku.gossipsub.limits.max-rpc-bytes",
+    "limits.max-rpc-bytes = 512KiB, raise kaiku.gossipsub.limits.max-rpc-bytes",
+    "topic.max-data-bytes = 32MiB, max-pending-bytes",
     "limits.max-rpc-bytes = 1GiB, 64 MiB",
     "validation.verifiers = 65, validation.verifiers",
     "validation.max-concurrent = 0, validation.max-concurrent",

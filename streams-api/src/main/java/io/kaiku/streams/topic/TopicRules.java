@@ -75,7 +75,11 @@ public final class TopicRules {
         settings);
   }
 
-  /** These rules with another size of the largest payload, in bytes. */
+  /**
+   * Returns these rules with another limit for the payload, in bytes. The peer's RPC size limit
+   * grows to match, unless {@code kaiku.gossipsub.limits.max-rpc-bytes} is set to a fixed size.
+   * Other libp2p implementations need their own limit raised to receive more than 1 MiB.
+   */
   public TopicRules withMaxBytes(int bytes) {
     try {
       return new TopicRules(config.withMaxDataBytes(bytes), validator, settings);

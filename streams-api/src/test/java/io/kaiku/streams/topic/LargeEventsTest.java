@@ -1,0 +1,53 @@
+package io.kaiku.streams.topic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.testing.Await;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+/** The payload limit of a topic implies the RPC and queue limits that it needs. */
+class LargeEventsTest {
+  private static final int SIZE = 3 << 20;
+
+  private static Peer start(String settings) {
+    return Peer.builder().listen("127.0.0.1:0").config(settings).startBlocking();
+  }
+
+  private static void assertCarriesALargeEvent(Topic from, Topic to) {
+    Collector collector = Collector.eager();
+    to.subscribe(Buffer.of(Overflow.BACKPRESSURE), collector);
+    Await.done(from.ready(1, Duration.ofMinutes(1)));
+
+    Await.done(from.publish(Bytes.wrap(new byte[SIZE])));
+
+    Await.until("the event is delivered", () -> !collector.events().isEmpty());
+    assertThat(((TopicMessage) collector.events().getFirst()).data().size()).isEqualTo(SIZE);
+  }
+
+  @Test
+  void withMaxBytesWidensLinksThatAreAlreadyOpen() {
+    try (Peer publisher = start("");
+        Peer subscriber = start("")) {
+      Await.done(subscriber.connect(publisher.addresses().getFirst()));
+      subscriber.topic("small").join();
+      Await.done(publisher.topic("small").ready(1, Duration.ofMinutes(1)));
+      Await.done(publisher.topic("small").publish(Bytes.utf8("opens the link")));
+      TopicRules large = TopicRules.signed().withMaxBytes(SIZE);
+
+      assertCarriesALargeEvent(publisher.topic("t", large), subscriber.topic("t", large));
+    }
+  }
+
+  @Test
+  void maxDataBytesInTheConfigurationIsSufficient() {
+    try (Peer publisher = start("kaiku.gossipsub.topic.max-data-bytes = 3MiB");
+        Peer subscriber = start("kaiku.streams.topics.t.max-data-bytes = 3MiB")) {
+      Await.done(subscriber.connect(publisher.addresses().getFirst()));
+
+      assertCarriesALargeEvent(publisher.topic("t"), subscriber.topic("t"));
+    }
+  }
+}
