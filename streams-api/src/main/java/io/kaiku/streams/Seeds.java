@@ -43,6 +43,9 @@ final class Seeds {
   /** The longest interval between two probes of a connected seed, in checks. */
   private static final int MAX_PROBE_INTERVAL = 32;
 
+  /** How long a redundant probe connection stays open, so that identify can finish on it. */
+  private static final long PROBE_LINGER_MS = 2_000;
+
   private final PeerHandle peer;
   private final StreamsConfig config;
   private final List<Seed> seeds = new CopyOnWriteArrayList<>();
@@ -174,17 +177,20 @@ final class Seeds {
               .dial(target)
               .thenAccept(
                   connection -> {
-                    if (before.contains(connection.remotePeer()) && isSpare(connection)) {
-                      connection.close(ErrorCode.SUPPLANTED, "the seed is already connected");
+                    if (before.contains(connection.remotePeer())) {
+                      long lingerMs = Math.min(config.checkMs(), PROBE_LINGER_MS);
+                      var unusedTimer =
+                          peer.tools().alarms().in(lingerMs, () -> closeIfSpare(connection));
                     }
                   });
     }
 
-    private boolean isSpare(Connection connection) {
-      return peer.swarm()
+    private void closeIfSpare(Connection connection) {
+      peer.swarm()
           .peer(connection.remotePeer())
           .filter(state -> state.connections().getFirst().id() != connection.id())
-          .isPresent();
+          .ifPresent(
+              state -> connection.close(ErrorCode.SUPPLANTED, "the seed is already connected"));
     }
 
     /**

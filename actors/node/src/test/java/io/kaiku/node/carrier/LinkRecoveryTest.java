@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** How a link recovers from failed substreams and lost connections. */
+/** How a link recovers from failed substreams and lost connections. Nothing is dialed. */
 class LinkRecoveryTest {
   private static final String PROTOCOL = "/kaiku/chat/1.0.0";
   private static final String LOOPBACK = "/ip4/127.0.0.1/tcp/4001";
@@ -93,7 +93,7 @@ class LinkRecoveryTest {
         "/ip4/8.8.8.8",
         "/ip4/10.0.0.1",
         "/ip4/100.64.0.1",
-        "/ip6/fd00::1",
+        "/ip6/fd12:3456::1",
         "/ip6/fe80::1"
       })
   void unacknowledgedAndQueuedMessagesSurviveALostConnection(String host)
