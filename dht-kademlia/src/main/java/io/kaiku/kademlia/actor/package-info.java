@@ -1,4 +1,8 @@
-/** The Kademlia DHT. */
+/**
+ * The Kademlia DHT.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.kademlia.actor;
 
