@@ -10,8 +10,6 @@ import static io.kaiku.interop.Lookups.told;
 import static io.kaiku.interop.PeerProcess.is;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.streams.Dht;
-import io.kaiku.streams.Peer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -93,16 +91,9 @@ final class IpfsRecords {
         search.awaitSuccess();
       }
 
-      try (Peer addressless =
-          Peer.builder()
-              .config("kaiku.dht.addresses = public")
-              .listen(PeerProcess.LOCAL)
-              .dht(false)
-              .seeds(server.address())
-              .startBlocking()) {
-        int stored = addressless.dht().provide(Dht.keyOf("film")).toCompletableFuture().join();
-        if (stored != 0) {
-          throw new InteropException("a provider without addresses is reported as stored");
+      try (var notListening = Lookups.command(server, "provide", "film")) {
+        if (notListening.await("provided", is("provided")).path("told").asInt(-1) != 0) {
+          throw notListening.failed("reports a provider without addresses as stored");
         }
       }
       return "providers by CID, also 200 of " + MANY_PROVIDERS + "; none without an address";
