@@ -703,8 +703,8 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
-   * {@link #stop}, and waits for it; but not on a thread of the peer's own streams or ActorSystem,
-   * which end with it.
+   * {@link #stop}, and waits for it; but not on a thread of the peer's own streams, connections or
+   * ActorSystem, which end with it.
    */
   @Override
   public void close() {
@@ -718,6 +718,9 @@ public final class Peer implements AutoCloseable {
   private boolean endsWithPeer(Thread thread) {
     if (thread.isVirtual()) {
       return thread.getName().equals(StreamThreads.NAME);
+    }
+    if (thread.getClass().getSimpleName().equals("FastThreadLocalThread")) {
+      return thread.getName().startsWith("kaiku-"); // one of our Netty event loops
     }
     // An ActorSystem installs its own exception handler on every thread that it creates.
     return ground.ownsSystem()

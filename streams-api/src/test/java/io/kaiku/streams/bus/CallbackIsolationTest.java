@@ -2,14 +2,20 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Await;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.slf4j.MDC;
@@ -98,6 +104,41 @@ class CallbackIsolationTest {
             });
 
     assertThat(Await.done(stoppedOnReturn)).isTrue();
+  }
+
+  @Test
+  void closeOnAnEventLoopDoesNotDeadlock() {
+    CompletableFuture<Boolean> returnedOnVirtualThread = new CompletableFuture<>();
+    Flow.Subscriber<Bytes> closing =
+        new Flow.Subscriber<>() {
+          @Override
+          public void onSubscribe(Flow.Subscription subscription) {
+            subscription.request(1);
+          }
+
+          @Override
+          public void onNext(Bytes chunk) {
+            bus.close();
+            returnedOnVirtualThread.complete(Thread.currentThread().isVirtual());
+          }
+
+          @Override
+          public void onError(Throwable cause) {}
+
+          @Override
+          public void onComplete() {}
+        };
+    bus.peer().accept(substream -> substream.publisherInPlace().subscribe(closing), "/close");
+
+    try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
+      Await.done(remote.connect(bus.peer().addresses().getFirst()));
+      Source.single(ByteString.fromString("x"))
+          .via(remote.flow(bus.peer().id(), "/close"))
+          .runWith(Sink.ignore(), remote.system());
+
+      assertThat(Await.done(returnedOnVirtualThread)).isFalse();
+      Await.done(bus.stop());
+    }
   }
 
   @Test
