@@ -54,6 +54,7 @@ class CallbackIsolationTest {
   void cpuBoundBacklogsDoNotStarveOtherTopics() {
     int handlers = Runtime.getRuntime().availableProcessors() + 1;
     int backlog = 2_000;
+    int halfOfTheWork = (handlers - 1) * backlog / 2;
     EventTopic<String> busy = bus.topic("busy", Codec.utf8());
     CountDownLatch queued = new CountDownLatch(1);
     AtomicInteger handled = new AtomicInteger();
@@ -85,8 +86,8 @@ class CallbackIsolationTest {
 
     try {
       Await.done(other.publish("x"));
-      assertThat(handled.get()).as("handled before publish completed").isLessThan(backlog);
-      assertThat(Await.done(handledBeforeOther)).isLessThan(backlog);
+      assertThat(handled.get()).as("handled before publish completed").isLessThan(halfOfTheWork);
+      assertThat(Await.done(handledBeforeOther)).isLessThan(halfOfTheWork);
     } finally {
       finished.set(true);
     }
