@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.Opcodes;
 import org.objectweb.asm.tree.ClassNode;
+import org.objectweb.asm.tree.MethodNode;
 
 /**
  * Computes the Java API of a build: the types that are reachable from the entry points, or from the
@@ -33,10 +34,10 @@ final class ApiTypes {
           "io/kaiku/kernel/net/SubstreamResetException");
 
   /**
-   * No API returns a PubSub, so users cannot call a member that takes one. Such members are public
-   * only because Peer calls them from another package.
+   * Matches the descriptor of a constructor or static method that is public only because Peer calls
+   * it from another package. Users cannot call it: no API returns a PubSub or an internal type.
    */
-  private static final Pattern WIRING = Pattern.compile("\\(.*/PubSub;.*\\).*");
+  private static final Pattern WIRING = Pattern.compile(".*(/PubSub;|/internal/).*");
 
   /** The code in the guides is copied from packages with these names, and tests compare the two. */
   private static final Pattern GUIDE_SOURCE =
@@ -74,9 +75,13 @@ final class ApiTypes {
     ClassNode type = new ClassNode();
     new ClassReader(classFile).accept(type, ClassReader.SKIP_CODE | ClassReader.SKIP_DEBUG);
     type.fields.removeIf(field -> !isAccessible(field.access));
-    type.methods.removeIf(
-        method -> !isAccessible(method.access) || WIRING.matcher(method.desc).matches());
+    type.methods.removeIf(method -> !isAccessible(method.access) || isWiring(method));
     return type;
+  }
+
+  private static boolean isWiring(MethodNode method) {
+    return (method.name.equals("<init>") || (method.access & Opcodes.ACC_STATIC) != 0)
+        && WIRING.matcher(method.desc).matches();
   }
 
   private static boolean isAccessible(int access) {

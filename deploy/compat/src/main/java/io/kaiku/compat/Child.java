@@ -18,6 +18,7 @@ final class Child implements AutoCloseable {
 
   private final String name;
   private final Process process;
+  private final Thread reader;
   private final List<String> lines = new ArrayList<>();
   private boolean ended;
 
@@ -41,7 +42,7 @@ final class Child implements AutoCloseable {
     command.addAll(arguments);
     this.name = name;
     process = new ProcessBuilder(command).redirectErrorStream(true).start();
-    Thread.ofPlatform().daemon().start(this::read);
+    reader = Thread.ofPlatform().daemon().start(this::read);
   }
 
   private void read() {
@@ -99,8 +100,9 @@ final class Child implements AutoCloseable {
   /** Ends its input, reads all its output, and requires it to exit successfully. */
   void finish() throws IOException, InterruptedException {
     process.getOutputStream().close();
-    await("", all -> false, TIMEOUT);
-    if (!process.waitFor(10, TimeUnit.SECONDS) || process.exitValue() != 0) {
+    if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+        || !reader.join(TIMEOUT)
+        || process.exitValue() != 0) {
       throw failure("did not exit successfully");
     }
   }

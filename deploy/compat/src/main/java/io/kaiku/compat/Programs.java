@@ -49,6 +49,8 @@ final class Programs {
         "-cp",
         current.filter(isModule.negate()).classPathArgument(),
         "--add-modules=ALL-MODULE-PATH,ALL-DEFAULT",
+        "--add-reads=io.netty.codec.classes.quic=io.netty.transport.classes.epoll",
+        "--add-opens=io.netty.codec.classes.quic/io.netty.handler.codec.quic=io.kaiku.netty",
         "--module=sample/sample.Main");
   }
 
