@@ -29,19 +29,20 @@ class ConnectionsHostileTest {
   /** What a few hundred connections of tests that have just ended may still hold. */
   private static final long SLACK = 24L << 20;
 
+  private static final String SETTINGS =
+      Scene.NO_TIMEOUTS
+          + """
+          kaiku.swarm.limits {
+            transient.connections { inbound = 64, total = 128 }
+            protocol-peer.streams { inbound = 40, total = 80 }
+          }
+          """;
+
   private static Scene scene;
 
   @BeforeAll
   static void start() {
-    scene =
-        Scene.start(
-            Scene.QUICK
-                + """
-                kaiku.swarm.limits {
-                  transient.connections { inbound = 64, total = 128 }
-                  protocol-peer.streams { inbound = 40, total = 80 }
-                }
-                """);
+    scene = Scene.start(SETTINGS);
   }
 
   @AfterAll
@@ -70,26 +71,28 @@ class ConnectionsHostileTest {
    */
   @Test
   void ms3ThousandsOfSilentConnectionsAreFew() throws IOException {
-    Counted counted = scene.counting();
-    long files = openFiles();
-    List<Wire> wires = new ArrayList<>();
-    try {
-      for (int i = 0; i < 1_000; i++) {
-        wires.add(Wire.dial(scene.address()));
+    try (Scene timed = Scene.start(SETTINGS + "kaiku.netty.deadlines.upgrade = 3s")) {
+      Counted counted = timed.counting();
+      long files = openFiles();
+      List<Wire> wires = new ArrayList<>();
+      try {
+        for (int i = 0; i < 1_000; i++) {
+          wires.add(Wire.dial(timed.address()));
+        }
+        counted.roseBy("gate.gave_way", 900);
+        timed.during(
+            () -> {
+              for (Wire wire : wires) {
+                wire.readToEnd();
+              }
+            });
+      } finally {
+        wires.forEach(Wire::close);
       }
-      counted.roseBy("gate.gave_way", 900);
-      scene.during(
-          () -> {
-            for (Wire wire : wires) {
-              wire.readToEnd();
-            }
-          });
-    } finally {
-      wires.forEach(Wire::close);
+      counted.roseBy("upgrade.timeout", 30);
+      Await.until("the files are closed", () -> openFiles() <= files + 20);
+      timed.welcomes();
     }
-    counted.roseBy("upgrade.timeout", 30);
-    Await.until("the files are closed", () -> openFiles() <= files + 20);
-    scene.welcomes();
   }
 
   /** One peer may be connected a few times; each of them works, and one more is told why. */
@@ -115,7 +118,7 @@ class ConnectionsHostileTest {
     } finally {
       ways.forEach(BadPeer::close);
     }
-    Await.until("it is gone", () -> isGone(identity.peerId()));
+    Await.until("it is gone", () -> isGone(scene, identity.peerId()));
     try (BadPeer again = BadPeer.dial(Wire.dial(scene.address()), identity)) {
       Scene.pings(again);
     }
@@ -142,7 +145,7 @@ class ConnectionsHostileTest {
             wire.close();
           }
         });
-    Await.until("it is gone", () -> isGone(identity.peerId()));
+    Await.until("it is gone", () -> isGone(scene, identity.peerId()));
     Await.until("the files are closed", () -> openFiles() <= files + 20);
     Heap.isBackTo(before, SLACK);
     scene.welcomes();
@@ -185,17 +188,19 @@ class ConnectionsHostileTest {
   /** A connection that answers no ping any more. */
   @Test
   void whoIsSilentForLongIsFoundOut() throws IOException {
-    Counted counted = scene.counting();
-    try (BadPeer bad = scene.intruder()) {
-      Scene.pings(bad);
-      bad.playDead();
-      counted.rose("connection.dead");
-      Await.until("it is gone", () -> isGone(bad.id));
+    try (Scene timed = Scene.start(SETTINGS + "kaiku.netty.deadlines.keep-alive = 2s")) {
+      Counted counted = timed.counting();
+      try (BadPeer bad = timed.intruder()) {
+        Scene.pings(bad);
+        bad.playDead();
+        counted.rose("connection.dead");
+        Await.until("it is gone", () -> isGone(timed, bad.id));
+      }
+      timed.during(timed::welcomes);
     }
-    scene.during(scene::welcomes);
   }
 
-  private static boolean isGone(PeerId peer) {
+  private static boolean isGone(Scene scene, PeerId peer) {
     return Await.done(scene.victim.peers()).stream()
         .noneMatch(known -> known.id().equals(peer) && known.connected());
   }

@@ -33,7 +33,8 @@ class DhtHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK + "kaiku.dht { mode = server, open-namespaces = [text] }");
+    scene =
+        Scene.start(Scene.NO_TIMEOUTS + "kaiku.dht { mode = server, open-namespaces = [text] }");
   }
 
   @AfterAll

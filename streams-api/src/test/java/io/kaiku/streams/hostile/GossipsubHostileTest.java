@@ -48,7 +48,7 @@ class GossipsubHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK);
+    scene = Scene.start(Scene.NO_TIMEOUTS);
   }
 
   @AfterAll
@@ -146,7 +146,7 @@ class GossipsubHostileTest {
           });
       bad.settle();
       counted.roseBy("refused.topic_limit", 90_000);
-      assertThat(Heap.used() - before).isLessThan(SLACK);
+      Heap.isBackTo(before, SLACK);
       for (String name : List.of("early", "late")) {
         Topic topic = scene.victim.topic(name);
         scene.friend.topic(name).join();
@@ -327,38 +327,62 @@ class GossipsubHostileTest {
   void gs18SlowReadersLoseMessagesAndSlowNobody() throws Exception {
     Counted counted = scene.counting();
     long before = Heap.used();
-    CountDownLatch heard = new CountDownLatch(1);
-    Map<String, BadPeer.Answer> hears = Map.of(Scene.MESHSUB, stream -> heard.countDown());
-    try (BadPeer slow =
-        BadPeer.dial(Wire.dialFrom(null, scene.address(), 16 << 10), BadPeer.identity(), hears)) {
-      Proto hello = Proto.message();
-      subscription(hello, true, Scene.TOPIC);
-      slow.open(Scene.MESHSUB).write(framed(hello.toArray()));
-      assertThat(heard.await(60, TimeUnit.SECONDS)).isTrue();
-      Await.until(
-          "it is a peer of the topic",
-          () -> scene.victim.topic(Scene.TOPIC).peers().peers().contains(slow.id));
-      slow.stopReading();
-      scene.quietly(
-          () -> {
-            List<CompletionStage<?>> handed = new ArrayList<>();
-            for (int i = 0; i < 70; i++) {
-              Bytes event = Bytes.wrap(new byte[(100 << 10) + i]);
-              handed.add(scene.victim.topic(Scene.TOPIC).publish(event));
-              scene.awaitAtFriend(event);
-            }
-            handed.forEach(Await::done);
-          });
+    try (BadPeer slow = stalledSubscriber(scene)) {
+      publishLargeEvents(scene);
       counted.rose("link.lost.overflow");
       // Both peers of this process also keep the last events for those who ask for them.
-      assertThat(Heap.used() - before).isLessThan(2 * 70 * (100 << 10) + SLACK);
-      // It is found out: nothing moves for two intervals of keep-alive.
-      counted.rose("connection.dead");
-      slow.readOn();
-      slow.awaitEnd();
+      Heap.isBackTo(before, 2 * 70 * (100 << 10) + SLACK);
+      assertThat(scene.victim.topic(Scene.TOPIC).peers().peers()).contains(slow.id);
     }
     Heap.isBackTo(before, SLACK);
     scene.during(scene::welcomes);
+  }
+
+  /** GS18: the connection is closed when nothing has moved for two keep-alive intervals. */
+  @Test
+  void gs18SlowReadersAreDisconnected() throws Exception {
+    try (Scene timed = Scene.start(Scene.NO_TIMEOUTS + "kaiku.netty.deadlines.keep-alive = 2s")) {
+      Counted counted = timed.counting();
+      try (BadPeer slow = stalledSubscriber(timed)) {
+        publishLargeEvents(timed);
+        counted.rose("connection.dead");
+        slow.readOn();
+        slow.awaitEnd();
+      }
+      timed.during(timed::welcomes);
+    }
+  }
+
+  private static BadPeer stalledSubscriber(Scene scene) throws Exception {
+    CountDownLatch opened = new CountDownLatch(1);
+    Map<String, BadPeer.Answer> answers = Map.of(Scene.MESHSUB, stream -> opened.countDown());
+    BadPeer slow =
+        BadPeer.dial(Wire.dialFrom(null, scene.address(), 16 << 10), BadPeer.identity(), answers);
+    Proto hello = Proto.message();
+    subscription(hello, true, Scene.TOPIC);
+    slow.open(Scene.MESHSUB).write(framed(hello.toArray()));
+    assertThat(opened.await(60, TimeUnit.SECONDS)).isTrue();
+    Await.until(
+        "it is a peer of the topic",
+        () -> scene.victim.topic(Scene.TOPIC).peers().peers().contains(slow.id));
+    slow.stopReading();
+    return slow;
+  }
+
+  /**
+   * Publishes 70 events of 100 KiB, each after the well-behaved peer has received the one before.
+   */
+  private static void publishLargeEvents(Scene scene) throws Exception {
+    scene.quietly(
+        () -> {
+          List<CompletionStage<?>> published = new ArrayList<>();
+          for (int i = 0; i < 70; i++) {
+            Bytes event = Bytes.wrap(new byte[(100 << 10) + i]);
+            published.add(scene.victim.topic(Scene.TOPIC).publish(event));
+            scene.awaitAtFriend(event);
+          }
+          published.forEach(Await::done);
+        });
   }
 
   private static void subscription(Proto rpc, boolean on, String topic) {

@@ -44,7 +44,7 @@ class IdentifyHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK);
+    scene = Scene.start(Scene.NO_TIMEOUTS);
   }
 
   @AfterAll

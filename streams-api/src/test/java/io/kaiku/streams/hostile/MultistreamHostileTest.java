@@ -34,7 +34,7 @@ class MultistreamHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK);
+    scene = Scene.start(Scene.NO_TIMEOUTS);
   }
 
   @AfterAll
@@ -108,50 +108,54 @@ class MultistreamHostileTest {
   /** MS3 of one connection; of thousands, see ConnectionsHostileTest. */
   @Test
   void ms3WhoDripsIsClosedAtTheDeadline() throws IOException {
-    Counted counted = scene.counting();
-    try (Wire silent = Wire.dial(scene.address());
-        Wire dripping = Wire.dial(scene.address())) {
-      scene.during(
-          () -> {
-            Thread drip =
-                Thread.ofVirtual()
-                    .start(
-                        () -> {
-                          try {
-                            for (byte one : Wire.line(Wire.MULTISTREAM)) {
-                              dripping.write(new byte[] {one});
-                              Await.until("a while", new Countdown(200));
+    try (Scene timed = Scene.start(Scene.NO_TIMEOUTS + "kaiku.netty.deadlines.upgrade = 3s")) {
+      Counted counted = timed.counting();
+      try (Wire silent = Wire.dial(timed.address());
+          Wire dripping = Wire.dial(timed.address())) {
+        timed.during(
+            () -> {
+              Thread drip =
+                  Thread.ofVirtual()
+                      .start(
+                          () -> {
+                            try {
+                              for (byte one : Wire.line(Wire.MULTISTREAM)) {
+                                dripping.write(new byte[] {one});
+                                Await.until("a while", new Countdown(20));
+                              }
+                            } catch (IOException closed) {
+                              // As it must be.
                             }
-                          } catch (IOException closed) {
-                            // As it must be.
-                          }
-                        });
-            silent.readToEnd();
-            dripping.readToEnd();
-            drip.join();
-          });
+                          });
+              silent.readToEnd();
+              dripping.readToEnd();
+              drip.join();
+            });
+      }
+      counted.roseBy("upgrade.timeout", 2);
+      timed.welcomes();
     }
-    counted.roseBy("upgrade.timeout", 2);
-    scene.welcomes();
   }
 
   /** A substream on which nothing is proposed. */
   @Test
   void ms3WhoDripsOnSubstreamsLosesThem() throws IOException {
-    Counted counted = scene.counting();
-    try (BadPeer bad = scene.intruder()) {
-      BadStream[] streams = new BadStream[100];
-      for (int i = 0; i < streams.length; i++) {
-        streams[i] = bad.substream();
-        bad.send(
-            Frame.data(Frame.SYN, streams[i].id, Arrays.copyOf(Wire.line(Wire.MULTISTREAM), 3)));
+    try (Scene timed = Scene.start(Scene.NO_TIMEOUTS + "kaiku.netty.deadlines.negotiation = 2s")) {
+      Counted counted = timed.counting();
+      try (BadPeer bad = timed.intruder()) {
+        BadStream[] streams = new BadStream[100];
+        for (int i = 0; i < streams.length; i++) {
+          streams[i] = bad.substream();
+          bad.send(
+              Frame.data(Frame.SYN, streams[i].id, Arrays.copyOf(Wire.line(Wire.MULTISTREAM), 3)));
+        }
+        for (BadStream stream : streams) {
+          assertThat(stream.awaitReset()).isEqualTo(NEGOTIATION);
+        }
+        Scene.pings(bad);
       }
-      for (BadStream stream : streams) {
-        assertThat(stream.awaitReset()).isEqualTo(NEGOTIATION);
-      }
-      Scene.pings(bad);
+      counted.roseBy("substream.negotiation_timeout", 100);
     }
-    counted.roseBy("substream.negotiation_timeout", 100);
   }
 
   @Test
@@ -224,6 +228,7 @@ class MultistreamHostileTest {
         // Message 1 of Noise, which rides with the proposal, and nothing after it.
         assertThat(rest.length).isLessThanOrEqualTo(2 + 32);
       }
+      listening.accept().close(); // the second attempt, which proposes the other protocols
       Assertions.assertThatThrownBy(() -> Await.done(dial))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class);

@@ -42,7 +42,7 @@ class NoiseHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK);
+    scene = Scene.start(Scene.NO_TIMEOUTS);
   }
 
   @AfterAll
@@ -80,27 +80,43 @@ class NoiseHostileTest {
         : "upgrade.malformed_handshake";
   }
 
-  /** Messages that are announced and never come: what is kept is what came, and not for long. */
+  /** A message that is announced and never sent costs only the bytes that have arrived. */
+  @Test
+  void no1IncompleteMessagesHoldLittleMemory() throws IOException {
+    long before = Heap.used();
+    Wire[] wires = sendIncompleteMessages(scene);
+    try {
+      Heap.isBackTo(before, wires.length * 48_000L);
+    } finally {
+      Arrays.stream(wires).forEach(Wire::close);
+    }
+  }
+
   @Test
   void no1MessagesThatNeverComeEndAtTheDeadline() throws IOException {
-    Counted counted = scene.counting();
+    try (Scene timed = Scene.start(Scene.NO_TIMEOUTS + "kaiku.netty.deadlines.upgrade = 3s")) {
+      Counted counted = timed.counting();
+      Wire[] wires = sendIncompleteMessages(timed);
+      timed.during(
+          () -> {
+            for (Wire wire : wires) {
+              wire.readToEnd();
+              wire.close();
+            }
+          });
+      counted.roseBy("upgrade.timeout", wires.length);
+      timed.welcomes();
+    }
+  }
+
+  private static Wire[] sendIncompleteMessages(Scene scene) throws IOException {
     Wire[] wires = new Wire[100];
-    long before = Heap.used();
     for (int i = 0; i < wires.length; i++) {
       wires[i] = Wire.dial(scene.address()).agreeOnNoise();
       wires[i].writeMessage(new Xx().first()).readMessage();
       wires[i].write(Wire.u16(4_096), new byte[1]);
     }
-    assertThat(Heap.used() - before).isLessThan(wires.length * 48_000L);
-    scene.during(
-        () -> {
-          for (Wire wire : wires) {
-            wire.readToEnd();
-            wire.close();
-          }
-        });
-    counted.roseBy("upgrade.timeout", wires.length);
-    scene.welcomes();
+    return wires;
   }
 
   /** NO2, third message: each byte of it counts. */

@@ -40,7 +40,7 @@ class PeersHostileTest {
   static void start() {
     scene =
         Scene.start(
-            Scene.QUICK
+            Scene.NO_TIMEOUTS
                 + "kaiku.swarm.peerstore.max-peers = "
                 + MOST
                 + "\nkaiku.node.network = kaiku"

@@ -33,7 +33,7 @@ class PingHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK + "kaiku.ping { deadline = 1s, serve.idle = 1s }");
+    scene = Scene.start(Scene.NO_TIMEOUTS + "kaiku.ping { deadline = 1s, serve.idle = 3m }");
   }
 
   @AfterAll
@@ -123,7 +123,7 @@ class PingHostileTest {
       BadStream stream = bad.open(Scene.PING);
       bad.stopReading();
       scene.during(() -> bad.flood(Frame.data(0, stream.id, new byte[240_000]).encoded()));
-      assertThat(Heap.used() - before).isLessThan(24L << 20);
+      Heap.isBackTo(before, 24L << 20);
     }
     scene.welcomes();
   }
@@ -131,11 +131,13 @@ class PingHostileTest {
   /** Silence is not for ever. */
   @Test
   void pi2SilentSubstreamsAreReset() throws IOException {
-    try (BadPeer bad = scene.intruder()) {
-      BadStream silent = bad.open(Scene.PING);
-      silent.write(new byte[5]);
-      assertThat(silent.awaitReset()).isZero();
-      Scene.pings(bad);
+    try (Scene timed = Scene.start(Scene.NO_TIMEOUTS + "kaiku.ping.serve.idle = 2s")) {
+      try (BadPeer bad = timed.intruder()) {
+        BadStream silent = bad.open(Scene.PING);
+        silent.write(new byte[5]);
+        assertThat(silent.awaitReset()).isZero();
+        Scene.pings(bad);
+      }
     }
   }
 

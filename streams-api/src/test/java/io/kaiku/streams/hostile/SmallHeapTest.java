@@ -3,6 +3,7 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.hostile.bad.BadPeer;
 import io.kaiku.streams.hostile.bad.BadStream;
@@ -11,6 +12,7 @@ import io.kaiku.streams.hostile.bad.Proto;
 import io.kaiku.streams.hostile.bad.Rpcs;
 import io.kaiku.streams.hostile.bad.Scene;
 import io.kaiku.streams.hostile.bad.SmallVictim;
+import io.kaiku.streams.hostile.bad.Wire;
 import io.kaiku.streams.testing.Await;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -22,20 +24,25 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * A peer with a heap of 96 MiB, and several that each do what one connection is allowed to, all at
  * once: what all may hold together is bounded, too. A peer that runs out of memory exits.
  */
+@Tag("system")
 class SmallHeapTest {
   private static final int HEAP_MIB = 96;
   private static final int PEERS = 8;
   private static final int STREAMS = 100;
   private static final int WINDOW = 250_000;
+  private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
 
   private static Process process;
   private static BufferedReader said;
@@ -53,7 +60,7 @@ class SmallHeapTest {
                 "-cp",
                 System.getProperty("java.class.path"),
                 SmallVictim.class.getName(),
-                "kaiku.netty.deadlines { linger = 200ms, keep-alive = 2s }")
+                "kaiku.netty.deadlines { linger = 200ms, keep-alive = 3m }")
             .redirectError(Redirect.INHERIT)
             .start();
     said =
@@ -127,14 +134,24 @@ class SmallHeapTest {
     List<BadPeer> peers = new ArrayList<>();
     List<BadStream> streams = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      peers.add(BadPeer.dial(address));
+      // The victim resets the substream of a peer that keeps refusing one in the other direction.
+      peers.add(
+          BadPeer.dial(
+              Wire.dial(address), BadPeer.identity(), Map.of(Scene.MESHSUB, stream -> {})));
       streams.add(peers.getLast().open(Scene.MESHSUB));
     }
     byte[] data = new byte[400 << 10];
     for (int seqno = 1; seqno <= 30 * PEERS; seqno++) {
       Proto message = Rpcs.signed(author, Scene.TOPIC, seqno, data, false);
       byte[] rpc = Proto.message().message(Rpcs.PUBLISH, message).toArray();
-      streams.get(seqno % PEERS).write(Proto.delimited(rpc));
+      int sender = seqno % PEERS;
+      try {
+        streams.get(sender).write(Proto.delimited(rpc));
+      } catch (BadPeer.GoneException reset) {
+        // A victim that is slower than the senders reaches its limit for unprocessed messages.
+        assertThat(streams.get(sender).awaitReset()).isEqualTo(LIMIT);
+        streams.set(sender, peers.get(sender).open(Scene.MESHSUB));
+      }
     }
     staysUp(peers, before);
     peers.forEach(BadPeer::close);
@@ -152,11 +169,13 @@ class SmallHeapTest {
       floods.add(
           CompletableFuture.runAsync(() -> announce(bad), task -> Thread.ofVirtual().start(task)));
     }
+    var finished =
+        CompletableFuture.allOf(floods.toArray(CompletableFuture<?>[]::new)).thenApply(all -> true);
     long most = 0;
+    // Each reading stops the victim for a full collection, so it gets time to work in between.
     do {
       most = Math.max(most, heap() - before);
-    } while (!floods.stream().allMatch(CompletableFuture::isDone));
-    floods.forEach(CompletableFuture::join);
+    } while (!finished.copy().completeOnTimeout(false, 250, TimeUnit.MILLISECONDS).join());
     assertThat(most).isLessThan(64 << 20);
     staysUp(peers, before);
     ended(peers, before);

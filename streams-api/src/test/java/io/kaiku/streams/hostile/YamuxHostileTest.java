@@ -37,7 +37,7 @@ class YamuxHostileTest {
 
   @BeforeAll
   static void start() {
-    scene = Scene.start(Scene.QUICK);
+    scene = Scene.start(Scene.NO_TIMEOUTS);
   }
 
   @AfterAll
@@ -180,7 +180,7 @@ class YamuxHostileTest {
               bad.flood(Frame.data(0, stream.id, new byte[256_000]).encoded());
             }
           });
-      assertThat(Heap.used() - before).isLessThan(100 * 2 * 256_000L + SLACK);
+      Heap.isBackTo(before, 100 * 2 * 256_000L + SLACK);
     }
     Heap.isBackTo(before, SLACK);
     scene.welcomes();

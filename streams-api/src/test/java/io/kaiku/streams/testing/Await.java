@@ -7,7 +7,14 @@ import java.util.function.BooleanSupplier;
 
 /** Waits for what other threads do, without a clock of its own. */
 public final class Await {
+  /**
+   * Makes a publisher wait for acknowledgements, so that {@code received()} names every responsive
+   * peer however slow the machine is.
+   */
+  public static final String ACKNOWLEDGEMENTS = "kaiku.gossipsub.publish.min-ack-timeout = 30s\n";
+
   private static final long SECONDS = 60;
+  private static final long MAX_PAUSE_MS = 20;
 
   private Await() {}
 
@@ -18,18 +25,18 @@ public final class Await {
   /** Polls until the condition holds. */
   public static void until(String what, BooleanSupplier condition) {
     long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS);
-    while (!condition.getAsBoolean()) {
+    for (int polls = 1; !condition.getAsBoolean(); polls++) {
       if (System.nanoTime() - endNanos > 0) {
         throw new AssertionError("not within " + SECONDS + " s: " + what);
       }
-      pause();
+      pause(Math.min(polls, MAX_PAUSE_MS));
     }
   }
 
-  /** Lets others have the processor; how long does not matter, the condition decides. */
-  private static void pause() {
+  /** Pauses between two polls. Pauses grow, so that a long wait costs little CPU time. */
+  private static void pause(long millis) {
     try {
-      boolean never = new CountDownLatch(1).await(1, TimeUnit.MILLISECONDS);
+      boolean never = new CountDownLatch(1).await(millis, TimeUnit.MILLISECONDS);
       assert !never;
     } catch (InterruptedException e) {
       throw new AssertionError(e);

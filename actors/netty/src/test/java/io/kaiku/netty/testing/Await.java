@@ -10,6 +10,7 @@ import java.util.function.BooleanSupplier;
 /** Awaits what happens on other threads; gives up long after it should have happened. */
 public final class Await {
   private static final long LIMIT_SECONDS = 60;
+  private static final long MAX_PAUSE_MS = 20;
 
   private Await() {}
 
@@ -39,18 +40,18 @@ public final class Await {
   /** Returns when the condition holds. */
   public static void until(String what, BooleanSupplier condition) {
     long start = System.nanoTime();
-    while (!condition.getAsBoolean()) {
+    for (int polls = 1; !condition.getAsBoolean(); polls++) {
       if (System.nanoTime() - start > TimeUnit.SECONDS.toNanos(LIMIT_SECONDS)) {
         throw new AssertionError("did not come true within " + LIMIT_SECONDS + " s: " + what);
       }
-      pause();
+      pause(Math.min(polls, MAX_PAUSE_MS));
     }
   }
 
-  /** Lets others have the processor; how long does not matter, the condition decides. */
-  private static void pause() {
+  /** Pauses between two polls. Pauses grow, so that a long wait costs little CPU time. */
+  private static void pause(long millis) {
     try {
-      boolean never = new CountDownLatch(1).await(1, TimeUnit.MILLISECONDS);
+      boolean never = new CountDownLatch(1).await(millis, TimeUnit.MILLISECONDS);
       assert !never;
     } catch (InterruptedException e) {
       throw new AssertionError(e);

@@ -17,8 +17,11 @@ public final class Heap {
             .sum();
   }
 
-  /** Waits until at most so much more is in use than before. */
+  /**
+   * Waits until at most {@code slack} bytes more are in use than before. A single reading would
+   * also count the buffers that are still in flight.
+   */
   public static void isBackTo(long before, long slack) {
-    Await.until("the heap is back", () -> used() - before <= slack);
+    Await.until("memory use is within " + slack + " bytes", () -> used() - before <= slack);
   }
 }

@@ -44,10 +44,13 @@ public final class Scene implements AutoCloseable {
   public static final String MESHSUB = "/meshsub/1.1.0";
   public static final String PEERS = "/kaiku/peers/1.0.0";
 
-  /** So that nobody waits for honest deadlines. */
-  public static final String QUICK =
+  /**
+   * Settings under which no connection or substream times out during a test, however slow the
+   * machine is. A test of a timeout starts its own scene, and shortens only that timeout.
+   */
+  public static final String NO_TIMEOUTS =
       """
-      kaiku.netty.deadlines { upgrade = 3s, negotiation = 2s, linger = 200ms, keep-alive = 2s }
+      kaiku.netty.deadlines { upgrade = 3m, negotiation = 3m, linger = 200ms, keep-alive = 3m }
       kaiku.netty.threads.count = 2
       kaiku.node.identify-deadline = 2s
       """;
