@@ -3,6 +3,8 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.net.End;
+import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.hostile.bad.BadPeer;
 import io.kaiku.streams.hostile.bad.BadStream;
 import io.kaiku.streams.hostile.bad.Counted;
@@ -16,6 +18,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -304,13 +308,22 @@ class YamuxHostileTest {
   /** Codes of resets are anything; a reset is no window. */
   @Test
   void resetsWithAnyCodeAreResets() throws IOException {
+    Queue<PeerSubstream> accepted = new ConcurrentLinkedQueue<>();
+    var serving = scene.victim.accept(accepted::add, "/hostile/reset");
     try (BadPeer bad = scene.intruder()) {
       for (int code : new int[] {0, 1, LIMIT, VIOLATION, 0x7fff_ffff, -1}) {
-        BadStream stream = bad.open(Scene.ECHO);
+        BadStream stream = bad.open("/hostile/reset");
+        Await.until("the substream is accepted", () -> !accepted.isEmpty());
+
         bad.send(Frame.update(Frame.RST, stream.id, code));
-        bad.settle();
+
+        var end = Await.done(accepted.remove().closed());
+        assertThat(end.by()).isEqualTo(End.By.PEER);
+        assertThat(end.code().value()).isEqualTo(Integer.toUnsignedLong(code));
       }
       Scene.pings(bad);
+    } finally {
+      serving.close();
     }
   }
 
