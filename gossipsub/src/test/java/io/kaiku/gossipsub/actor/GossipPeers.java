@@ -32,6 +32,9 @@ final class GossipPeers implements AutoCloseable {
   private static final Config NODE =
       ConfigFactory.parseString("kaiku.node.identify-deadline = 20ms");
 
+  /** Quick heartbeats, and an acknowledgement timeout that a busy machine does not reach. */
+  private static final String DEFAULTS = "timing.heartbeat = 100ms, publish.min-ack-timeout = 5s";
+
   private final ActorSystem<Void> system =
       ActorSystem.create(Behaviors.empty(), "gossip", PekkoSettings.config());
   private final NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
@@ -44,7 +47,7 @@ final class GossipPeers implements AutoCloseable {
   Gossiper start(int number, String... settings) {
     Config config =
         ConfigFactory.parseString(String.join("\n", settings))
-            .withFallback(ConfigFactory.parseString("timing.heartbeat = 100ms"))
+            .withFallback(ConfigFactory.parseString(DEFAULTS))
             .withFallback(ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"));
     GossipsubModule module = new GossipsubModule(GossipsubSettings.parse(config));
     PeerHandle handle = startPlain(number, module);

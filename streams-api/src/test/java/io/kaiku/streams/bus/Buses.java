@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.streams.testing.Await;
 import org.apache.pekko.actor.typed.ActorSystem;
 
 /** Buses of one network on loopback. */
@@ -13,7 +14,7 @@ final class Buses {
             .dataCentre(dataCentre)
             .listen("127.0.0.1:0")
             .seeds(seeds)
-            .config(hocon);
+            .config(Await.ACKNOWLEDGEMENTS + hocon);
     builder.peer().system(system);
     return builder.startBlocking();
   }

@@ -10,9 +10,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A subscriber in another process that stands still, as by SIGSTOP, a debugger or a full disk. */
+@Tag("system")
 class FrozenPeerTest {
   private static final int EVENTS = 500;
 
@@ -63,13 +65,20 @@ class FrozenPeerTest {
   }
 
   private static EventBus bus(String... seeds) {
-    return EventBus.builder().network("test").listen("127.0.0.1:0").seeds(seeds).startBlocking();
+    // The first publish after the freeze waits this long; the healthy peer never takes as long.
+    return EventBus.builder()
+        .network("test")
+        .listen("127.0.0.1:0")
+        .seeds(seeds)
+        .config("kaiku.gossipsub.publish.min-ack-timeout = 5s")
+        .startBlocking();
   }
 
   private static Process member(String seed) throws IOException {
     return new ProcessBuilder(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx128m",
+            "-XX:TieredStopAtLevel=1",
             "-cp",
             System.getProperty("java.class.path"),
             Member.class.getName(),

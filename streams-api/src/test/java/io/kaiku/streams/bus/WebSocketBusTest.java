@@ -7,8 +7,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Await;
-import java.io.IOException;
-import java.net.ServerSocket;
+import io.kaiku.streams.testing.Ports;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -35,7 +34,7 @@ class WebSocketBusTest {
   /** The port is that of host:port, too, and both are told to others. */
   @Test
   void eventsGoOverAWebSocketToAPortThatTcpHas() throws Exception {
-    int port = freePort();
+    int port = Ports.reserved();
     String tcp = "/ip4/127.0.0.1/tcp/" + port;
     BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
     try (EventBus here = bus(tcp, tcp + "/ws").startBlocking();
@@ -70,13 +69,7 @@ class WebSocketBusTest {
 
   private static EventBusBuilder bus(String... listen) {
     EventBusBuilder builder = EventBus.builder().network("test").dataCentre("eu").listen(listen);
-    builder.peer().system(system);
+    builder.config(Await.ACKNOWLEDGEMENTS).peer().system(system);
     return builder;
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0)) {
-      return socket.getLocalPort();
-    }
   }
 }

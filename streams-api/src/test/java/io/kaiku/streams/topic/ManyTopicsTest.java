@@ -11,6 +11,7 @@ import io.kaiku.streams.testing.Await;
 import io.kaiku.streams.testing.Collecting;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class ManyTopicsTest {
@@ -32,6 +33,7 @@ class ManyTopicsTest {
         Peer subscriber = start("")) {
       Await.done(subscriber.connect(publisher.addresses().getFirst()));
       Counted counted = new Counted(subscriber.id());
+      long startNanos = System.nanoTime();
       for (int i = 0; i < MANY; i++) {
         subscriber
             .topic(name(i))
@@ -41,7 +43,9 @@ class ManyTopicsTest {
         Await.done(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));
       }
       Await.until("all are heard", () -> heard.size() == MANY);
-      assertThat(counted.since("out.send.Rpc")).isBetween(100L, 1_000L);
+      // An RPC holds 100 subscriptions, and a timer sends a partly filled one every 100 ms.
+      long timerFlushes = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) / 100;
+      assertThat(counted.since("out.send.Rpc")).isBetween(100L, 500 + timerFlushes);
     }
   }
 

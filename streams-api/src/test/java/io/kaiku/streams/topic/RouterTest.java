@@ -42,7 +42,7 @@ class RouterTest {
         Peer.builder()
             .system(system)
             .dataCentre(dataCentre)
-            .config("kaiku.peers.target-degree = 1\n" + settings)
+            .config(Await.ACKNOWLEDGEMENTS + "kaiku.peers.target-degree = 1\n" + settings)
             .listen("127.0.0.1:0")
             .startBlocking();
     peers.add(peer);

@@ -53,7 +53,7 @@ class TopicTest {
     return Peer.builder()
         .system(system)
         .network(network)
-        .config(APART)
+        .config(Await.ACKNOWLEDGEMENTS + APART)
         .listen("127.0.0.1:0")
         .startBlocking();
   }
