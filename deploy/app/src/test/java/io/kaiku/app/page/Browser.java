@@ -80,7 +80,9 @@ final class Browser implements AutoCloseable {
     while (!devTools.startsWith("DevTools listening on ")) {
       devTools = said.readLine();
     }
-    Thread.ofVirtual().start(() -> said.lines().forEach(line -> {})); // It stops if nobody reads.
+    Thread.ofPlatform()
+        .daemon()
+        .start(() -> said.lines().forEach(line -> {})); // It stops if nobody reads.
     var port = URI.create(devTools.substring(devTools.indexOf("ws:"))).getPort();
     var tabs =
         JSON.readTree(

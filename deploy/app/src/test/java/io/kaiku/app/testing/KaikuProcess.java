@@ -22,6 +22,14 @@ import java.util.function.Predicate;
 public final class KaikuProcess implements AutoCloseable {
   public static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
 
+  /**
+   * The path of {@code deploy/kaiku}, or empty to run this JVM's class path. The launcher must
+   * build first, but its class cache then halves each start.
+   */
+  private static final String LAUNCHER = System.getProperty("test.launcher", "");
+
+  private static final List<String> JVM_OPTIONS =
+      List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
   private static final long PATIENCE_S = 120;
   private static final JsonMapper JSON = new JsonMapper();
 
@@ -38,7 +46,7 @@ public final class KaikuProcess implements AutoCloseable {
   /** Starts a command and reads its output as lines; settings ({@code -Dname=value}) come first. */
   public static KaikuProcess start(String... arguments) {
     var started = launch(arguments);
-    Thread.ofVirtual().start(() -> started.out.read(started.process.getInputStream()));
+    readInBackground(started.out, started.process.getInputStream());
     return started;
   }
 
@@ -62,27 +70,40 @@ public final class KaikuProcess implements AutoCloseable {
   }
 
   private static KaikuProcess launch(String... arguments) {
-    var command =
-        new ArrayList<>(
-            List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx256m",
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "--enable-native-access=ALL-UNNAMED"));
-    if (Runtime.version().feature() >= 23) {
-      command.add("--sun-misc-unsafe-memory-access=allow"); // as the launcher does
-    }
-    command.addAll(Arrays.stream(arguments).filter(KaikuProcess::isSetting).toList());
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.kaiku.app.Main"));
-    command.addAll(Arrays.stream(arguments).filter(word -> !isSetting(word)).toList());
+    var options = new ArrayList<>(JVM_OPTIONS);
+    options.addAll(Arrays.stream(arguments).filter(KaikuProcess::isSetting).toList());
+    var builder = LAUNCHER.isEmpty() ? fromClassPath(options) : fromLauncher(options);
+    builder.command().addAll(Arrays.stream(arguments).filter(word -> !isSetting(word)).toList());
     try {
-      var started = new KaikuProcess(List.of(arguments), new ProcessBuilder(command).start());
-      Thread.ofVirtual().start(() -> started.err.read(started.process.getErrorStream()));
+      var started = new KaikuProcess(List.of(arguments), builder.start());
+      readInBackground(started.err, started.process.getErrorStream());
       return started;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  private static ProcessBuilder fromClassPath(List<String> options) {
+    var command = new ArrayList<String>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(options);
+    command.add("--enable-native-access=ALL-UNNAMED");
+    if (Runtime.version().feature() >= 23) {
+      command.add("--sun-misc-unsafe-memory-access=allow"); // as the launcher does
+    }
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.kaiku.app.Main"));
+    return new ProcessBuilder(command);
+  }
+
+  private static ProcessBuilder fromLauncher(List<String> options) {
+    var builder = new ProcessBuilder(LAUNCHER);
+    builder.environment().put("KAIKU_JAVA_OPTS", String.join(" ", options));
+    return builder;
+  }
+
+  /** Uses a platform thread, because a virtual one that blocks on a pipe holds its carrier. */
+  private static void readInBackground(Lines lines, InputStream pipe) {
+    Thread.ofPlatform().daemon().start(() -> lines.read(pipe));
   }
 
   private static boolean isSetting(String argument) {
