@@ -36,10 +36,16 @@
     <toolchains.version>3.2.0</toolchains.version>
     <surefire.version>3.5.6</surefire.version>
     <test.heap>1g</test.heap>
+    <!-- The JUnit tags of the tests that run. The profiles "system", "long" and "named-tests" select others. -->
+    <test.tags>!system &amp; !long</test.tags>
+    <!-- Most test JVMs exit before the optimising compiler has paid for itself. -->
+    <test.jit>-XX:TieredStopAtLevel=1</test.jit>
+    <test.timeout>180 s</test.timeout>
+    <test.forks>1</test.forks>
     <jacoco.agent />
+    <jacoco.skip>true</jacoco.skip>
     <!-- Without the profile "checks". Its classes are not these, lest it takes unchecked ones for compiled. -->
     <maven.test.skip>true</maven.test.skip>
-    <jacoco.skip>true</jacoco.skip>
     <classes>unchecked-classes</classes>
     <!-- Made of what users compile against; of everything with -Dmaven.javadoc.skip=false. -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
@@ -191,14 +197,22 @@
             </dependency>
           </dependencies>
           <configuration>
-            <argLine>@{jacoco.agent} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
+            <argLine>@{jacoco.agent} ${test.jit} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
+            <groups>${test.tags}</groups>
+            <forkCount>${test.forks}</forkCount>
+            <!-- Pekko's test kit waits 3 s by default, which a busy machine can exceed. -->
+            <systemPropertyVariables>
+              <pekko.actor.testkit.typed.single-expect-default>60s</pekko.actor.testkit.typed.single-expect-default>
+              <pekko.actor.testkit.typed.default-timeout>60s</pekko.actor.testkit.typed.default-timeout>
+              <pekko.actor.testkit.typed.system-shutdown-default>60s</pekko.actor.testkit.typed.system-shutdown-default>
+            </systemPropertyVariables>
             <!-- Every class that has tests runs, whatever it is called. -->
             <includes>
               <include>**/*.java</include>
             </includes>
             <properties>
               <configurationParameters>
-                junit.jupiter.execution.timeout.testable.method.default = 180 s
+                junit.jupiter.execution.timeout.testable.method.default = ${test.timeout}
                 junit.platform.discovery.issue.severity.critical = WARNING
               </configurationParameters>
             </properties>
@@ -337,7 +351,6 @@
       </activation>
       <properties>
         <maven.test.skip>false</maven.test.skip>
-        <jacoco.skip>false</jacoco.skip>
         <classes>classes</classes>
       </properties>
       <build>
@@ -501,18 +514,6 @@
             </executions>
           </plugin>
           <plugin>
-            <groupId>org.jacoco</groupId>
-            <artifactId>jacoco-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>agent</id>
-                <goals>
-                  <goal>prepare-agent</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-dependency-plugin</artifactId>
             <inherited>false</inherited>
@@ -552,6 +553,7 @@
                 <configuration>
                   <executable>java</executable>
                   <arguments>
+                    <argument>-XX:TieredStopAtLevel=1</argument>
                     <argument>--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</argument>
                     <argument>--add-exports=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</argument>
                     <argument>--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</argument>
@@ -565,6 +567,84 @@
                     <argument>${project.basedir}</argument>
                   </arguments>
                 </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
+    <!-- Tests that start processes or browsers, or wait for real timeouts. .ci/run runs them. -->
+    <profile>
+      <id>system</id>
+      <properties>
+        <test.tags>system &amp; !long</test.tags>
+      </properties>
+    </profile>
+
+    <!-- The long variants. .ci/full runs them. -->
+    <profile>
+      <id>long</id>
+      <properties>
+        <test.tags>long</test.tags>
+        <test.jit />
+        <test.timeout>15 m</test.timeout>
+      </properties>
+    </profile>
+
+    <!-- A test that -Dtest names runs whatever its tag is. -->
+    <profile>
+      <id>named-tests</id>
+      <activation>
+        <property>
+          <name>test</name>
+        </property>
+      </activation>
+      <properties>
+        <test.tags>any() | none()</test.tags>
+      </properties>
+    </profile>
+
+    <!-- Runs the classes of an earlier `mvn verify` without compiling or checking them again. -->
+    <profile>
+      <id>precompiled</id>
+      <properties>
+        <maven.main.skip>true</maven.main.skip>
+        <enforcer.skip>true</enforcer.skip>
+        <forbiddenapis.skip>true</forbiddenapis.skip>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <skip>true</skip>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+
+    <!-- Writes deploy/architecture/target/site/jacoco-aggregate/. -->
+    <profile>
+      <id>coverage</id>
+      <properties>
+        <jacoco.skip>false</jacoco.skip>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>agent</id>
+                <goals>
+                  <goal>prepare-agent</goal>
+                </goals>
               </execution>
             </executions>
           </plugin>

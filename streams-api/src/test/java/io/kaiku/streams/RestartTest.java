@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Ports;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,12 +22,12 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What a peer still knows after it was started again with its data folder. */
 class RestartTest {
-  private static final int PEERS = 50;
   private static final int SEEDS = 3;
 
   private static ActorSystem<Void> system;
@@ -45,13 +46,23 @@ class RestartTest {
 
   @Test
   void aNetworkFormsAgainWithoutAnyOfItsSeeds() {
+    formsAgainWithoutSeeds(12);
+  }
+
+  @Test
+  @Tag("long")
+  void aNetworkOfFiftyFormsAgainWithoutAnyOfItsSeeds() {
+    formsAgainWithoutSeeds(50);
+  }
+
+  private void formsAgainWithoutSeeds(int size) {
     List<Peer> peers = new ArrayList<>();
     try {
-      for (int i = 0; i < PEERS; i++) {
-        PeerBuilder builder = peer(i).listen("127.0.0.1:0");
+      for (int i = 0; i < size; i++) {
+        PeerBuilder builder = peer(i).listen("127.0.0.1:" + Ports.reserved());
         peers.add(i == 0 ? builder.startBlocking() : builder.seeds(seeds(peers)).startBlocking());
       }
-      Await.until("all are one network", () -> reached(peers) == PEERS);
+      Await.until("all are one network", () -> reached(peers) == size);
       Await.until("nobody knows the seeds only", () -> peers.stream().allMatch(this::hasFriends));
 
       List<Peer> seeds = peers.subList(0, SEEDS);

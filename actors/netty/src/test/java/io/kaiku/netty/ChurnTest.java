@@ -27,11 +27,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Connections that come and go leave nothing behind. */
 class ChurnTest {
   private static final int BATCH = 50;
+  private static final Multiaddr TCP = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final Multiaddr QUIC = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1");
 
   private NettyTransports netty;
@@ -48,17 +50,43 @@ class ChurnTest {
   }
 
   @Test
+  void aThousandConnectionsOverTcp() {
+    churn(this::tcp, TCP, 1_000);
+  }
+
+  @Test
+  @Tag("long")
   void tenThousandConnectionsOverTcp() {
-    churn(identity -> netty.tcp(identity, "", List::of), Multiaddr.of("/ip4/127.0.0.1/tcp/0"), 200);
+    churn(this::tcp, TCP, 10_000);
   }
 
   @Test
+  void twoHundredConnectionsOverQuic() {
+    churn(identity -> netty.quic(identity, ""), QUIC, 200);
+  }
+
+  @Test
+  @Tag("long")
   void twoThousandConnectionsOverQuic() {
-    churn(identity -> netty.quic(identity, ""), QUIC, 40);
+    churn(identity -> netty.quic(identity, ""), QUIC, 2_000);
   }
 
   @Test
+  void fiveHundredCancelledDialsOverQuic() {
+    cancelQuicDials(500);
+  }
+
+  @Test
+  @Tag("long")
   void tenThousandCancelledDialsOverQuic() {
+    cancelQuicDials(10_000);
+  }
+
+  private Transport tcp(Identity identity) {
+    return netty.tcp(identity, "", List::of);
+  }
+
+  private void cancelQuicDials(int dials) {
     CountingGate gate = new CountingGate();
     try (Host listener = new Host(1, identity -> netty.quic(identity, ""));
         Host dialer = new Host(2, identity -> netty.quic(identity, ""))) {
@@ -66,7 +94,7 @@ class ChurnTest {
           listener.listen(QUIC, gate, connection -> connection.accept(listener.answering()));
       Multiaddr address = at.addresses().getFirst();
       int before = openFiles();
-      for (int i = 0; i < 10_000; i++) {
+      for (int i = 0; i < dials; i++) {
         PendingDial dial = dialer.transport().dial(Dial.to(address));
         var unused = dial.connection().thenAccept(made -> made.close(ErrorCode.NO_ERROR, "next"));
         if (i % 100 == 0) {
@@ -82,7 +110,7 @@ class ChurnTest {
 
   @Test
   void twoThousandConnectionsInMemory() {
-    churn(identity -> netty.memory(identity, ""), Multiaddr.of("/memory/0"), 40);
+    churn(identity -> netty.memory(identity, ""), Multiaddr.of("/memory/0"), 2_000);
   }
 
   @Test
@@ -93,7 +121,7 @@ class ChurnTest {
   }
 
   private static void churn(
-      Function<Identity, Transport> transports, Multiaddr anywhere, int batches) {
+      Function<Identity, Transport> transports, Multiaddr anywhere, int connections) {
     CountingGate gate = new CountingGate();
     try (Host listener = new Host(1, transports);
         Host dialer = new Host(2, transports)) {
@@ -101,12 +129,12 @@ class ChurnTest {
           listener.listen(anywhere, gate, connection -> connection.accept(listener.answering()));
       batch(dialer, at, listener);
       int before = openFiles();
-      for (int i = 1; i < batches; i++) {
+      for (int i = 1; i < connections / BATCH; i++) {
         batch(dialer, at, listener);
       }
       Await.until("all permits are back", gate::isEven);
       Await.until("all files are closed", () -> openFiles() <= before);
-      assertThat(gate.admitted()).isEqualTo(batches * BATCH);
+      assertThat(gate.admitted()).isEqualTo(connections);
     }
     assertThat(LeakRecorder.leaks()).isEmpty();
   }

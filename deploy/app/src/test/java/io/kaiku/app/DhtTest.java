@@ -8,10 +8,12 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The DHT of two nodes, by the command line. */
+@Tag("system")
 class DhtTest {
   private static KaikuProcess first;
   private static KaikuProcess second;

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
 import java.net.URI;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** {@code relay}, {@code doctor} and {@code peers --why} on loopback; NATs are in deploy/natlab. */
+@Tag("system")
 class ReachCommandsTest {
   @Test
   void aNodeSaysWhyItHoldsItsRelay() {

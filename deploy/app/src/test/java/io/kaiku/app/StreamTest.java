@@ -13,9 +13,11 @@ import java.time.Duration;
 import java.util.HexFormat;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The standard input and output as a substream. */
+@Tag("system")
 class StreamTest {
   private static final String PROTOCOL = "/pipe/1.0.0";
   private static final int BYTES = 16 << 20;

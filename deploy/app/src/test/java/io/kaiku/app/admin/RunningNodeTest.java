@@ -20,10 +20,12 @@ import java.util.TreeMap;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The commands that ask a running node, which has two neighbours and all the secrets there are. */
+@Tag("system")
 class RunningNodeTest {
   private static final String TOKEN = "a-token-of-the-node";
   private static final String PASSWORD = "a-password-of-a-key";

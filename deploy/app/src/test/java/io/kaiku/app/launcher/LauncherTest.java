@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * {@code deploy/kaiku} in a checkout of its own, with a JDK and a Maven that only tell of
  * themselves.
  */
+@Tag("system")
 class LauncherTest {
   private static final Path LAUNCHER = Path.of("..", "kaiku").toAbsolutePath().normalize();
 

@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** People break a real demo by its page, and see it heal. */
+@Tag("system")
 class DemoPageTest {
   /** So long that few of them wait in the pipe. */
   private static final byte[] EVENT = ("x".repeat(4_000) + "\n").getBytes(UTF_8);

@@ -23,11 +23,13 @@ import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What people see, in a real browser. */
+@Tag("system")
 class PageTest {
   private static final JsonMapper JSON = new JsonMapper();
   private static final long NOW = 1_800_000_000_000L;

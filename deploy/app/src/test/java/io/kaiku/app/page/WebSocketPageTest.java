@@ -6,9 +6,11 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.Peer;
 import java.net.URI;
 import java.util.Locale;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A browser at the port of a peer, not of its page. */
+@Tag("system")
 class WebSocketPageTest {
   @Test
   void aPageReachesAPeerByWebSocket() throws Exception {

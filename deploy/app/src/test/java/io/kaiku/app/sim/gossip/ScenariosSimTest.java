@@ -9,7 +9,9 @@ import java.net.ServerSocket;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -44,11 +46,16 @@ class ScenariosSimTest {
   }
 
   /** GS13, GS15. */
+  @Test
+  void twentySybilsAPeerEclipseNoPeer() {
+    twentySybilsAPeerStopNothing("eclipse-network");
+  }
+
   @ParameterizedTest
+  @Tag("long")
   @ValueSource(
       strings = {
         "eclipse-one",
-        "eclipse-network",
         "eclipse-publishers",
         "censorship",
         "degradation",
@@ -79,6 +86,7 @@ class ScenariosSimTest {
 
   /** GS14: after two decay periods of 44 s they are a minority, and later gone. */
   @Test
+  @Tag("system")
   void afterACovertFlashSybilsLoseTheirPlaces() {
     List<Double> shares =
         passed("covert-flash", "peers = 20, messages = 400, attack.from = 30s").sybilShares();
@@ -88,6 +96,7 @@ class ScenariosSimTest {
   }
 
   @Test
+  @Tag("long")
   void withoutP3ACovertFlashDelaysMessagesForSomeSeconds() {
     List<Double> latencies =
         passed(
@@ -126,20 +135,19 @@ class ScenariosSimTest {
   }
 
   @Test
-  void threeProcessesReportWhatOneThreadDoes() throws IOException {
+  @Tag("system")
+  void threeProcessesReportWhatOneThreadDoes() {
     String changes =
         "peers = 20, messages = 4, begin = 2s, loss = 0.1, latency.min = 70ms, attack.sybils = 2,"
             + " sizes = [1KiB, 300KiB]";
     Report alone = run("steady", changes, 1);
-    String cluster;
-    try (var a = new ServerSocket(0);
-        var b = new ServerSocket(0);
-        var c = new ServerSocket(0)) {
-      cluster =
-          Stream.of(a, b, c)
-              .map(free -> "127.0.0.1:" + free.getLocalPort())
-              .collect(Collectors.joining(","));
-    }
+    // Below the ephemeral range, so that no other socket takes a port before its process binds it.
+    String cluster =
+        IntStream.range(19_000, 20_000)
+            .filter(ScenariosSimTest::isFree)
+            .limit(3)
+            .mapToObj(port -> "127.0.0.1:" + port)
+            .collect(Collectors.joining(","));
     var members =
         Stream.of("0", "1", "2")
             .map(
@@ -169,5 +177,13 @@ class ScenariosSimTest {
   void aMisspeltKeyIsRefused() {
     assertThatThrownBy(() -> ScenarioOptions.read("steady", "attack.sybil = 3"))
         .hasMessageContaining("did you mean attack.sybils?");
+  }
+
+  private static boolean isFree(int port) {
+    try (var probe = new ServerSocket(port)) {
+      return probe.isBound();
+    } catch (IOException inUse) {
+      return false;
+    }
   }
 }
