@@ -87,7 +87,7 @@ record Contender(String name, List<String> command) {
     System.err.println("kaiku: building the " + name + " peer, which takes minutes the first time");
     try {
       int built =
-          new ProcessBuilder(interop.resolve("build").toString(), name)
+          new ProcessBuilder(interop.resolve("build").toString(), "--bench", name)
               .inheritIO()
               .redirectOutput(ProcessBuilder.Redirect.to(Path.of("/dev/stderr").toFile()))
               .start()
