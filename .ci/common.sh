@@ -1,0 +1,85 @@
+# shellcheck shell=bash
+# What .ci/run and .ci/full share: installation, timed steps, and the summary. They source it in the repository's root.
+
+summary=()
+
+# Lets every clone reuse the compiled dependencies of the rust peer, as Go and Maven do by default.
+export CARGO_BUILD_BUILD_DIR=${CARGO_BUILD_BUILD_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/kaiku/cargo}
+
+install_packages() {
+  command -v mvn > /dev/null || {
+    echo "Maven is missing: install 3.8.2 or newer, for example with your package manager." >&2
+    return 1
+  }
+  if [[ $EUID = 0 ]] && command -v apt-get > /dev/null; then
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends \
+      chromium coturn curl docker.io docker-compose iproute2 iptables jq miniupnpd-nftables nftables prometheus \
+      python3 python3-venv shellcheck > /dev/null
+  fi
+}
+
+# step NAME COMMAND…: runs the command and records its time. A failure ends the script. The exit code 77 means that this machine
+# cannot run the command; it is a failure too, unless the script has set may_skip.
+step() {
+  local start=$SECONDS status=0 result=ok
+  printf '\n=== %s\n' "$1"
+  "${@:2}" || status=$?
+  if ((status == 77)) && [[ -n ${may_skip:-} ]]; then
+    status=0 result=SKIPPED
+  elif ((status != 0)); then
+    result=FAILED
+  fi
+  summary+=("$(printf '%5d s  %-8s %s' $((SECONDS - start)) "$result" "$1")")
+  ((status == 0)) || exit "$status"
+}
+
+# Starts a build at the lowest priority, so that it uses only the time in which tests wait. The step that needs its result runs
+# it again, which reports a failure.
+in_background() {
+  nice -n 19 "$@" > /dev/null 2>&1 &
+}
+
+# maven ARGUMENT…: runs Maven, and then prints the test classes that took longest.
+maven() {
+  local log status=0
+  log=$(mktemp)
+  mvn -B "$@" | tee "$log" || status=$?
+  printf '\nSlowest test classes:\n'
+  sed -n 's/.*Tests run: .*Time elapsed: \([0-9.]*\) s.* in \(.*\)$/\1 \2/p' "$log" \
+    | sort -rn | awk 'NR <= 15 { printf "%7.1f s  %s\n", $1, $2 }'
+  rm "$log"
+  return "$status"
+}
+
+# tests TIER: runs the JUnit tests with the tag "system" or "long" on the classes that `mvn verify` has compiled.
+tests() {
+  maven test "-Pprecompiled,$1" "-Dtest.launcher=$PWD/deploy/kaiku"
+}
+
+start_docker() {
+  if ! docker info > /dev/null 2>&1 && [[ $EUID = 0 ]] && command -v dockerd > /dev/null; then
+    dockerd > "${TMPDIR:-/tmp}/dockerd.log" 2>&1 &
+    for _ in {1..60}; do
+      docker info > /dev/null 2>&1 && return
+      sleep 1
+    done
+  fi
+}
+
+with_docker() {
+  docker info > /dev/null 2>&1 || {
+    echo "No Docker engine runs here." >&2
+    return 77
+  }
+  "$@"
+}
+
+finish() {
+  # shellcheck disable=SC2046 # one word for each process
+  kill $(jobs -p) 2> /dev/null || true
+  printf '\n=== Summary\n'
+  printf '%s\n' "${summary[@]}"
+  printf '%5d s  in total\n' "$SECONDS"
+}
+trap finish EXIT
