@@ -54,6 +54,12 @@ final class Link {
   /** Resets the peer's inbound substreams; not null while a PeerDown report is pending. */
   @Nullable Runnable dismissal;
 
+  /**
+   * Resets the inbound substreams that were open when the peer was reported down for refusing ours.
+   * It runs when ours opens again; until then the peer may keep writing.
+   */
+  Runnable dismissalOnReopen = () -> {};
+
   final DuplicateKeyDetector duplicates = new DuplicateKeyDetector();
 
   private int attempt;

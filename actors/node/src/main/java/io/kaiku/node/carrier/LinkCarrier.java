@@ -359,6 +359,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
       return;
     }
     counters().count("link.opened");
+    link.dismissalOnReopen.run();
+    link.dismissalOnReopen = () -> {};
     Connection way = substream.connection();
     // A loopback connection is lost only with its process, so there is nothing to resume.
     boolean keeps =
@@ -470,9 +472,11 @@ public final class LinkCarrier<M> implements Carrier<M> {
         counters().count("link.given_up");
       }
       if (link.dismissal == null) {
-        link.dismissal = inbound.dismissal(link.peer);
+        link.dismissalOnReopen = inbound.dismissal(link.peer);
+        down(link);
+      } else {
+        reportDown(link);
       }
-      reportDown(link);
     }
     host.stepLater(
         delayMs,
@@ -490,9 +494,13 @@ public final class LinkCarrier<M> implements Carrier<M> {
     if (dismissal != null) {
       link.dismissal = null;
       dismissal.run();
-      link.queue.clear(Cause.DISCONNECTED);
-      host.broken(link.peer);
+      down(link);
     }
+  }
+
+  private void down(Link link) {
+    link.queue.clear(Cause.DISCONNECTED);
+    host.broken(link.peer);
   }
 
   /**

@@ -53,6 +53,7 @@ class LinkRecoveryTest {
   void retriesContinueAfterThePeerIsReportedDown() throws InterruptedException {
     StubConnection connection = connect(LOOPBACK);
     expect("up " + NAME);
+    PipedSubstream inbound = connection.inbound(PROTOCOL);
     for (int failure = 1; failure <= 40; failure++) {
       connection.nextOpening().answer().completeExceptionally(new IllegalStateException("reset"));
       if (failure == 7) {
@@ -61,10 +62,13 @@ class LinkRecoveryTest {
       advance(Duration.ofSeconds(5));
     }
 
+    assertThat(inbound.ended()).as("the peer may keep writing meanwhile").isNull();
+
     FramedEnd remote = new FramedEnd(accept(connection).theirs());
 
     expect("up " + NAME);
     remote.skip("hello");
+    assertThat(inbound.ended()).as("the peer has to send its state again").isNotNull();
     assertThat(swarm.tools.count("link.given_up")).isEqualTo(1);
   }
 
