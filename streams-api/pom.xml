@@ -16,6 +16,7 @@
   <properties>
     <module.name>io.kaiku.streams</module.name>
     <maven.javadoc.skip>false</maven.javadoc.skip>
+    <test.forks>2</test.forks>
   </properties>
 
   <dependencies>
