@@ -263,6 +263,17 @@ class LauncherTest {
   }
 
   @Test
+  void withoutFlockAFailedCommandReleasesTheLock() throws IOException {
+    Files.deleteIfExists(tools.resolve("flock"));
+    script(tools.resolve("cp"), "case $1 in -Rp) echo 'disk full' >&2; exit 1 ;; esac");
+
+    var failed = kaiku("node");
+
+    assertThat(failed.err()).endsWith("disk full\n");
+    assertThat(lockDirectory()).doesNotExist();
+  }
+
+  @Test
   void withoutFlockALiveHolderIsAwaitedWithAMessage() throws IOException {
     Files.deleteIfExists(tools.resolve("flock"));
     var holder =
