@@ -66,8 +66,8 @@ record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> h
       if (!host.matches("\\*|(\\*\\.)?[\\w.-]+")) {
         throw new CommandException(
             ExitCode.USAGE,
-            "--admin-host takes a name such as kaiku.example.org or *.example.org, without scheme"
-                + " or port, not "
+            "--admin-allow-host takes a name such as kaiku.example.org or *.example.org, without"
+                + " scheme or port, not "
                 + host);
       }
     }

@@ -54,7 +54,7 @@ public final class Admin implements AutoCloseable {
   private @Nullable Path readTokenFile;
 
   @Option(
-      names = "--admin-host",
+      names = "--admin-allow-host",
       paramLabel = "NAME",
       arity = "1..*",
       description =

@@ -181,7 +181,7 @@ final class AdminServer implements AutoCloseable {
                 421,
                 "the host name "
                     + host
-                    + " is not allowed; use the address, or start the node with --admin-host "
+                    + " is not allowed; use the address, or start the node with --admin-allow-host "
                     + host);
         return true;
       }
