@@ -64,7 +64,7 @@ final class DataFormat {
   }
 
   private static int read(Path file) {
-    try (TextReader reader = TextReader.open(file, MAX_BYTES)) {
+    try (TextReader reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
       TextReader.Line line = reader.nextEntry();
       String text = line == null ? "" : line.textBeforeComment();
       if (!text.matches("[1-9][0-9]{0,8}")) {

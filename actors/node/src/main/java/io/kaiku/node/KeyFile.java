@@ -136,7 +136,7 @@ public final class KeyFile {
       throw new IOException(
           path + " is no key file: it has " + size + " bytes, a key has at most " + MAX_BYTES);
     }
-    return TextReader.readBytes(path, MAX_BYTES);
+    return TextReader.readBytes(Files.newInputStream(path), MAX_BYTES);
   }
 
   private void refuseIfShared() throws IOException {

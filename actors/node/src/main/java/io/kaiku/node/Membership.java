@@ -15,6 +15,7 @@ import io.kaiku.swarm.limits.RefusedException;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -224,7 +225,7 @@ public final class Membership {
 
     Bytes content() {
       try {
-        return TextReader.readBytes(file, MAX_BYTES);
+        return TextReader.readBytes(Files.newInputStream(file), MAX_BYTES);
       } catch (NoSuchFileException e) {
         throw new FileUnusable(setting, "there is no file " + file, remedy, e);
       } catch (AccessDeniedException e) {

@@ -15,9 +15,7 @@ import java.io.InputStream;
 import java.nio.charset.Charset;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,9 +60,11 @@ public final class TextReader implements Closeable {
     in = charset.equals(UTF_8) ? buffered : new Utf16Transcoder(buffered, charset);
   }
 
-  /** Opens a file whose lines end with LF, CRLF or CR. Reading beyond {@code maxBytes} fails. */
-  public static TextReader open(Path file, int maxBytes) throws IOException {
-    InputStream source = Files.newInputStream(file);
+  /**
+   * Reads a stream whose lines end with LF, CRLF or CR. Reading beyond {@code maxBytes} fails. The
+   * stream is closed with the reader, or at once if this method throws.
+   */
+  public static TextReader of(InputStream source, int maxBytes) throws IOException {
     try {
       return new TextReader(source, maxBytes, maxBytes, true);
     } catch (IOException e) {
@@ -73,7 +73,7 @@ public final class TextReader implements Closeable {
     }
   }
 
-  /** Reads the content of a file, as {@link #open} does. */
+  /** Reads text whose lines end with LF, CRLF or CR. */
   public static TextReader of(Bytes content) throws IOException {
     var source = new ByteArrayInputStream(content.array(), content.offset(), content.size());
     return new TextReader(source, Integer.MAX_VALUE, Long.MAX_VALUE, true);
@@ -87,9 +87,9 @@ public final class TextReader implements Closeable {
     return new TextReader(source, maxLineBytes, Long.MAX_VALUE, false);
   }
 
-  /** Returns the content of a file. The limit also holds for pipes and devices. */
-  public static Bytes readBytes(Path file, int maxBytes) throws IOException {
-    try (InputStream source = Files.newInputStream(file)) {
+  /** Reads a stream to its end and closes it. Fails if it has more than {@code maxBytes}. */
+  public static Bytes readBytes(InputStream source, int maxBytes) throws IOException {
+    try (source) {
       byte[] content = source.readNBytes(maxBytes);
       if (source.read() >= 0) {
         throw tooLarge(maxBytes);

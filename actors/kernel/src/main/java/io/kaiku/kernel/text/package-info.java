@@ -1,5 +1,5 @@
 /**
- * Reads the text files and streams that users supply.
+ * Decodes the text that users supply. Callers open the files.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -128,9 +128,10 @@ class TextReaderTest {
     var file = Files.writeString(directory.resolve("file"), "a\n".repeat(6));
     var stream = new ByteArrayInputStream("abc\nabcd".getBytes(UTF_8));
 
-    assertThat(TextReader.readBytes(file, 12).size()).isEqualTo(12);
-    assertThatThrownBy(() -> TextReader.readBytes(file, 11)).hasMessageContaining("than 11 bytes");
-    try (var reader = TextReader.open(file, 11)) {
+    assertThat(TextReader.readBytes(Files.newInputStream(file), 12).size()).isEqualTo(12);
+    assertThatThrownBy(() -> TextReader.readBytes(Files.newInputStream(file), 11))
+        .hasMessageContaining("than 11 bytes");
+    try (var reader = TextReader.of(Files.newInputStream(file), 11)) {
       assertThatThrownBy(reader::remainingText).hasMessageContaining("than 11 bytes");
     }
     assertThatThrownBy(TextReader.ofPayloads(stream, 3)::remainingText)

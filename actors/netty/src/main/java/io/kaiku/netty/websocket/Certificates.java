@@ -200,7 +200,7 @@ final class Certificates {
   /** The contents of all blocks with a label. */
   private static List<byte[]> blocks(String setting, Path file, String label) {
     try {
-      return Pem.parse(TextReader.readBytes(file, MAX_BYTES)).stream()
+      return Pem.parse(TextReader.readBytes(Files.newInputStream(file), MAX_BYTES)).stream()
           .filter(block -> block.label().equals(label))
           .map(block -> block.content().toArray())
           .toList();

@@ -7,6 +7,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.regex.Pattern;
@@ -65,7 +66,7 @@ record Token(@Nullable Path file, String option) {
   }
 
   private byte[] read(Path file) {
-    try (var reader = TextReader.open(file, MAX_BYTES)) {
+    try (var reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
       return parse(reader).getBytes(UTF_8);
     } catch (IOException | MalformedException e) {
       throw new CommandException(

@@ -5,6 +5,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.StreamTokenizer;
 import java.io.StringReader;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -99,7 +100,7 @@ public final class ArgumentFiles {
   /** Splits a file at white space. Quotes group words, and {@code #} starts a comment. */
   private static List<String> words(Path file) throws IOException {
     StreamTokenizer tokens;
-    try (var reader = TextReader.open(file, MAX_BYTES)) {
+    try (var reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
       tokens = new StreamTokenizer(new StringReader(reader.remainingText()));
     }
     tokens.resetSyntax();

@@ -68,7 +68,7 @@ public final class ConfigFile {
    * U+FFFD; that is accepted in comments and rejected in keys and values, also in included files.
    */
   public static Config parse(Path file) throws IOException {
-    try (var reader = TextReader.open(file, MAX_BYTES)) {
+    try (var reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
       if (!reader.charset().equals(StandardCharsets.UTF_8)) {
         throw new IOException("it is encoded in UTF-16; save the file as UTF-8");
       }

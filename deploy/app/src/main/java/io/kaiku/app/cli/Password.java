@@ -8,6 +8,7 @@ import io.kaiku.streams.Keys;
 import io.kaiku.streams.PeerBuilder;
 import java.io.Console;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
@@ -76,7 +77,7 @@ public final class Password {
    * part of a password, and a file that has only comments is taken to start with the password.
    */
   static List<String> candidates(Path file) {
-    try (var reader = TextReader.open(file, MAX_BYTES)) {
+    try (var reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
       var first = reader.nextLine();
       var line = first;
       while (line != null && SKIPPED.matcher(line.bytes().utf8()).matches()) {

@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -106,7 +107,7 @@ public final class ProcessInput {
   private static List<Bytes> read(String name) {
     Bytes content;
     try {
-      content = TextReader.readBytes(Path.of("/proc/self", name), MAX_BYTES);
+      content = TextReader.readBytes(Files.newInputStream(Path.of("/proc/self", name)), MAX_BYTES);
     } catch (IOException notLinux) {
       return List.of();
     }
