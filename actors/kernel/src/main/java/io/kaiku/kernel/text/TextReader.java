@@ -90,11 +90,16 @@ public final class TextReader implements Closeable {
   /** Reads a stream to its end and closes it. Fails if it has more than {@code maxBytes}. */
   public static Bytes readBytes(InputStream source, int maxBytes) throws IOException {
     try (source) {
-      byte[] content = source.readNBytes(maxBytes);
-      if (source.read() >= 0) {
-        throw tooLarge(maxBytes);
+      // Not readNBytes: before JDK 24 it fails with "Illegal seek" if the file is a pipe.
+      var content = new ByteArrayOutputStream();
+      byte[] buffer = new byte[8 << 10];
+      for (int count = source.read(buffer); count >= 0; count = source.read(buffer)) {
+        if (count > maxBytes - content.size()) {
+          throw tooLarge(maxBytes);
+        }
+        content.write(buffer, 0, count);
       }
-      return Bytes.wrap(content);
+      return Bytes.wrap(content.toByteArray());
     }
   }
 

@@ -138,6 +138,25 @@ class TextReaderTest {
         .hasMessage("line 2 has more than 3 bytes");
   }
 
+  /** On JDK 21, these methods of a file's stream ask for its position, which a pipe lacks. */
+  @Test
+  void aPipeIsReadWithoutSeeking() throws IOException {
+    var pipe =
+        new ByteArrayInputStream(new byte[20_000]) {
+          @Override
+          public byte[] readNBytes(int count) throws IOException {
+            throw new IOException("Illegal seek");
+          }
+
+          @Override
+          public synchronized int available() {
+            throw new AssertionError("Illegal seek");
+          }
+        };
+
+    assertThat(TextReader.readBytes(pipe, 20_000).size()).isEqualTo(20_000);
+  }
+
   private static TextReader reader(String text, Charset charset) throws IOException {
     return TextReader.of(Bytes.wrap(text.getBytes(charset)));
   }
