@@ -30,8 +30,10 @@ import org.slf4j.LoggerFactory;
  * <p>Everything in it can be learned again, so a corrupt file is renamed and replaced with an empty
  * one. MVStore reads pages lazily; all are therefore read once when the file is opened. Damage that
  * appears later is handled in the same way, but only once, so that a failing disk does not fill up
- * with copies. Pages have no checksum, so an entry that makes its module throw counts as damage,
- * too; otherwise that module would restart forever. No storage failure reaches a module.
+ * with copies. No storage failure reaches a module.
+ *
+ * <p>Entries have no checksum. One that makes its module throw is skipped, because the module would
+ * otherwise restart forever. It is not deleted, because the fault may be in the module.
  */
 final class DataFolder implements Notes.Book {
   private static final Logger LOG = LoggerFactory.getLogger(DataFolder.class);
@@ -200,11 +202,26 @@ final class DataFolder implements Notes.Book {
 
       @Override
       public void forEach(BiConsumer<Bytes, Bytes> each) {
-        attempt(
-            module,
-            notes -> notes.forEach((key, note) -> each.accept(Bytes.wrap(key), Bytes.wrap(note))));
+        attempt(module, notes -> visit(notes, each));
       }
     };
+  }
+
+  private void visit(MVMap<byte[], byte[]> notes, BiConsumer<Bytes, Bytes> visitor) {
+    int skipped = 0;
+    RuntimeException lastFailure = null;
+    for (Map.Entry<byte[], byte[]> entry : notes.entrySet()) {
+      try {
+        visitor.accept(Bytes.wrap(entry.getKey()), Bytes.wrap(entry.getValue()));
+      } catch (RuntimeException e) {
+        skipped++;
+        lastFailure = e;
+      }
+    }
+    if (lastFailure != null) {
+      LOG.warn(
+          "Skipped {} unreadable entries of {} in {}", skipped, notes.getName(), file, lastFailure);
+    }
   }
 
   /** Runs an operation on the map of a module. MVStore detects some damage by assertions. */

@@ -13,6 +13,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -118,19 +119,25 @@ class DataFolderTest {
   }
 
   @Test
-  void anEntryThatItsModuleCannotDecodeSetsTheFileAsideOnce() throws IOException {
-    fill(directory, 1, 1);
+  void anEntryThatItsModuleCannotDecodeIsSkippedAndNothingIsLost() throws IOException {
+    fill(directory, 3, 1);
+    var decoded = new ArrayList<String>();
 
     try (var folder = DataFolder.open(directory)) {
-      Notes notes = folder.of(MODULE);
-      notes.forEach((key, value) -> value.slice(100));
-      assertThat(read(notes)).isEmpty();
-
-      notes.put(KEY, VALUE);
-      notes.forEach((key, value) -> value.slice(100));
+      folder
+          .of(MODULE)
+          .forEach(
+              (key, value) -> {
+                if (key.utf8().equals("key 1")) {
+                  throw new IndexOutOfBoundsException();
+                }
+                decoded.add(key.utf8());
+              });
     }
 
-    assertThat(setAside(directory)).hasSize(1);
+    assertThat(decoded).containsExactly("key 0", "key 2");
+    assertThat(setAside(directory)).isEmpty();
+    assertThat(reopen(directory)).hasSize(3);
   }
 
   @Test
