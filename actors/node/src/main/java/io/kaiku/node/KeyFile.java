@@ -68,6 +68,9 @@ public final class KeyFile {
    *     says what to do
    */
   public Identity load() throws IOException {
+    if (Files.isDirectory(path)) { // checked first, because `chmod 600` would lock its owner out
+      throw new IOException(path + " is a directory");
+    }
     refuseIfShared();
     Bytes content = read();
     try {

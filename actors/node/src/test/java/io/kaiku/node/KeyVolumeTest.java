@@ -61,6 +61,14 @@ class KeyVolumeTest {
     }
   }
 
+  /** Docker creates a directory when the file of a bind mount is missing. */
+  @Test
+  void aDirectoryIsNotMistakenForAnExposedKey() throws IOException {
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
+
+    assertThatThrownBy(KeyFile.plain(directory)::load).hasMessage(directory + " is a directory");
+  }
+
   @Test
   void aKeyIsCreatedButNeverReplacedWithoutHardLinks() throws IOException {
     Path key = directory.resolve("key");
