@@ -58,6 +58,7 @@ class ArgumentFilesTest {
     "node @F,            '--echo # --json',  node --echo",
     "node @F,            --echo @F,          node --echo",
     "node --name @@eu,   '',                 node --name @eu",
+    "node --name @,      '',                 node --name @",
     "node --name @eu,    '',                 node --name @eu"
   })
   void otherArgumentsAreExpanded(String command, String content, String expanded)

@@ -56,7 +56,7 @@ public final class ArgumentFiles {
   private List<String> expand(List<String> before, String argument) {
     var literal = List.of(argument);
     boolean escaped = argument.startsWith("@@");
-    if (!escaped && !(argument.startsWith("@") && new File(argument.substring(1)).canRead())) {
+    if (!escaped && !namesFile(argument)) {
       return literal;
     }
     var name = argument.substring(1);
@@ -74,6 +74,13 @@ public final class ArgumentFiles {
     } catch (CommandException notAnArgumentFile) {
       return literal;
     }
+  }
+
+  /** A lone "@" names nothing, although JDK 25 takes an empty path for the working directory. */
+  private static boolean namesFile(String argument) {
+    return argument.startsWith("@")
+        && argument.length() > 1
+        && new File(argument.substring(1)).canRead();
   }
 
   private List<String> expandFile(List<String> before, Path file) {
