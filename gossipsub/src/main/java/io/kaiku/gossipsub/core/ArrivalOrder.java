@@ -5,21 +5,22 @@ import io.kaiku.gossipsub.core.Validation.Pending;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedSet;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A reorder buffer for validation results. Validators run concurrently; their results take effect
- * in the order in which the messages arrived, separately for each topic and author (for anonymous
- * messages, each forwarding peer). A message that is dropped without a result is reported as {@link
- * GossipsubEvent.Missed} at its position in that order.
+ * A reorder buffer for validation results. Validators run concurrently; accepted messages are
+ * released in arrival order, separately for each topic and author (for anonymous messages, each
+ * forwarding peer). Other results need no order and normally take effect at once. A message that is
+ * dropped without a result is reported as {@link GossipsubEvent.Missed} at its position in that
+ * order.
  *
  * <p>Every slot belongs to a message in {@link Validation}, which bounds their number.
  */
@@ -32,7 +33,7 @@ final class ArrivalOrder {
 
   private final ObjLongConsumer<Verdict> results;
   private final Consumer<GossipsubEvent.Missed> gaps;
-  private final Map<Key, Deque<Slot>> queues = new HashMap<>();
+  private final Map<Key, Backlog> queues = new HashMap<>();
   private final Map<Long, Slot> byTicket = new HashMap<>();
 
   /** By message id: the slot that counts the message, or null if it was reported at once. */
@@ -56,14 +57,33 @@ final class ArrivalOrder {
 
   private static final class Slot {
     final long ticket;
+    final int bytes;
     boolean done;
     @Nullable Verdict verdict;
     int missedAfter;
 
-    Slot(long ticket) {
-      this.ticket = ticket;
+    Slot(Pending pending) {
+      this.ticket = pending.ticket();
+      this.bytes = pending.message().encodedSize();
     }
   }
+
+  /** The slots of one source in arrival order. Between calls, the first one is never done. */
+  private static final class Backlog {
+    final SequencedSet<Slot> slots = new LinkedHashSet<>();
+    int accepted;
+    long acceptedBytes;
+
+    void account(Slot slot, int sign) {
+      if (slot.verdict == Verdict.ACCEPT) {
+        accepted += sign;
+        acceptedBytes += (long) sign * slot.bytes;
+      }
+    }
+  }
+
+  /** A message without a result, and the accepted messages that wait behind it. */
+  record Stall(long ticket, int accepted, long acceptedBytes) {}
 
   /**
    * Creates an empty buffer.
@@ -78,21 +98,38 @@ final class ArrivalOrder {
 
   /** Reserves a position for a message. The results of other messages pass straight through. */
   void add(Pending pending) {
-    Slot slot = new Slot(pending.ticket());
+    Slot slot = new Slot(pending);
     byTicket.put(slot.ticket, slot);
-    queues.computeIfAbsent(sourceOf(pending), source -> new ArrayDeque<>(1)).add(slot);
+    queues.computeIfAbsent(sourceOf(pending), source -> new Backlog()).slots.add(slot);
   }
 
-  /** Passes a result on as soon as all earlier messages of its source are settled. */
+  /** Passes a result on; an acceptance waits for the earlier messages of its source. */
   void complete(Pending pending, Verdict verdict) {
     Slot slot = byTicket.isEmpty() ? null : byTicket.get(pending.ticket());
     if (slot == null) {
       results.accept(verdict, pending.ticket());
     } else if (!slot.done) {
-      slot.done = true;
-      slot.verdict = verdict;
-      drain(sourceOf(pending));
+      Key source = sourceOf(pending);
+      Backlog queue = Objects.requireNonNull(queues.get(source));
+      if (verdict == Verdict.ACCEPT || slot.missedAfter > 0) { // a gap keeps its position, too
+        slot.done = true;
+        slot.verdict = verdict;
+        queue.account(slot, 1);
+      } else {
+        queue.slots.remove(slot);
+        byTicket.remove(slot.ticket);
+        results.accept(verdict, slot.ticket);
+      }
+      drain(source);
     }
+  }
+
+  /** Returns what holds up the source of a message; null if no accepted message of it waits. */
+  @Nullable Stall stallOf(GossipMessage message, PeerId forwarder) {
+    Backlog queue = queues.get(Key.ofSource(message, forwarder));
+    return queue == null || queue.accepted == 0
+        ? null
+        : new Stall(queue.slots.getFirst().ticket, queue.accepted, queue.acceptedBytes);
   }
 
   /** Reports a pending message as missed, and unblocks the messages behind it. */
@@ -107,8 +144,8 @@ final class ArrivalOrder {
 
   /** Reports a message that was not admitted as missed, after the pending ones of its source. */
   void drop(Bytes id, GossipMessage message, PeerId forwarder, long nowMs) {
-    Deque<Slot> queue = queues.get(Key.ofSource(message, forwarder));
-    count(new Key(message.topic(), id), queue == null ? null : queue.getLast(), nowMs);
+    Backlog queue = queues.get(Key.ofSource(message, forwarder));
+    count(new Key(message.topic(), id), queue == null ? null : queue.slots.getLast(), nowMs);
   }
 
   /** Withdraws the report of a dropped message, unless it is out: a copy has been admitted. */
@@ -142,9 +179,10 @@ final class ArrivalOrder {
   }
 
   private void drain(Key source) {
-    Deque<Slot> queue = Objects.requireNonNull(queues.get(source));
-    while (!queue.isEmpty() && queue.getFirst().done) {
-      Slot slot = queue.removeFirst();
+    Backlog queue = Objects.requireNonNull(queues.get(source));
+    while (!queue.slots.isEmpty() && queue.slots.getFirst().done) {
+      Slot slot = queue.slots.removeFirst();
+      queue.account(slot, -1);
       byTicket.remove(slot.ticket);
       if (slot.verdict != null) {
         results.accept(slot.verdict, slot.ticket);
@@ -153,7 +191,7 @@ final class ArrivalOrder {
         gaps.accept(new GossipsubEvent.Missed(source.topic, slot.missedAfter));
       }
     }
-    if (queue.isEmpty()) {
+    if (queue.slots.isEmpty()) {
       queues.remove(source);
     }
   }

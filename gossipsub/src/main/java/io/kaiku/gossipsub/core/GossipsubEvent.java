@@ -12,7 +12,7 @@ public sealed interface GossipsubEvent {
   /**
    * A message waits for its verdict, which comes back as {@link GossipsubCommand.Judge}; until then
    * it is neither delivered nor forwarded. Verdicts may come in any order; one that takes more than
-   * 30 s comes too late. Where the application validates, they take effect in arrival order.
+   * 30 s comes too late. Where the application validates, acceptances take effect in arrival order.
    *
    * @param from the peer that sent it first, not its author
    * @param verifySignature whether signature and author are still to be checked, which is done by

@@ -12,6 +12,7 @@ import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,6 +121,9 @@ final class Intake {
       return null;
     }
     Pending pending = context.validation.add(entry, pulled, topic.config.maxPending());
+    if (pending == null && abandonStalled(topic, message, from.id)) {
+      pending = context.validation.add(entry, pulled, topic.config.maxPending());
+    }
     if (pending == null) {
       gater.overflowed();
       return shed(from, id, message, Refusal.QUEUE_FULL);
@@ -134,6 +138,21 @@ final class Intake {
             pending.ticket(), id, entry.message, from.id, signed, topic.config.validated()));
     routes.decline(topic, entry, from);
     return null;
+  }
+
+  /**
+   * Makes room in a queue that is full because accepted messages wait behind a slow validation.
+   * Abandoning that one message is better than dropping all that arrive until its deadline.
+   */
+  private boolean abandonStalled(LocalTopic topic, GossipMessage message, PeerId forwarder) {
+    ArrivalOrder.Stall stall = order.stallOf(message, forwarder);
+    if (stall == null
+        || !context.validation.fillsHalfAShare(
+            stall.accepted(), stall.acceptedBytes(), topic.config.maxPending())) {
+      return false;
+    }
+    timeOut(Objects.requireNonNull(context.validation.get(stall.ticket())));
+    return true;
   }
 
   /** Reports a message that is dropped under load, unless a variant of it is pending. */
@@ -190,10 +209,12 @@ final class Intake {
   void heartbeat() {
     gater.heartbeat();
     order.expire(context.nowMs);
-    for (Pending late : context.validation.overdue(context.nowMs - VERDICT_DEADLINE_MS)) {
-      if (abandon(late)) {
-        context.refuse(late.firstSource(), Refusal.VERDICT_LATE, 1, late.message().topic());
-      }
+    context.validation.overdue(context.nowMs - VERDICT_DEADLINE_MS).forEach(this::timeOut);
+  }
+
+  private void timeOut(Pending late) {
+    if (abandon(late)) {
+      context.refuse(late.firstSource(), Refusal.VERDICT_LATE, 1, late.message().topic());
     }
   }
 

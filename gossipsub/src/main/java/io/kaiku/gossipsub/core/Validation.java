@@ -95,6 +95,11 @@ final class Validation {
     return pending;
   }
 
+  /** Returns whether this many messages or bytes take at least half of the smallest share. */
+  boolean fillsHalfAShare(int messages, long size, int maxOfTopic) {
+    return 2L * messages >= Math.min(maxOfTopic, maxMessages / 4) || 2 * size >= maxBytes / 4;
+  }
+
   /** Whether a message with this id waits. */
   boolean waitsFor(Bytes id) {
     return !byId.isEmpty() && byId.containsKey(id);

@@ -91,6 +91,53 @@ class ArrivalOrderTest {
   }
 
   @Test
+  void aHungValidationIsAbandonedBeforeAcceptedMessagesOverflowTheQueue() {
+    receive(1, "a0");
+    for (int i = 1; i <= 6; i++) {
+      receive(1, "a" + i);
+      assertThat(tickets).containsKey("a" + i);
+      answer(Verdict.ACCEPT, "a" + i);
+    }
+    answer(Verdict.ACCEPT, "a0");
+
+    assertThat(delivered).containsExactly("missed 1", "a1", "a2", "a3", "a4", "a5", "a6");
+  }
+
+  @Test
+  void aSlowValidationSurvivesAQueueThatOthersHaveFilled() {
+    receive(1, "a1", "a2");
+    answer(Verdict.ACCEPT, "a2");
+    receive(2, "b1", "b2", "a3");
+
+    answer(Verdict.ACCEPT, "a1");
+
+    assertThat(delivered).containsExactly("a1", "a2", "missed 1");
+  }
+
+  @Test
+  void forgeriesDoNotWaitBehindTheAuthorThatTheyName() {
+    receive(1, "a1");
+    receive(2, "a2");
+
+    answer(Verdict.FORGED, "a2");
+
+    assertThat(router.refused(GossipsubEvent.Refusal.FORGED)).isEqualTo(1);
+    assertThat(Footprint.of(router.gossipsub).pending()).isEqualTo(1);
+    answer(Verdict.ACCEPT, "a1");
+    assertThat(delivered).containsExactly("a1");
+  }
+
+  @Test
+  void aGapAfterARejectedMessageKeepsItsPosition() {
+    receive(1, "a1", "a2", "a3", "a4", "a5");
+
+    answer(Verdict.REJECT, "a4", "a2");
+    answer(Verdict.ACCEPT, "a3", "a1");
+
+    assertThat(delivered).containsExactly("a1", "a3", "missed 1");
+  }
+
+  @Test
   void countsADroppedMessageOnceAndNotAtAllIfACopyIsAdmitted() {
     receive(1, "a1", "a2", "a3", "a4", "a5", "a6");
     receive(2, "a5", "a6");

@@ -13,8 +13,9 @@ public interface Validator {
    * failure counts as {@link Verdict#IGNORE}; a verdict that takes more than 30 s comes too late.
    *
    * <p>The messages of one author are delivered and forwarded in arrival order, so a slow
-   * validation delays the later messages of that author. Messages that time out, or find the
-   * validation queue full ({@code max-pending}), are reported as {@link Received.Missed}.
+   * validation delays the later messages of that author. It times out early if those messages fill
+   * the validation queue ({@code max-pending}). Messages that time out, or find the queue full, are
+   * reported as {@link Received.Missed}.
    */
   CompletionStage<Verdict> judge(TopicMessage message);
 }
