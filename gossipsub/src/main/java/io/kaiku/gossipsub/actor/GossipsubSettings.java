@@ -50,7 +50,7 @@ public record GossipsubSettings(
   /** What the fields of a message beside its payload may take, in bytes. */
   static final int ROOM_BYTES = 4_096;
 
-  /** The RPC size limit of other implementations. */
+  /** The default RPC size limit, here and in other implementations. */
   private static final int STANDARD_RPC_BYTES = 1 << 20;
 
   private static final int MAX_RPC_BYTES = 64 << 20;
@@ -67,7 +67,7 @@ public record GossipsubSettings(
         maxDataBytes <= rpcCeilingBytes - ROOM_BYTES,
         "topic.max-data-bytes is "
             + maxDataBytes
-            + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes (if that is auto,"
+            + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes (at its default,"
             + " max-pending-bytes), to leave "
             + ROOM_BYTES
             + " bytes for other fields");
@@ -158,11 +158,12 @@ public record GossipsubSettings(
         "direct takes addresses that end in /p2p/…, not " + direct);
     Config topic = config.getConfig("topic");
     TopicConfig defaults = profile(TopicConfig.signed(), topic, topic);
-    boolean autoRpc = config.getString("limits.max-rpc-bytes").equals("auto");
+    int configuredRpcBytes = bytes(config, "limits.max-rpc-bytes");
+    boolean rpcGrows = configuredRpcBytes == STANDARD_RPC_BYTES;
     int maxRpcBytes =
-        autoRpc
+        rpcGrows
             ? Math.max(STANDARD_RPC_BYTES, defaults.maxDataBytes() + ROOM_BYTES)
-            : bytes(config, "limits.max-rpc-bytes");
+            : configuredRpcBytes;
     return new GossipsubSettings(
         new GossipsubConfig(
             mesh,
@@ -175,7 +176,7 @@ public record GossipsubSettings(
             direct.stream().flatMap(address -> address.peerId().stream()).toList()),
         maxRpcBytes,
         // A larger message would never fit into the validation queue.
-        autoRpc
+        rpcGrows
             ? Math.clamp(limits.maxPendingBytes(), STANDARD_RPC_BYTES, MAX_RPC_BYTES)
             : maxRpcBytes,
         config.getInt("publish.max-waiting"),

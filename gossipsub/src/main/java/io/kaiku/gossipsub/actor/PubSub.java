@@ -184,7 +184,7 @@ public final class PubSub {
           "messages of "
               + config.maxDataBytes()
               + " bytes do not fit: lower maxDataBytes, or raise"
-              + " kaiku.gossipsub.limits.max-rpc-bytes (if that is auto, max-pending-bytes)");
+              + " kaiku.gossipsub.limits.max-rpc-bytes (at its default, max-pending-bytes)");
     }
     GossipsubSettings.requireFit(config, settings.closed());
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {

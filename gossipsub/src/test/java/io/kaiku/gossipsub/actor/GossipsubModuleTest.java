@@ -407,7 +407,7 @@ class GossipsubModuleTest {
 
   @Test
   void whatCannotWorkIsRefusedAtOnce() {
-    PubSub pubSub = peers.start(1, "limits.max-rpc-bytes = 1MiB").pubSub();
+    PubSub pubSub = peers.start(1, "limits.max-rpc-bytes = 2MiB").pubSub();
     assertThatThrownBy(() -> pubSub.join("", null)).isInstanceOf(IllegalArgumentException.class);
     for (String name : List.of("é".repeat(257), "x".repeat(513))) {
       assertThatThrownBy(() -> pubSub.join(name, null)).hasMessageContaining("max-topic-bytes");

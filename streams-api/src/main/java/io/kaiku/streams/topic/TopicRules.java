@@ -77,7 +77,7 @@ public final class TopicRules {
 
   /**
    * Returns these rules with another limit for the payload, in bytes. The peer's RPC size limit
-   * grows to match, unless {@code kaiku.gossipsub.limits.max-rpc-bytes} is set to a fixed size.
+   * grows to match, unless {@code kaiku.gossipsub.limits.max-rpc-bytes} differs from its default.
    * Other libp2p implementations need their own limit raised to receive more than 1 MiB.
    */
   public TopicRules withMaxBytes(int bytes) {

@@ -2,6 +2,7 @@ package io.kaiku.streams.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.testing.Await;
@@ -25,6 +26,12 @@ class LargeEventsTest {
 
     Await.until("the event is delivered", () -> !collector.events().isEmpty());
     assertThat(((TopicMessage) collector.events().getFirst()).data().size()).isEqualTo(SIZE);
+  }
+
+  @Test
+  void applicationsCanReadTheDefaultRpcLimitAsASize() {
+    assertThat(ConfigFactory.defaultReference().getBytes("kaiku.gossipsub.limits.max-rpc-bytes"))
+        .isEqualTo(1 << 20);
   }
 
   @Test
