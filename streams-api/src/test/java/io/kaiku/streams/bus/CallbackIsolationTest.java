@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.testing.Await;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -90,6 +91,21 @@ class CallbackIsolationTest {
       assertThat(Await.done(handledBeforeOther)).isLessThan(halfOfTheWork);
     } finally {
       finished.set(true);
+    }
+  }
+
+  @Test
+  void callbacksOfAClosedDatagramFlowDoNotRunOnTheClosingThread() {
+    try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
+      remote.acceptDatagrams(flow -> {}, "/live");
+      Await.done(bus.peer().connect(remote.addresses().getFirst()));
+      PeerDatagrams flow = Await.done(bus.peer().openDatagrams(remote.id(), "/live"));
+      CompletableFuture<Thread> callback = new CompletableFuture<>();
+      var unused = flow.closed().thenRun(() -> callback.complete(Thread.currentThread()));
+
+      flow.close();
+
+      assertThat(Await.done(callback).isVirtual()).isTrue();
     }
   }
 

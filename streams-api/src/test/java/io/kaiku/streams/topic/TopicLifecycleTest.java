@@ -6,7 +6,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.testing.Await;
 import java.lang.ref.WeakReference;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Flow;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -124,6 +126,46 @@ class TopicLifecycleTest {
     Await.until("the topic is joined", () -> topic.peers().joined());
     joined.close();
     return new WeakReference<>(prefix);
+  }
+
+  @Test
+  void anOpenSubscriptionDoesNotRetainTheIdsOfDeliveredMessages() {
+    CompletableFuture<WeakReference<Bytes>> delivered = new CompletableFuture<>();
+    Topic topic = peer.topic("t");
+    topic.subscribe(
+        BUFFER,
+        new Flow.Subscriber<Received>() {
+          @Override
+          public void onSubscribe(Flow.Subscription subscription) {
+            subscription.request(1);
+          }
+
+          @Override
+          public void onNext(Received message) {
+            delivered.complete(new WeakReference<>(((TopicMessage) message).id()));
+          }
+
+          @Override
+          public void onError(Throwable cause) {}
+
+          @Override
+          public void onComplete() {}
+        });
+
+    // A local publish would be kept for 10 s, for a first remote subscriber.
+    try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
+      Await.done(remote.connect(peer.addresses().getFirst()));
+      Await.done(remote.topic("t").ready(1, Duration.ofMinutes(1)));
+      Await.done(remote.topic("t").publish(Bytes.utf8("x")));
+    }
+    WeakReference<Bytes> id = Await.done(delivered);
+
+    Await.until(
+        "no layer refers to the id",
+        () -> {
+          System.gc();
+          return id.refersTo(null);
+        });
   }
 
   @Test
