@@ -355,7 +355,9 @@ public final class KademliaModule
 
     @Override
     public List<Bytes> encode(Message message) {
-      return message.equals(Message.NONE) ? List.of() : List.of(message.encoded(Instant.now()));
+      return message.equals(Message.NONE)
+          ? List.of()
+          : List.of(message.withoutAddresslessPeers().encoded(Instant.now()));
     }
 
     @Override

@@ -133,6 +133,15 @@ public record Message(
     return new Message(type, key, value, providers, all);
   }
 
+  /**
+   * Returns this message without the closer peers that have no known address. js-libp2p would take
+   * such an entry as the final result of its search, and cache it.
+   */
+  public Message withoutAddresslessPeers() {
+    var dialable = closer.stream().filter(peer -> !peer.addresses().isEmpty()).toList();
+    return new Message(type, key, value, providers, dialable);
+  }
+
   /** Answers this question. */
   Message answer(@Nullable Bytes found, List<Contact> who, List<Contact> near) {
     return new Message(type, key, found, who, near);
