@@ -4,6 +4,7 @@ import static io.kaiku.interop.PeerProcess.is;
 import static io.kaiku.interop.PeerProcess.join;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -20,31 +21,31 @@ final class Lookups {
   private static final int OURS = 3;
 
   private static final int ATTEMPTS = 5;
+  private static final Duration RETRY_PAUSE = Duration.ofSeconds(1);
 
   private Lookups() {}
 
   /**
-   * A foreign peer is the only server that holds records, and each of our commands is a new client,
-   * so every result has passed through the foreign implementation.
+   * All servers are foreign, and each of our commands is a new client, so every result has passed
+   * through the foreign implementation. There are two, because js runs no query without a
+   * neighbour.
    */
   static String theyServe(String language) {
-    try (var server = PeerProcess.foreignListener(language, SERVER)) {
-      patiently(() -> found(server, "took", "1", "put", "/text/ours", "from us"));
+    try (var server = PeerProcess.foreignListener(language, SERVER);
+        var other = PeerProcess.foreignListener(language, joining(SERVER, List.of(server)))) {
+      other.await("a connection", is("identified"));
+      patiently(() -> ask(server, "put", "/text/ours", "from us"));
       told(server, "dht-get /text/ours", "value", "from us");
-      patiently(() -> found(server, "value", "from us", "get", "/text/ours"));
+      told(other, "dht-put /text/theirs from them", "ok", "true");
+      patiently(() -> found(server, "value", "from them", "get", "/text/theirs"));
       try (var provider = command(server, "provide", "song", "--listen", PeerProcess.LOCAL)) {
         provider.await("provided", is("provided"));
         told(server, "dht-find-providers song", "providers", provider.peerId());
         patiently(() -> found(server, "peerId", provider.peerId(), "find-providers", "song"));
       }
-      try (var other = PeerProcess.foreignListener(language, joining(SERVER, List.of(server)))) {
-        other.await("a connection", is("identified"));
-        told(other, "dht-put /text/theirs from them", "ok", "true");
-        patiently(() -> found(server, "value", "from them", "get", "/text/theirs"));
-        patiently(
-            () -> found(server, "addresses", listenAddress(other), "find-peer", other.peerId()));
-      }
-      return "values, providers and peers from their server";
+      patiently(
+          () -> found(server, "addresses", listenAddress(other), "find-peer", other.peerId()));
+      return "values, providers and peers from their servers";
     }
   }
 
@@ -184,6 +185,7 @@ final class Lookups {
           them.command(line);
           var answer = them.awaitCount("an answer to " + line, before + 1, isAnswer).getLast();
           if (!answer.path(field).toString().contains(text)) {
+            them.eventsFrom(Integer.MAX_VALUE, RETRY_PAUSE);
             throw them.failed("answers " + line + " with " + answer);
           }
         });
