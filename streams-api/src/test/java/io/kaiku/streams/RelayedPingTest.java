@@ -6,6 +6,7 @@ import io.kaiku.streams.testing.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RelayedPingTest {
@@ -26,6 +27,31 @@ class RelayedPingTest {
           .flatExtracting(RemotePeer::connections)
           .isNotEmpty()
           .allMatch(RemotePeer.Link::limited);
+    }
+  }
+
+  /** A relayed connection is closed only when no substream is left on it. */
+  @Test
+  @Tag("system")
+  void pingsMoveToADirectConnection() {
+    try (Peer relay = Peer.builder().listen("127.0.0.1:0").relay(true).startBlocking();
+        Peer bob = notListening().relays(relay.addresses().getFirst().toString()).startBlocking();
+        Peer alice = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
+      Await.until("bob has a reservation", () -> !bob.addresses().isEmpty());
+      Await.done(alice.connect(bob.addresses().getFirst()));
+      List<PingResult> results = new CopyOnWriteArrayList<>();
+      var unused = alice.ping(bob.id(), 10_000, Duration.ofMillis(100), results::add);
+      Await.until("a ping has finished", () -> !results.isEmpty());
+
+      Await.done(bob.connect(alice.addresses().getFirst().withoutPeerId()));
+
+      Await.until(
+          "the relayed connection is closed",
+          () ->
+              Await.done(alice.peers()).stream()
+                  .flatMap(peer -> peer.connections().stream())
+                  .noneMatch(RemotePeer.Link::limited));
+      assertThat(results).hasOnlyElementsOfType(PingResult.Pong.class);
     }
   }
 

@@ -15,20 +15,21 @@ import org.junit.jupiter.api.Test;
 @Tag("system")
 class LimitedRelayTest {
   private static final String ECHO = "/echo/1.0.0";
+  private static final String LISTEN = "--listen=" + KaikuProcess.LOOPBACK;
 
   @Test
   void streamNamesTheOptionThatAllowsALimitedRelay() {
     try (Peer relay = Peer.builder().listen(KaikuProcess.LOOPBACK).relay(true).startBlocking();
         Peer hidden =
             Peer.builder()
-                .config("kaiku.node.listen = []")
+                .config("kaiku.node.listen = [], kaiku.reach.punch.mode = off")
                 .relays(relay.addresses().getFirst().toString())
                 .startBlocking()) {
       hidden.handle(ECHO, peer -> Flow.of(ByteString.class));
       String address = relayedAddress(hidden);
 
-      var refused = KaikuProcess.runWith("hello\n", "stream", address, ECHO);
-      var allowed = KaikuProcess.runWith("hello\n", "stream", address, ECHO, "--limited");
+      var refused = KaikuProcess.runWith("hello\n", "stream", address, ECHO, LISTEN);
+      var allowed = KaikuProcess.runWith("hello\n", "stream", address, ECHO, LISTEN, "--limited");
 
       assertThat(refused.exitCode()).isEqualTo(1);
       assertThat(refused.complaint()).contains("--limited").doesNotContain("openLimited");
