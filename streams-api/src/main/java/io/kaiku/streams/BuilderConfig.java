@@ -17,13 +17,13 @@ final class BuilderConfig {
   /**
    * The argument of one call.
    *
-   * @param shared whether the keys outside {@code kaiku} belong to the application
+   * @param shared whether it is an application's whole configuration, whose other keys are expected
    */
   private record Layer(Config config, boolean shared) {}
 
   private final List<Layer> layers = new ArrayList<>();
 
-  /** Adds text, in which every key is meant for Kaiku. */
+  /** Adds text. Keys that are ignored cause a warning. */
   void add(String hocon) {
     layers.add(new Layer(ConfigFactory.parseString(hocon), false));
   }
@@ -42,24 +42,30 @@ final class BuilderConfig {
     return merged;
   }
 
-  /** Copies Kaiku's sections below the root. The originals stay, as targets of substitutions. */
+  /**
+   * Copies Kaiku's sections below the root. The originals stay, as targets of substitutions. Beside
+   * a {@code kaiku} section nothing is copied, because an application may use the same names.
+   */
   private static Config prefixed(Config config) {
-    ConfigObject sections = config.root().withoutKey(ROOT);
-    if (sections.isEmpty()) {
-      return config;
+    Set<String> sections =
+        config.root().containsKey(ROOT)
+            ? Set.of()
+            : ConfigFactory.defaultReference(ApplicationLoader.get()).getObject(ROOT).keySet();
+    Config result = config;
+    Set<String> ignored = new TreeSet<>();
+    for (var entry : config.root().withoutKey(ROOT).entrySet()) {
+      if (sections.contains(entry.getKey()) && entry.getValue() instanceof ConfigObject section) {
+        result = result.withFallback(section.atKey(entry.getKey()).atKey(ROOT));
+      } else {
+        ignored.add(entry.getKey());
+      }
     }
-    Set<String> unknown = new TreeSet<>(sections.keySet());
-    unknown.removeAll(
-        ConfigFactory.defaultReference(ApplicationLoader.get()).getObject(ROOT).keySet());
-    for (String key : unknown) {
-      sections = sections.withoutKey(key);
-    }
-    if (!unknown.isEmpty() && config.isResolved()) {
+    if (!ignored.isEmpty() && config.isResolved()) {
       LoggerFactory.getLogger(Peer.class)
           .warn(
-              "config(...) ignores {}: it takes only Kaiku's settings, such as kaiku.node.name",
-              unknown);
+              "config(...) ignores {}: write Kaiku's settings in full, such as kaiku.node.name",
+              ignored);
     }
-    return config.withFallback(sections.atKey(ROOT));
+    return result;
   }
 }

@@ -83,7 +83,7 @@ public final class PeerBuilder {
 
   /**
    * Adds settings in HOCON that override {@code application.conf} and earlier calls. The prefix
-   * {@code kaiku.} is optional.
+   * {@code kaiku.} may be left out if no key of the text has it.
    */
   public PeerBuilder config(String hocon) {
     try {

@@ -33,11 +33,19 @@ class BuilderConfigTest {
   }
 
   @Test
-  void textMayMixBothForms() {
-    config.add("kaiku.node.name = a, node.network = b");
+  void textWithAKaikuSectionIsTakenAsItIs() {
+    config.add("node = eu-1, kaiku.node.name = ${node}, streams.count = 7");
 
-    assertThat(resolved().getString("kaiku.node.name")).isEqualTo("a");
-    assertThat(resolved().getString("kaiku.node.network")).isEqualTo("b");
+    assertThat(resolved().getObject("kaiku")).containsOnlyKeys("node");
+    assertThat(resolved().getString("kaiku.node.name")).isEqualTo("eu-1");
+  }
+
+  @Test
+  void valueNamedLikeASectionDoesNotReplaceIt() {
+    config.add("kaiku.peers.data-centre = eu");
+    config.add(ConfigFactory.parseString("peers = [a, b]"));
+
+    assertThat(resolved().getString("kaiku.peers.data-centre")).isEqualTo("eu");
   }
 
   @Test
