@@ -30,9 +30,16 @@ final class DataFormat {
    * Checks that this release can use a directory, which need not exist. Writes nothing.
    *
    * @return the directory
-   * @throws FileUnusable if its version is newer or cannot be read
+   * @throws FileUnusable if it is a file, or its version is newer or cannot be read
    */
   static Path check(Path directory) {
+    if (Files.isRegularFile(directory)) {
+      throw new FileUnusable(
+          PeerHandle.DATA_FOLDER,
+          "the folder " + directory + " cannot be used: it is not a directory",
+          "name a directory, which need not exist yet",
+          null);
+    }
     Path file = directory.resolve(FILE);
     if (!Files.exists(file)) {
       return directory;

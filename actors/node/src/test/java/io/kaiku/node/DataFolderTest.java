@@ -94,6 +94,14 @@ class DataFolderTest {
     assertThat(reopen(directory)).containsExactly(Map.entry(KEY, VALUE));
   }
 
+  /** The check precedes the creation of the key, whose failure would hide this cause. */
+  @Test
+  void aFileIsRefusedAsTheDirectory() throws IOException {
+    Path file = Files.createFile(directory.resolve("file"));
+
+    assertThatThrownBy(() -> DataFormat.check(file)).hasMessageContaining("not a directory");
+  }
+
   @Test
   void aLockedFileIsNotCorrupt() throws IOException {
     try (var first = DataFolder.open(directory)) {
