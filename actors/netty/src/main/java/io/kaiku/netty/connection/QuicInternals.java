@@ -42,6 +42,7 @@ public final class QuicInternals {
   private static final @Nullable MethodHandle LOOK = findLook();
   private static final @Nullable MethodHandle TIMEOUT = findTimeout();
   private static final @Nullable MethodHandle SEND_DATAGRAM = findSendDatagram();
+  private static final @Nullable MethodHandle IDS_LEFT = findIdsLeft();
   private static final @Nullable MethodHandle RECEIVE = findReceive(codecVersion());
 
   /** The codec has nothing to say about a packet. */
@@ -176,7 +177,7 @@ public final class QuicInternals {
 
   /** Whether {@link #receive} can be called with a packet, in which it decrypts. */
   public static boolean receives(ByteBuf packet) {
-    return RECEIVE != null && packet.isDirect() && !packet.isReadOnly();
+    return RECEIVE != null && IDS_LEFT != null && packet.isDirect() && !packet.isReadOnly();
   }
 
   /**
@@ -192,6 +193,15 @@ public final class QuicInternals {
               Objects.requireNonNull(RECEIVE)
                   .invokeExact(connection, packet, packet.readableBytes())
           >= DONE;
+    } catch (Throwable e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /** Returns whether the connection may issue another connection id; see {@link #receives}. */
+  public static boolean lacksConnectionIds(QuicChannel connection) {
+    try {
+      return (int) Objects.requireNonNull(IDS_LEFT).invokeExact(connection) > 0;
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
@@ -269,6 +279,17 @@ public final class QuicInternals {
     } catch (ReflectiveOperationException otherVersion) {
       return null;
     }
+  }
+
+  private static @Nullable MethodHandle findIdsLeft() {
+    return findOnConnection(
+        (channel, connection) ->
+            MethodHandles.filterReturnValue(
+                channel.findVirtual(connection, "address", MethodType.methodType(long.class)),
+                channel.findStatic(
+                    Class.forName(CODEC + "Quiche"),
+                    "quiche_conn_scids_left",
+                    MethodType.methodType(int.class, long.class))));
   }
 
   /** When the codec has to do something next, in nanoseconds from now. */

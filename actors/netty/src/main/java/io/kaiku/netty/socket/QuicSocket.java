@@ -308,6 +308,14 @@ final class QuicSocket extends ChannelDuplexHandler implements Executor, QuicCon
     read++;
     QuicChannel connection = Objects.requireNonNull(route.channel);
     boolean fine = QuicInternals.receive(connection, before.content());
+    if (fine
+        && route.direction == Direction.INBOUND
+        && QuicInternals.lacksConnectionIds(connection)) {
+      // The packet retired an id, and only the codec issues a new one. Until it has, quiche treats
+      // a retransmitted RETIRE_CONNECTION_ID as fatal. The packet itself is spent and is dropped.
+      toCodec(route, before);
+      return;
+    }
     before.release();
     if (!fine) {
       connection.pipeline().fireExceptionCaught(new IOException("it broke a rule of QUIC"));
