@@ -124,10 +124,14 @@ final class Link {
     return !idle && waits && silentMs < SILENT_MS && queue.pace(nowMs) != Pace.STUCK;
   }
 
-  /** Whether the peer stands still or loses messages; one that works off a burst does neither. */
+  /**
+   * Returns whether the peer is disconnected, stalled or losing messages. One that works off a
+   * burst is none of these.
+   */
   boolean isSlow(long nowMs) {
     Receipts open = receipts;
-    return queue.overflows(nowMs)
+    return (resuming && idle)
+        || queue.overflows(nowMs)
         || (open == null ? queue.waitedMs(nowMs) : open.silentMs(nowMs)) > SILENT_MS;
   }
 

@@ -348,7 +348,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
             end -> {
               opened.remove(substream);
               Runnable dismissal = inbound.dismissal(link.peer);
-              host.step(() -> ended(link, attempt, end, dismissal));
+              host.step(() -> ended(link, attempt, substream.connection(), end, dismissal));
             });
     host.step(() -> use(link, attempt, substream));
   }
@@ -437,21 +437,53 @@ public final class LinkCarrier<M> implements Carrier<M> {
     retry(link);
   }
 
+  private void ended(Link link, int attempt, Connection connection, End end, Runnable dismissal) {
+    if (stopped || !isCurrent(link, attempt)) {
+      return;
+    }
+    link.ended(nowMs());
+    boolean supplanted = end.code().equals(ErrorCode.SUPPLANTED);
+    boolean resumable = link.window > 0 && (end.by() == End.By.NETWORK || supplanted);
+    if (!link.moving && !resumable) {
+      broken(link, end, dismissal);
+    } else if (!link.moving && end.by() == End.By.PEER) {
+      resumeIfClosed(link, attempt, connection, end);
+    } else {
+      resume(link);
+    }
+  }
+
+  /**
+   * A peer sends SUPPLANTED both when it closes a redundant connection and when it resets only the
+   * substream, in favour of another process with our key. A ping tells the two apart; {@link
+   * Connection#isClosed} does not, because the socket closes later than the substream.
+   */
+  private void resumeIfClosed(Link link, int attempt, Connection connection, End end) {
+    var unused =
+        connection
+            .ping()
+            .whenComplete(
+                (roundTrip, failure) ->
+                    host.step(() -> pinged(link, attempt, end, failure == null)));
+  }
+
+  private void pinged(Link link, int attempt, End end, boolean answered) {
+    if (stopped || !isCurrent(link, attempt)) {
+      return;
+    }
+    if (answered) {
+      broken(link, end, inbound.dismissal(link.peer));
+    } else {
+      resume(link);
+    }
+  }
+
   /**
    * Perhaps the peer is going altogether, which is about to be seen. If it is not, the machine
    * forgets what the peer has said when the next attempt begins, so the peer has to say it again:
    * it does when the substream on which it said it ends.
    */
-  private void ended(Link link, int attempt, End end, Runnable dismissal) {
-    if (stopped || !isCurrent(link, attempt)) {
-      return;
-    }
-    link.ended(nowMs());
-    boolean supplanted = end.by() == End.By.US && end.code().equals(ErrorCode.SUPPLANTED);
-    if (link.moving || (link.window > 0 && (end.by() == End.By.NETWORK || supplanted))) {
-      resume(link);
-      return;
-    }
+  private void broken(Link link, End end, Runnable dismissal) {
     counters().count("link.broken");
     if (link.duplicates.substreamEnded(end, nowMs())) {
       warnOfDuplicate(

@@ -296,7 +296,10 @@ public final class MachineActor<X, C, M, T, E>
     PeerId peer = state.peer();
     if (state.left().isPresent()) {
       boolean wasAway = known.away;
-      known.away = state.left().get().by() == End.By.NETWORK && carrier.resumes(peer);
+      End end = state.left().get();
+      // Whoever supplants a connection has another one, or expects to have it soon.
+      boolean transitory = end.by() == End.By.NETWORK || end.code().equals(ErrorCode.SUPPLANTED);
+      known.away = transitory && carrier.resumes(peer);
       if (known.away && !wasAway) {
         redial(peer, known, known.epoch, RESUME_MS);
       }

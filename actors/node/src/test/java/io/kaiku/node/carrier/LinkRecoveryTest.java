@@ -5,15 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
+import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.testing.Chat;
 import io.kaiku.node.testing.FramedEnd;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
 import io.kaiku.node.testing.StubConnection;
 import io.kaiku.node.testing.TestSwarm;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
@@ -28,7 +33,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LinkRecoveryTest {
   private static final String PROTOCOL = "/kaiku/chat/1.0.0";
   private static final String LOOPBACK = "/ip4/127.0.0.1/tcp/4001";
+  private static final String PRIVATE = "/ip4/10.0.0.1/tcp/4001";
   private static final End LOST = new End(End.By.NETWORK, ErrorCode.NO_ERROR, "timed out");
+  private static final End SUPPLANTED = new End(End.By.PEER, ErrorCode.SUPPLANTED, "");
   private static final Identity ALICE = Keys.of(1);
   private static final String NAME = Chat.name(ALICE.peerId());
 
@@ -120,6 +127,59 @@ class LinkRecoveryTest {
     new FramedEnd(accept(second).theirs()).skip("hello", "unacknowledged", "queued");
   }
 
+  /** The two sides may prefer different connections, so the one in use can look redundant. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void messagesSurviveWhenThePeerClosesAConnectionAsRedundant(boolean wasOnlyConnection)
+      throws InterruptedException {
+    StubConnection first = connect(PRIVATE);
+    expect("up " + NAME);
+    PipedSubstream.Pair pipe = PipedSubstream.pair(PROTOCOL, failingPings(first), first);
+    first.nextOpening().answer().complete(pipe.ours());
+    FramedEnd before = new FramedEnd(pipe.theirs());
+    before.skip("hello", "");
+    actor.tell(new Chat.Say(ALICE.peerId(), "unacknowledged"));
+    before.skip("unacknowledged");
+
+    if (wasOnlyConnection) {
+      swarm.table.remove(first, SUPPLANTED);
+    }
+    StubConnection second = connect(PRIVATE);
+    expect("again " + NAME);
+    swarm.table.remove(first, SUPPLANTED);
+    pipe.ours().closed().toCompletableFuture().complete(SUPPLANTED);
+
+    new FramedEnd(accept(second).theirs()).skip("hello", "unacknowledged");
+    assertThat(swarm.tools.count("link.broken")).isZero();
+  }
+
+  /** Resuming has no back-off, so two processes with one key would displace each other nonstop. */
+  @Test
+  void substreamThatIsSupplantedOnALiveConnectionIsNotResumed() throws InterruptedException {
+    StubConnection connection = connect(PRIVATE);
+    expect("up " + NAME);
+    PipedSubstream remote = accept(connection).theirs();
+    new FramedEnd(remote).skip("hello");
+
+    remote.reset(ErrorCode.SUPPLANTED);
+    advance(Duration.ofSeconds(5));
+
+    expect("down " + NAME);
+    assertThat(swarm.tools.count("link.resumed")).isZero();
+  }
+
+  @Test
+  void linkIsSlowWhileItWaitsForAConnection() {
+    Link link = new Link(ALICE.peerId(), PROTOCOL, new LinkQueue(1_000, 10, (frame, cause) -> {}));
+    link.begin();
+    link.resuming = true;
+    assertThat(link.isSlow(0)).as("while it moves to another connection").isFalse();
+
+    link.park();
+
+    assertThat(link.isSlow(0)).isTrue();
+  }
+
   @Test
   void peerOnLoopbackIsDownAsSoonAsItsConnectionIsLost() throws InterruptedException {
     StubConnection connection = connect(LOOPBACK);
@@ -145,9 +205,22 @@ class LinkRecoveryTest {
     return pipe;
   }
 
+  /** Returns a view of a connection whose session has ended but whose socket is still open. */
+  private static Connection failingPings(Connection connection) {
+    InvocationHandler handler =
+        (proxy, method, arguments) ->
+            method.getName().equals("ping")
+                ? CompletableFuture.failedFuture(
+                    new TransportException.ConnectionClosed(SUPPLANTED))
+                : method.invoke(connection, arguments);
+    return (Connection)
+        Proxy.newProxyInstance(
+            Connection.class.getClassLoader(), new Class<?>[] {Connection.class}, handler);
+  }
+
   /** Lets the actor drain its mailbox and start its timers, then advances the time. */
   private void advance(Duration duration) throws InterruptedException {
-    for (int round = 0; round < 3; round++) {
+    for (int round = 0; round < 4; round++) {
       actor.tell(new Chat.Ring(0, "idle"));
       expect("fired idle");
     }
