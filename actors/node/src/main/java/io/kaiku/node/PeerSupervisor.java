@@ -71,9 +71,9 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
           + " (kaiku.node.members-file)";
 
   private static final String UNDIALABLE =
-      "other hosts cannot dial this peer: it listens on {}, but only loopback interfaces have an"
-          + " address of that IP version. Listen on both /ip4/0.0.0.0 and /ip6/::"
-          + " (kaiku.node.listen), or set kaiku.node.announce";
+      "other hosts cannot dial this peer: its listen addresses {} yield only loopback addresses."
+          + " On an IPv6-only host, listen on /ip6/:: instead of /ip4/0.0.0.0 (kaiku.node.listen);"
+          + " otherwise check the network interfaces, or set kaiku.node.announce";
 
   /** What the supervisor is told. */
   public sealed interface Command {}

@@ -86,6 +86,15 @@ class DualStackTest {
     assertThat(log.list).anyMatch(line -> line.getFormattedMessage().contains(WARNING));
   }
 
+  @Test
+  void openPeerWarningNamesAGlobalIp6Address() {
+    start("", LOOPBACK_4, GLOBAL_6);
+
+    assertThat(log.list)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .anyMatch(line -> line.contains("may join, read and publish") && line.contains(GLOBAL_6));
+  }
+
   private PeerHandle start(String settings, String... interfaces) {
     Host host = new Host(Stream.of(interfaces).map(Multiaddr::of).toList());
     PeerSettings peer =
