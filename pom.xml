@@ -41,7 +41,6 @@
     <!-- Most test JVMs exit before the optimising compiler has paid for itself. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
     <test.timeout>180 s</test.timeout>
-    <test.forks>1</test.forks>
     <jacoco.agent />
     <jacoco.skip>true</jacoco.skip>
     <!-- Without the profile "checks". Its classes are not these, lest it takes unchecked ones for compiled. -->
@@ -199,7 +198,6 @@
           <configuration>
             <argLine>@{jacoco.agent} ${test.jit} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
             <groups>${test.tags}</groups>
-            <forkCount>${test.forks}</forkCount>
             <!-- Pekko's test kit waits 3 s by default, which a busy machine can exceed. -->
             <systemPropertyVariables>
               <pekko.actor.testkit.typed.single-expect-default>60s</pekko.actor.testkit.typed.single-expect-default>

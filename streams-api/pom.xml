@@ -16,7 +16,6 @@
   <properties>
     <module.name>io.kaiku.streams</module.name>
     <maven.javadoc.skip>false</maven.javadoc.skip>
-    <test.forks>2</test.forks>
   </properties>
 
   <dependencies>
