@@ -54,7 +54,7 @@ maven() {
 
 # tests TIER: runs the JUnit tests with the tag "system" or "long" on the classes that `mvn verify` has compiled.
 tests() {
-  maven test "-Pprecompiled,$1" "-Dtest.launcher=$PWD/deploy/kaiku"
+  maven test "-Pprecompiled,interop,$1" "-Dtest.launcher=$PWD/deploy/kaiku"
 }
 
 start_docker() {

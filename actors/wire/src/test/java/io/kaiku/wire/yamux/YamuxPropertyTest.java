@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.net.Role;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -13,7 +14,18 @@ class YamuxPropertyTest {
   private static final int ACTS = 4_000;
 
   static LongStream seeds() {
-    return LongStream.range(0, 150);
+    return LongStream.range(0, 30);
+  }
+
+  static LongStream moreSeeds() {
+    return LongStream.range(30, 150);
+  }
+
+  @ParameterizedTest
+  @MethodSource("moreSeeds")
+  @Tag("long")
+  void holdsForMoreSeeds(long seed) {
+    whatIsWrittenArrivesInOrderAndEndsAsItWasEnded(seed);
   }
 
   @ParameterizedTest
