@@ -15,7 +15,6 @@
 
   <properties>
     <module.name>io.kaiku.netty</module.name>
-    <test.forks>2</test.forks>
   </properties>
 
   <dependencies>
