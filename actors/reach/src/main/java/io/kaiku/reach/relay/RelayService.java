@@ -28,7 +28,8 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
    * What a relay grants.
    *
    * @param reservations altogether
-   * @param perAddress reservations of peers at one IP address, or in one public IPv6 /48
+   * @param perAddress reservations of peers at one IP address
+   * @param ipv6PrefixLength public IPv6 addresses that share a prefix of this length count as one
    * @param circuits that one peer may be part of
    * @param ttlSeconds after which a reservation has to be renewed
    * @param limit of each circuit
@@ -37,6 +38,7 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
   public record Grants(
       int reservations,
       int perAddress,
+      int ipv6PrefixLength,
       int circuits,
       long ttlSeconds,
       CircuitLimit limit,
@@ -142,14 +144,14 @@ public final class RelayService implements Machine<Void, RelayMessage, Void, Voi
             >= grants.perAddress();
   }
 
-  /** Returns the addresses that count as one: a single owner can use all of a public IPv6 /48. */
-  private static Optional<IpPrefix> prefixOf(Multiaddr address) {
+  /** Returns the range of addresses that share one limit with this address. */
+  private Optional<IpPrefix> prefixOf(Multiaddr address) {
     return address
         .ip()
         .map(
             ip ->
                 ip instanceof Inet6Address && address.scope() == AddressScope.PUBLIC
-                    ? IpPrefix.siteOf(ip)
+                    ? IpPrefix.of(ip, grants.ipv6PrefixLength())
                     : IpPrefix.of(ip, Byte.SIZE * ip.getAddress().length));
   }
 

@@ -21,15 +21,19 @@ class RelayAddressLimitTest {
 
   @ParameterizedTest(name = "{0}")
   @CsvSource({
-    "one public /64,       /ip6/2a01:4f8:1:1::#, 8",
-    "one public /48,       /ip6/2a01:4f8:1:#::1, 8",
-    "different /48s,       /ip6/2a01:4f8:#::1,   20",
-    "a private network,    /ip6/fd00::#,         20",
-    "one private address,  /ip6/fd00::1,         8",
-    "IPv4 neighbours,      /ip4/8.8.8.#,         20"
+    "whole addresses,      128, /ip6/2a01:4f8:1:1::#, 20",
+    "one whole address,    128, /ip6/2a01:4f8:1:1::1, 8",
+    "one public /64,       48,  /ip6/2a01:4f8:1:1::#, 8",
+    "one public /48,       48,  /ip6/2a01:4f8:1:#::1, 8",
+    "different /48s,       48,  /ip6/2a01:4f8:#::1,   20",
+    "different /64s,       64,  /ip6/2a01:4f8:1:#::1, 20",
+    "a private network,    48,  /ip6/fd00::#,         20",
+    "one private address,  48,  /ip6/fd00::1,         8",
+    "IPv4 neighbours,      48,  /ip4/8.8.8.#,         20"
   })
-  void twentyPeersReserve(String where, String pattern, int granted) {
-    var grants = new RelayService.Grants(128, 8, 16, 3_600, CircuitLimit.NONE, Set.of());
+  void twentyPeersReserve(String where, int prefixLength, String pattern, int granted) {
+    var grants =
+        new RelayService.Grants(128, 8, prefixLength, 16, 3_600, CircuitLimit.NONE, Set.of());
     var relay = new RelayService(newPeer(), grants);
     var out = new Outbox<RelayMessage, Void, Void>();
 

@@ -37,7 +37,7 @@ class RelayServiceTest {
 
   private final RelayService relay =
       new RelayService(
-          SELF, new RelayService.Grants(128, 8, 16, 3_600, LIMIT, Set.of(PEERS.get(198))));
+          SELF, new RelayService.Grants(128, 8, 128, 16, 3_600, LIMIT, Set.of(PEERS.get(198))));
   private final Outbox<RelayMessage, Void, Void> out = new Outbox<>();
   private long questions;
 

@@ -48,6 +48,11 @@ public record RelaySettings(
       throw new IllegalArgumentException(
           "kaiku.relay.serve needs at least 1 of each thing, and a ttl of a minute or more");
     }
+    if (grants.ipv6PrefixLength() < 1 || grants.ipv6PrefixLength() > 128) {
+      throw new IllegalArgumentException(
+          "kaiku.relay.serve.ipv6-prefix-length must be 1 to 128, not "
+              + grants.ipv6PrefixLength());
+    }
   }
 
   /**
@@ -77,6 +82,7 @@ public record RelaySettings(
           new RelayService.Grants(
               serve.getInt("reservations"),
               serve.getInt("reservations-per-address"),
+              serve.getInt("ipv6-prefix-length"),
               serve.getInt("circuits-per-peer"),
               serve.getDuration("ttl").toSeconds(),
               limit,
