@@ -110,7 +110,7 @@ public final class Kademlia
   /** How often we say again what we provide, in milliseconds. */
   static final long REPROVIDE_MS = 22L * 3_600_000;
 
-  /** Keys that were provided without an address are announced with so many lookups per second. */
+  /** The lookups per second that announce keys which were provided without an address. */
   private static final int ANNOUNCE_BATCH = 8;
 
   private static final long ANNOUNCE_MS = 1_000;

@@ -6,8 +6,8 @@ import java.time.Instant;
 
 /**
  * What is right in one namespace of keys (specs kad-dht/README.md, "Entry validation"). All methods
- * must always say the same of the same bytes, and neither may block. If one throws an unchecked
- * exception, the value is rejected.
+ * must be deterministic and must not block. If one throws an unchecked exception, the value is
+ * rejected.
  */
 public interface Validator {
   /**

@@ -53,6 +53,7 @@ public final class Children {
    * It is never restarted, because a new incarnation would wait for that message forever.
    *
    * @param aborted called in the child, at most once, if it throws or is stopped before its end
+   * @return empty if there are too many children
    */
   public <X> Optional<ActorRef<X>> task(
       String name, Supplier<Behavior<X>> behavior, Consumer<Throwable> aborted) {
