@@ -58,6 +58,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ExtendedActorSystem;
@@ -299,11 +300,15 @@ public final class Peer implements AutoCloseable {
         .mapMaterializedValue(asked -> NotUsed.getInstance());
   }
 
-  /** Who has said in the DHT that it has something of this name ({@link Dht#provide}). */
+  /**
+   * Finds the DHT providers of a name or a CID ({@link Dht#provide}). A CID is looked up both as
+   * {@link Dht#contentKey} and as {@link Dht#keyOf}.
+   */
   public Source<Located, NotUsed> find(String name) {
+    var keys = Stream.of(Dht.contentKey(name), Dht.keyOf(name)).distinct().toList();
     return Source.from(dhts.values())
-        .flatMapMerge(
-            MAX_FOUND, dht -> dht.findProviders(Dht.keyOf(name), MAX_FOUND).onErrorComplete());
+        .mapConcat(dht -> keys.stream().map(key -> dht.findProviders(key, MAX_FOUND)).toList())
+        .flatMapMerge(MAX_FOUND, providers -> providers.onErrorComplete());
   }
 
   /** Connects to whoever answers at an address; if it ends in {@code /p2p/…}, only to that peer. */

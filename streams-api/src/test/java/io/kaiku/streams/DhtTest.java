@@ -106,6 +106,17 @@ class DhtTest {
   }
 
   @Test
+  void providersOfACidAreFoundByItsMultihashAndByItsText() {
+    String cid = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku";
+    allTake(() -> one.dht().provide(Dht.contentKey(cid)));
+    assertThat(Await.done(SERVERS.get(3).dht().provide(Dht.keyOf(cid)))).isPositive();
+
+    assertThat(Await.done(other.find(cid).runWith(Sink.seq(), system)))
+        .extracting(Located::peer)
+        .containsExactlyInAnyOrder(one.id(), SERVERS.get(3).id());
+  }
+
+  @Test
   void aPeerIsDialedWhoseAddressNobodyGaveUs() {
     Queue<Dht.Step> steps = new ConcurrentLinkedQueue<>();
     var found = one.dht().watchedBy(steps::add).findPeer(other.id());
