@@ -4,7 +4,10 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import java.net.BindException;
+import java.net.ConnectException;
 import java.net.NoRouteToHostException;
+import java.net.PortUnreachableException;
+import java.net.SocketException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
@@ -106,10 +109,20 @@ public abstract sealed class TransportException extends Exception {
       super(ErrorCode.NO_ERROR, "cannot connect to " + address + ": " + said(cause), cause);
     }
 
-    /** Whether no packet got there, which may be the fault of our own network. */
+    /**
+     * Returns whether the remote host may never have been reached, so that the local network may be
+     * at fault. Only the type of the cause counts, because the system localizes its text. NIO has
+     * no type for an unreachable network and reports it as a plain {@link SocketException}.
+     */
     public boolean hasNoRoute() {
-      String said = String.valueOf(getMessage());
-      return said.contains("Network is unreachable") || said.contains("No route to host");
+      Throwable cause = getCause();
+      while (cause instanceof CompletionException) {
+        cause = cause.getCause();
+      }
+      return cause instanceof SocketException
+          && !(cause instanceof ConnectException
+              || cause instanceof PortUnreachableException
+              || cause instanceof BindException);
     }
   }
 
