@@ -191,27 +191,12 @@
             <include>io/kaiku/simkit/SimPeer.java</include>
             <include>io/kaiku/simkit/Topology.java</include>
             <include>io/kaiku/simkit/package-info.java</include>
-            <include>io/kaiku/streams/Dht.java</include>
-            <include>io/kaiku/streams/Identification.java</include>
-            <include>io/kaiku/streams/KaikuException.java</include>
-            <include>io/kaiku/streams/Keys.java</include>
-            <include>io/kaiku/streams/Located.java</include>
-            <include>io/kaiku/streams/Peer.java</include>
-            <include>io/kaiku/streams/PeerBuilder.java</include>
-            <include>io/kaiku/streams/PeerChange.java</include>
-            <include>io/kaiku/streams/PeerSubstream.java</include>
-            <include>io/kaiku/streams/PingResult.java</include>
-            <include>io/kaiku/streams/PingSummary.java</include>
-            <include>io/kaiku/streams/Reach.java</include>
-            <include>io/kaiku/streams/Registration.java</include>
-            <include>io/kaiku/streams/RemotePeer.java</include>
-            <include>io/kaiku/streams/Routing.java</include>
+            <include>io/kaiku/streams/*.java</include>
             <include>io/kaiku/streams/bus/*.java</include>
             <include>io/kaiku/streams/codec/*.java</include>
             <include>io/kaiku/streams/datagram/PeerDatagrams.java</include>
             <include>io/kaiku/streams/datagram/package-info.java</include>
             <include>io/kaiku/streams/overlay/*.java</include>
-            <include>io/kaiku/streams/package-info.java</include>
             <include>io/kaiku/streams/topic/Buffer.java</include>
             <include>io/kaiku/streams/topic/Handed.java</include>
             <include>io/kaiku/streams/topic/MessageIdentity.java</include>

@@ -13,7 +13,7 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.streams.flow.Failures;
+import io.kaiku.streams.internal.flow.Failures;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;

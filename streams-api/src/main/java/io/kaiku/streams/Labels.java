@@ -7,7 +7,7 @@ import io.kaiku.peers.actor.PeerDirectory;
 import io.kaiku.peers.actor.PeersModule;
 import io.kaiku.peers.core.PeerCard;
 import io.kaiku.peers.core.PeerExchange;
-import io.kaiku.streams.flow.Failures;
+import io.kaiku.streams.internal.flow.Failures;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;

@@ -16,7 +16,7 @@ import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.reach.mapping.PortMappings;
 import io.kaiku.reach.nat.NatDiagnosis;
 import io.kaiku.reach.relay.RelayService;
-import io.kaiku.streams.flow.Failures;
+import io.kaiku.streams.internal.flow.Failures;
 import io.kaiku.traversal.address.AddressModule;
 import io.kaiku.traversal.address.ReachSettings;
 import io.kaiku.traversal.address.StunTests;

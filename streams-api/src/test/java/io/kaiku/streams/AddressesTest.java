@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.addr.Protocol;
-import io.kaiku.streams.flow.Blocking;
+import io.kaiku.streams.internal.Addresses;
+import io.kaiku.streams.internal.flow.Blocking;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

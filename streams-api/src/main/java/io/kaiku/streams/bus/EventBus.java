@@ -4,7 +4,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.flow.Blocking;
+import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.topic.TopicRules;
 import java.util.List;
 import java.util.concurrent.CompletionStage;

@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
-import io.kaiku.streams.flow.Blocking;
+import io.kaiku.streams.internal.flow.Blocking;
 import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 

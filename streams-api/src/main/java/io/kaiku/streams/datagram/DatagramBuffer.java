@@ -1,7 +1,7 @@
 package io.kaiku.streams.datagram;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.flow.Serial;
+import io.kaiku.streams.internal.flow.Serial;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Flow;

@@ -10,7 +10,7 @@ import io.kaiku.node.protocol.PeerState;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.flow.Serial;
+import io.kaiku.streams.internal.flow.Serial;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;

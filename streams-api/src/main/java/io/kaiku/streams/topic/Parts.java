@@ -7,7 +7,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Rarely;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.flow.Serial;
+import io.kaiku.streams.internal.flow.Serial;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;

@@ -5,7 +5,7 @@ import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.node.metrics.Rarely;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.flow.Serial;
+import io.kaiku.streams.internal.flow.Serial;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;

@@ -4,7 +4,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.StreamsConfig.Profile;
+import io.kaiku.streams.internal.StreamsConfig.Profile;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -5,7 +5,7 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.StreamsConfig;
+import io.kaiku.streams.internal.StreamsConfig;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -8,7 +8,7 @@ import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.flow.Failures;
+import io.kaiku.streams.internal.flow.Failures;
 import io.kaiku.streams.testing.Await;
 import java.time.Duration;
 import java.util.List;

@@ -15,7 +15,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.flow.Blocking;
+import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.Topic;
 import java.io.ByteArrayInputStream;

@@ -1,7 +1,7 @@
 package io.kaiku.app.peer;
 
-import io.kaiku.streams.Addresses;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.Addresses;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Stack;

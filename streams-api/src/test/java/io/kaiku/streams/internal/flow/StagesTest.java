@@ -1,4 +1,4 @@
-package io.kaiku.streams.flow;
+package io.kaiku.streams.internal.flow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

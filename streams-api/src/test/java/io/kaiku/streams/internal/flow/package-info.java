@@ -1,4 +1,4 @@
 @NullMarked
-package io.kaiku.streams.flow;
+package io.kaiku.streams.internal.flow;
 
 import org.jspecify.annotations.NullMarked;

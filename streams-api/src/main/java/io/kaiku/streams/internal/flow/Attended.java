@@ -1,4 +1,4 @@
-package io.kaiku.streams.flow;
+package io.kaiku.streams.internal.flow;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

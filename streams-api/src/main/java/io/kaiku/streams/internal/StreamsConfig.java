@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigUtil;
@@ -7,6 +7,7 @@ import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.KaikuException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -70,7 +71,7 @@ public record StreamsConfig(
   }
 
   /** Reads the settings below {@code kaiku.streams}. */
-  static StreamsConfig parse(Config streams) {
+  public static StreamsConfig parse(Config streams) {
     return new StreamsConfig(
         ms(streams, "publish.max-block"),
         ms(streams, "publish.labels"),

@@ -1,7 +1,8 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.streams.KaikuException;
 import java.net.IDN;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -40,7 +41,7 @@ public final class Addresses {
    * Where to dial what {@link #parse} reads. Behind {@code host:port} may be TCP, which is faster
    * and so comes first, or QUIC.
    */
-  static List<Multiaddr> ways(String setting, String text) {
+  public static List<Multiaddr> ways(String setting, String text) {
     Multiaddr address = parse(setting, text);
     if (!HOST_PORT.matcher(text).matches()) {
       return List.of(address);

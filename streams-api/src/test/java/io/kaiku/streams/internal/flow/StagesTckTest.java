@@ -1,4 +1,4 @@
-package io.kaiku.streams.flow;
+package io.kaiku.streams.internal.flow;
 
 import io.kaiku.streams.testing.Await;
 import io.kaiku.streams.testing.Tck;

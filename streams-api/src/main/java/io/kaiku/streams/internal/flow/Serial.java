@@ -1,4 +1,4 @@
-package io.kaiku.streams.flow;
+package io.kaiku.streams.internal.flow;
 
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.flow;
+package io.kaiku.streams.internal.flow;
 
 import io.kaiku.streams.KaikuException;
 import java.util.concurrent.CompletionException;
