@@ -10,10 +10,12 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Networks keep apart, whoever dials whom, and both sides say so. */
+@ResourceLock(Logged.LOCK)
 class NetworksTest {
 
   private static ActorSystem<Void> system;

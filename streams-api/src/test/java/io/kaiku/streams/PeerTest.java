@@ -42,8 +42,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Whole peers on TCP, in one ActorSystem. */
+@ResourceLock(Logged.LOCK)
 class PeerTest {
 
   private static ActorSystem<Void> system;

@@ -29,8 +29,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Connections that come and go leave nothing behind. */
+@Isolated("counts the open files of the process, and leaks a buffer on purpose")
 class ChurnTest {
   private static final int BATCH = 50;
   private static final Multiaddr TCP = Multiaddr.of("/ip4/127.0.0.1/tcp/0");

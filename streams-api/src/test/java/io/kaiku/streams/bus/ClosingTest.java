@@ -31,8 +31,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Buses that are closed at every moment and from every thread, each with a system of its own. */
+@ResourceLock(Logged.LOCK)
 class ClosingTest {
   private static final List<String> FIVE = IntStream.range(0, 5).mapToObj(i -> "e" + i).toList();
 

@@ -9,11 +9,13 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two replicas run with the same key and connect to one seed. */
 @Tag("system")
+@ResourceLock(Logged.LOCK)
 class DuplicateKeyTest {
   private static final Identity SHARED = Identity.ed25519(Bytes.fromHex("07".repeat(32)));
 

@@ -16,8 +16,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Order and loss reporting in a topic whose validator is controlled by the test. */
+@ResourceLock(Logged.LOCK)
 class ValidatedTopicTest {
   private static final List<String> FITTING = List.of("a", "b", "c");
 

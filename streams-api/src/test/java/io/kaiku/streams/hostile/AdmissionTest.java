@@ -19,11 +19,15 @@ import java.util.concurrent.Executor;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Who is let in with the limits that everybody has, of which loopback is not free here. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class AdmissionTest {
   private static final Executor THREADS = task -> Thread.ofVirtual().start(task);
 

@@ -19,9 +19,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Connections by the thousand: how many, from where, from whom, and what is left of them. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class ConnectionsHostileTest {
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
   private static final String LIMITS = ".kaiku.swarm.limits.";

@@ -11,9 +11,13 @@ import io.kaiku.streams.hostile.bad.Scene;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Cases KA: Kademlia. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class DhtHostileTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final String KAD = "/kaiku/kad/1.0.0";

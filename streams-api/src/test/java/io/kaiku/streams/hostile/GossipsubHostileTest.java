@@ -33,12 +33,16 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Cases GS that are about bytes and memory; those about routing are simulated elsewhere. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class GossipsubHostileTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final long SLACK = 24L << 20;

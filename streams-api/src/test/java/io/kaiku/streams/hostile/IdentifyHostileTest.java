@@ -25,11 +25,15 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Cases ID: identify and identify/push. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class IdentifyHostileTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
 

@@ -21,11 +21,15 @@ import java.util.HexFormat;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Cases MS: multistream-select, before and after the connection is secured. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class MultistreamHostileTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int NEGOTIATION = (int) ErrorCode.PROTOCOL_NEGOTIATION_FAILED.value();

@@ -32,11 +32,15 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Cases NO: the security handshake, from both sides, and what comes after it. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class NoiseHostileTest {
   private static Scene scene;
 

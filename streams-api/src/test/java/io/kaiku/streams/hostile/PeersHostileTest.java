@@ -25,9 +25,13 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Cases PS: what others tell of peers, by exchange, by identify and by names. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class PeersHostileTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int MOST = 60;

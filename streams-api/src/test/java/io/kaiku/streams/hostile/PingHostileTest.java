@@ -22,9 +22,13 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Cases PI: ping. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class PingHostileTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();

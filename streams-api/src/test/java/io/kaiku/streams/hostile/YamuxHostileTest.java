@@ -23,12 +23,16 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Cases YA: the multiplexer. */
+@Tag("system")
+@Isolated("reads the memory use or the incident counters of the process")
 class YamuxHostileTest {
   private static final int PROTOCOL_ERROR = 1;
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();

@@ -10,6 +10,9 @@ import org.slf4j.LoggerFactory;
 
 /** What a default logback would show of Kaiku while this is open. */
 public final class Logged extends AppenderBase<ILoggingEvent> implements AutoCloseable {
+  /** The resource that a test class locks to use this class, which reconfigures a shared logger. */
+  public static final String LOCK = "logger io.kaiku";
+
   private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku");
   private final Queue<String> lines = new ConcurrentLinkedQueue<>();
 

@@ -20,7 +20,9 @@ import java.util.concurrent.atomic.AtomicInteger;
  * something that it could only say after an answer had come.
  */
 public final class DelayingLink implements AutoCloseable {
-  private static final long DELAY_MS = 50;
+  /** A side that takes longer than twice this to react is counted with one round trip more. */
+  private static final long DELAY_MS = 400;
+
   private static final int CHUNK = 1 << 16;
 
   private final ScheduledExecutorService wire = Executors.newSingleThreadScheduledExecutor();
