@@ -1,6 +1,5 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.streams.testing.Await;
 import org.apache.pekko.actor.typed.ActorSystem;
 
 /** Buses of one network on loopback. */
@@ -14,7 +13,7 @@ final class Buses {
             .dataCentre(dataCentre)
             .listen("127.0.0.1:0")
             .seeds(seeds)
-            .config(Await.ACKNOWLEDGEMENTS + hocon);
+            .config(hocon);
     builder.peer().system(system);
     return builder.startBlocking();
   }

@@ -83,18 +83,20 @@ class EventBusTest {
   @Test
   void eventsCarryWhoWhereAndWhat() throws InterruptedException {
     BlockingQueue<Event<Order>> got = new LinkedBlockingQueue<>();
-    EventTopic<Order> there = us.topic("orders", Codec.json(Order.class));
-    EventTopic<Order> here = eu.topic("orders", Codec.json(Order.class));
-    try (var subscription = there.subscribe(got::add)) {
+    // Buses of its own: the shared ones would wait as long for data centres of other tests.
+    try (EventBus sender = bus("eu", Await.ACKNOWLEDGEMENTS);
+        EventBus receiver = Buses.start(system, "us", "", Buses.hostAndPort(sender));
+        var subscription = receiver.topic("orders", Codec.json(Order.class)).subscribe(got::add)) {
+      EventTopic<Order> here = sender.topic("orders", Codec.json(Order.class));
       Await.done(here.ready());
       Published published = Await.done(here.publish(new Order("42", 1_999)));
       Event<Order> event = got.poll(30, TimeUnit.SECONDS);
 
-      assertThat(published.received()).containsExactly(us.id());
+      assertThat(published.received()).containsExactly(receiver.id());
       assertThat(published).hasToString("received by 1 peer in us");
       assertThat(published.dataCentres()).containsExactly("us");
       assertThat(event.value()).isEqualTo(new Order("42", 1_999));
-      assertThat(event.from()).isEqualTo(eu.id());
+      assertThat(event.from()).isEqualTo(sender.id());
       assertThat(event.dataCentre()).isEqualTo("eu");
       assertThat(event.topic()).isEqualTo("orders");
       assertThat(event.missed()).isZero();
