@@ -292,7 +292,9 @@ class EventBusTest {
           while (!new String(stream.readDelimited(), ISO_8859_1).contains("the event")) {
             // What comes before it is about other things.
           }
-          assertThat(stream.readDelimited()).as("the question for a receipt").isEmpty();
+          while (stream.readDelimited().length > 0) {
+            // Control messages may precede the request for an acknowledgement, which is empty.
+          }
           stream.write(new byte[1]);
           heard.countDown();
         });
