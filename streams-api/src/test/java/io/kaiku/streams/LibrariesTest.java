@@ -12,13 +12,20 @@ import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** What those see who embed Kaiku and have not every library, or another version of one. */
 class LibrariesTest {
+  /**
+   * Keeps the loaders from being collected. When a copy of Netty's native library is unloaded, it
+   * unregisters the native methods of the copy on the class path, which all other tests use.
+   */
+  private static final List<ClassLoader> LOADERS = new ArrayList<>();
 
   @Test
   void startsWithoutWhatIsOptional() throws Exception {
@@ -88,6 +95,7 @@ class LibrariesTest {
     Thread thread = Thread.currentThread();
     ClassLoader before = thread.getContextClassLoader();
     try (var classes = new Partial(hidden)) {
+      LOADERS.add(classes);
       thread.setContextClassLoader(classes);
       var callable = classes.loadClass(type.getName()).getConstructor().newInstance();
       return ((Callable<?>) callable).call();

@@ -13,7 +13,7 @@ public final class Logged extends AppenderBase<ILoggingEvent> implements AutoClo
   /** The resource that a test class locks to use this class, which reconfigures a shared logger. */
   public static final String LOCK = "logger io.kaiku";
 
-  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku");
+  private final Logger logger = kaikuLogger();
   private final Queue<String> lines = new ConcurrentLinkedQueue<>();
 
   public Logged() {
@@ -21,6 +21,13 @@ public final class Logged extends AppenderBase<ILoggingEvent> implements AutoClo
     logger.setLevel(Level.INFO);
     logger.setAdditive(false);
     logger.addAppender(this);
+  }
+
+  /** SLF4J returns a substitute while another thread initialises it. */
+  private static Logger kaikuLogger() {
+    Await.until(
+        "SLF4J is initialised", () -> LoggerFactory.getLogger("io.kaiku") instanceof Logger);
+    return (Logger) LoggerFactory.getLogger("io.kaiku");
   }
 
   /** Waits for a line that has all of these texts. */
