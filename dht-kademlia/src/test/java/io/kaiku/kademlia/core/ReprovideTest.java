@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /** What a peer that provides much says again, and when. */
 class ReprovideTest {
@@ -47,9 +47,19 @@ class ReprovideTest {
         });
   }
 
-  @ParameterizedTest
-  @CsvSource({"50, 0.01", "5000, 0.06"})
-  void saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(int peers, double aKey) {
+  @Test
+  void reprovidesInASmallNetwork() {
+    saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(50, 0.01);
+  }
+
+  @Test
+  @Tag("long")
+  void reprovidesInALargeNetwork() {
+    saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(5_000, 0.06);
+  }
+
+  private void saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(
+      int peers, double aKey) {
     var kademlia =
         new Kademlia(
             SimPeer.numbered(0),

@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.function.BiPredicate;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -39,8 +40,19 @@ class BrokenPathsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 6})
   void eventsGoRoundAPathThatIsCut(int nodes) {
+    cutOnePath(nodes, 8);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 6})
+  @Tag("long")
+  void eventsGoRoundAPathThatIsCutInEveryLayout(int nodes) {
+    cutOnePath(nodes, LAYOUTS);
+  }
+
+  private static void cutOnePath(int nodes, int layouts) {
     Seeds.each(
-        LAYOUTS,
+        layouts,
         seed -> {
           var world = new Places(seed, nodes);
           world.cut = (one, other) -> placeOf(one).equals("eu") && placeOf(other).equals("us");

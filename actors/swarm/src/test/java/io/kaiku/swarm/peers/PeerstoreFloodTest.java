@@ -12,6 +12,7 @@ import java.util.Random;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -28,6 +29,7 @@ class PeerstoreFloodTest {
    * Every twentieth of the peers has a hundred addresses, which is as much as the store can hold.
    */
   @Test
+  @Tag("long")
   void aMillionPeersWithUpToAHundredAddresses() {
     Peerstore store = new Peerstore(SELF, DEFAULTS);
     PeerId seed = peer(-1);
