@@ -19,7 +19,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  */
 final class Ground {
 
-  private static final Map<ActorSystem<?>, Ground> SHARED = new HashMap<>();
+  /** Keyed by the classic system, because two typed systems with the same name are equal. */
+  private static final Map<org.apache.pekko.actor.ActorSystem, Ground> SHARED = new HashMap<>();
 
   private final ActorSystem<?> system;
   private final NodeTransports transports;
@@ -51,13 +52,13 @@ final class Ground {
       }
     }
     synchronized (SHARED) {
-      Ground known = SHARED.get(given.get());
+      Ground known = SHARED.get(given.get().classicSystem());
       if (known != null) {
         known.users++;
         return known;
       }
       Ground made = new Ground(given.get(), NodeTransports.start(config), false);
-      SHARED.put(given.get(), made);
+      SHARED.put(given.get().classicSystem(), made);
       return made;
     }
   }
@@ -83,7 +84,7 @@ final class Ground {
         return CompletableFuture.completedFuture(Done.getInstance());
       }
       if (!own) {
-        SHARED.remove(system);
+        SHARED.remove(system.classicSystem());
       }
     }
     CompletionStage<Done> closed =
