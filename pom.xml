@@ -38,8 +38,8 @@
     <test.heap>1g</test.heap>
     <!-- The JUnit tags of the tests that run. The profiles "system", "long" and "named-tests" select others. -->
     <test.tags>!system &amp; !long</test.tags>
-    <!-- Most test JVMs exit before the optimising compiler has paid for itself. -->
-    <test.jit>-XX:TieredStopAtLevel=1</test.jit>
+    <!-- Most test JVMs exit before the optimising compiler and G1 have paid for themselves. -->
+    <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</test.jvm>
     <test.timeout>180 s</test.timeout>
     <jacoco.agent />
     <jacoco.skip>true</jacoco.skip>
@@ -196,7 +196,7 @@
             </dependency>
           </dependencies>
           <configuration>
-            <argLine>@{jacoco.agent} ${test.jit} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
+            <argLine>@{jacoco.agent} ${test.jvm} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
             <groups>${test.tags}</groups>
             <!-- Pekko's test kit waits 3 s by default, which a busy machine can exceed. -->
             <systemPropertyVariables>
@@ -585,7 +585,7 @@
       <id>long</id>
       <properties>
         <test.tags>long</test.tags>
-        <test.jit />
+        <test.jvm />
         <test.timeout>15 m</test.timeout>
       </properties>
     </profile>
