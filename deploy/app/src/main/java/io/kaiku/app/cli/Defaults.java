@@ -54,6 +54,17 @@ public final class Defaults implements IDefaultValueProvider {
     // Without toggling, picocli sets a flag to the opposite of its default, so that --json would
     // turn off what KAIKU_JSON=true turns on.
     commandLine.setDefaultValueProvider(this).setToggleBooleanFlags(true);
+    initialiseFlags(commandLine);
+  }
+
+  /** Toggling reads the value of a flag, and a flag that is declared on a method has none yet. */
+  private static void initialiseFlags(CommandLine commandLine) {
+    for (var option : commandLine.getCommandSpec().options()) {
+      if (option.type() == boolean.class && option.getValue() == null) {
+        option.setValue(false);
+      }
+    }
+    commandLine.getSubcommands().values().forEach(Defaults::initialiseFlags);
   }
 
   @Override
