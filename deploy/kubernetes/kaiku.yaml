@@ -20,6 +20,7 @@ metadata:
 spec:
   serviceName: kaiku
   replicas: 3
+  minReadySeconds: 15 # services redial a restarted pod after up to 10 s, and need it before the next one stops
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: kaiku}
