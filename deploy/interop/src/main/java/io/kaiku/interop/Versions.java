@@ -11,6 +11,7 @@ import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Parts;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicMessage;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -20,6 +21,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * Each version of gossipsub with all that it has, and with scores on both sides. Ours are peers in
@@ -102,12 +104,7 @@ final class Versions {
                 .isEmpty(),
             "they find fault with us");
       }
-      for (Peer ours : List.of(one, other)) {
-        var scored = ours.router().scores().keySet().stream().map(Object::toString).toList();
-        require(
-            scored.containsAll(List.of(first.peerId(), second.peerId())),
-            "we have no score for one of their peers");
-      }
+      Stream.of(one, other).forEach(peer -> awaitScores(peer, foreign));
       require(
           Stream.of(one, other)
               .flatMap(peer -> peer.router().scores().values().stream())
@@ -139,6 +136,19 @@ final class Versions {
       }
     }
     return "we are in a mesh with the peer that their PRUNE has named";
+  }
+
+  /** Scores are published at a heartbeat, and the first one may come after the last event. */
+  private static void awaitScores(Peer us, List<PeerProcess> foreign) {
+    var wanted = foreign.stream().map(PeerProcess::peerId).toList();
+    Source.tick(Duration.ZERO, Duration.ofMillis(50), us.router())
+        .map(router -> router.scores().keySet().stream().map(Object::toString).toList())
+        .filter(scored -> scored.containsAll(wanted))
+        .takeWithin(PeerProcess.PATIENCE)
+        .runWith(Sink.headOption(), us.system())
+        .thenAccept(found -> require(found.isPresent(), "we have no score for one of their peers"))
+        .toCompletableFuture()
+        .join();
   }
 
   private static boolean hasDialed(Peer us, PeerProcess them) {
