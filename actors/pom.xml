@@ -20,10 +20,9 @@
     <module>simkit</module>
     <module>wire</module>
     <module>swarm</module>
-    <module>reach</module>
     <module>netty</module>
     <module>node</module>
-    <module>peers</module>
-    <module>traversal</module>
+    <module>discovery</module>
+    <module>nat</module>
   </modules>
 </project>

@@ -25,11 +25,11 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-peers</artifactId>
+      <artifactId>kaiku-discovery</artifactId>
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-traversal</artifactId>
+      <artifactId>kaiku-nat</artifactId>
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
@@ -102,7 +102,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <sourcepath>src/main/java:../actors/kernel/src/main/java:../actors/node/src/main/java:../actors/reach/src/main/java:../actors/simkit/src/main/java:../actors/swarm/src/main/java:../actors/wire/src/main/java:../dht-kademlia/src/main/java:../gossipsub/src/main/java</sourcepath>
+          <sourcepath>src/main/java:../actors/kernel/src/main/java:../actors/node/src/main/java:../actors/nat/src/main/java:../actors/simkit/src/main/java:../actors/swarm/src/main/java:../actors/wire/src/main/java:../dht-kademlia/src/main/java:../gossipsub/src/main/java</sourcepath>
           <!-- Maven selects the files from the path above. Javadoc takes all other types from the class path, which lacks simkit and this module. -->
           <additionalOptions>-sourcepath '${project.build.sourceDirectory}${path.separator}${house}/actors/simkit/src/main/java'</additionalOptions>
           <doctitle>Kaiku API</doctitle>

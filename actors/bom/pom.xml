@@ -68,7 +68,7 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-reach</artifactId>
+        <artifactId>kaiku-nat</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -83,12 +83,7 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-peers</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-traversal</artifactId>
+        <artifactId>kaiku-discovery</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -32,7 +32,7 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-reach</artifactId>
+      <artifactId>kaiku-nat</artifactId>
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
@@ -44,11 +44,7 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-peers</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-traversal</artifactId>
+      <artifactId>kaiku-discovery</artifactId>
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>

@@ -1,17 +1,16 @@
 /** Requires every library by its module name. These names never change. */
 module sample {
+  requires io.kaiku.discovery;
   requires io.kaiku.gossipsub;
   requires io.kaiku.identify;
   requires io.kaiku.kademlia;
   requires io.kaiku.kernel;
+  requires io.kaiku.nat;
   requires io.kaiku.netty;
   requires io.kaiku.node;
-  requires io.kaiku.peers;
-  requires io.kaiku.reach;
   requires io.kaiku.simkit;
   requires io.kaiku.streams;
   requires io.kaiku.swarm;
-  requires io.kaiku.traversal;
   requires io.kaiku.wire;
 
   opens sample to

@@ -1,12 +1,12 @@
 package io.kaiku.streams;
 
+import io.kaiku.discovery.pex.actor.PeerDirectory;
+import io.kaiku.discovery.pex.actor.PeersModule;
+import io.kaiku.discovery.pex.core.PeerCard;
+import io.kaiku.discovery.pex.core.PeerExchange;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Registration;
-import io.kaiku.peers.actor.PeerDirectory;
-import io.kaiku.peers.actor.PeersModule;
-import io.kaiku.peers.core.PeerCard;
-import io.kaiku.peers.core.PeerExchange;
 import io.kaiku.streams.internal.flow.Failures;
 import java.util.Collection;
 import java.util.Collections;

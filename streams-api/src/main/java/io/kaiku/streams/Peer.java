@@ -1,5 +1,8 @@
 package io.kaiku.streams;
 
+import io.kaiku.discovery.mdns.actor.MdnsModule;
+import io.kaiku.discovery.pex.actor.PeersModule;
+import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.identify.actor.IdentifyModule;
@@ -24,9 +27,6 @@ import io.kaiku.node.metrics.Rarely;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.peers.actor.PeersModule;
-import io.kaiku.peers.mdns.actor.MdnsModule;
-import io.kaiku.peers.rendezvous.actor.RendezvousModule;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.Addresses;

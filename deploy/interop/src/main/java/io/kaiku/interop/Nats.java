@@ -130,7 +130,7 @@ public final class Nats {
         site,
         nat,
         "kaiku",
-        List.of("node", "--json", "--log-level", "io.kaiku.traversal=INFO"),
+        List.of("node", "--json", "--log-level", "io.kaiku.nat=INFO"),
         arguments);
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.discovery.pex.core.PeerExchange;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.identify.actor.IdentifyModule;
@@ -15,7 +16,6 @@ import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
-import io.kaiku.peers.core.PeerExchange;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Await;
 import io.kaiku.streams.testing.Logged;

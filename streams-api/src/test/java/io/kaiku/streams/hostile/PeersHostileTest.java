@@ -3,11 +3,11 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.discovery.pex.core.PeerCard;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.record.PeerRecord;
-import io.kaiku.peers.core.PeerCard;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.hostile.bad.BadNames;
 import io.kaiku.streams.hostile.bad.BadPeer;

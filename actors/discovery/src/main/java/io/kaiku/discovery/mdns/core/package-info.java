@@ -1,0 +1,9 @@
+/**
+ * Finding peers on the local network (libp2p specs: discovery/mdns.md).
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
+@NullMarked
+package io.kaiku.discovery.mdns.core;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,9 @@
+/**
+ * Peer exchange: /kaiku/peers/1.0.0.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
+@NullMarked
+package io.kaiku.discovery.pex.actor;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,124 @@
+package io.kaiku.discovery.mdns.actor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.discovery.mdns.core.Sighting;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyType;
+import io.kaiku.netty.NettyTransports;
+import io.kaiku.netty.TransportEvents;
+import io.kaiku.netty.config.DnsConfig;
+import io.kaiku.netty.config.NettyConfig;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.PeerSettings;
+import io.kaiku.node.PeerSupervisor;
+import io.kaiku.node.TransportFactory;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.apache.pekko.actor.PoisonPill;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Whole peers that know nobody, on the LAN of this machine. */
+class MdnsModuleTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+  /** So that peers of others on this LAN do not take part. */
+  private final String service = "_kaiku-" + Long.toHexString(System.nanoTime()) + "._udp.local";
+
+  private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
+  private final NettyTransports netty =
+      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
+  private final List<PeerHandle> peers = new ArrayList<>();
+
+  @AfterEach
+  void stop() {
+    peers.forEach(peer -> await(peer.stop()));
+    kit.shutdownTestKit();
+    await(netty.close());
+  }
+
+  private PeerHandle start(MdnsModule module) {
+    var config =
+        PeerConfig.parse(ConfigFactory.load())
+            .withListen(List.of(Multiaddr.of("/ip4/0.0.0.0/tcp/0"), Multiaddr.of("/ip6/::/tcp/0")));
+    var settings =
+        new PeerSettings(
+            Identity.generate(KeyType.ED25519, new SecureRandom()),
+            config,
+            (identity, network, keys) ->
+                new TransportFactory.Transports(
+                    List.of(netty.tcp(identity, network, keys)), netty.names()),
+            List.of(module));
+    var peer = await(PeerSupervisor.start(kit.system(), settings));
+    peers.add(peer);
+    assumeTrue(
+        peer.self().listenAddresses().stream().anyMatch(Sighting::isTold),
+        "this machine has no address of a LAN, so peers cannot find one another on it");
+    return peer;
+  }
+
+  private static <T> T await(CompletionStage<T> stage) {
+    return stage.toCompletableFuture().orTimeout(PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
+  }
+
+  private void awaitTrue(Runnable assertion) {
+    kit.createTestProbe()
+        .awaitAssert(
+            PATIENCE,
+            () -> {
+              assertion.run();
+              return true;
+            });
+  }
+
+  @Test
+  void peersFindOneAnotherWithoutASeed() {
+    var module = new MdnsModule(new MdnsSettings(true, service));
+    var other = new MdnsModule(new MdnsSettings(true, service));
+    var stranger = new MdnsModule(new MdnsSettings(true, "_other" + service));
+    var alice = start(module);
+    var bob = start(other);
+    start(stranger);
+
+    awaitTrue(
+        () -> {
+          assertThat(alice.swarm().peer(bob.id())).isPresent();
+          assertThat(module.peers()).containsExactly(bob.id());
+          assertThat(other.peers()).containsExactly(alice.id());
+        });
+    assertThat(bob.self().listenAddresses()).containsAll(module.addresses(bob.id()));
+    assertThat(stranger.peers()).isEmpty();
+
+    var killed = alice.protocol(module).current();
+    Adapter.toClassic(killed)
+        .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
+    kit.createTestProbe().expectTerminated(killed);
+    await(bob.stop());
+    awaitTrue(() -> assertThat(module.peers()).as("bob has said goodbye").isEmpty());
+    var carol = start(new MdnsModule(new MdnsSettings(true, service)));
+    awaitTrue(() -> assertThat(alice.swarm().peer(carol.id())).isPresent());
+  }
+
+  @Test
+  void refusesSettingsThatCannotWork() {
+    var reference = ConfigFactory.load().getConfig("kaiku.mdns");
+    assertThat(MdnsSettings.parse(reference).on()).isFalse();
+    for (var wrong : List.of("", "_p2p._udp", "a b.local", "x".repeat(64) + ".local")) {
+      assertThatThrownBy(() -> new MdnsSettings(true, wrong))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContaining("kaiku.mdns.service");
+    }
+  }
+}

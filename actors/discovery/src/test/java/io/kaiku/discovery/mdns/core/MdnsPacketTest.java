@@ -1,0 +1,171 @@
+package io.kaiku.discovery.mdns.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class MdnsPacketTest {
+  static final String SERVICE = "_p2p._udp.local";
+  private static final String NAME = "x".repeat(32);
+  private static final String GO = "12D3KooWAoPJscGdYAbEkpAFqp192BAyMUAu6MzjxP9McR5tGhuv";
+  private static final String JS = "12D3KooWPSKK5bCJHVkUrED4CNyyMVGSeFEVuR4PXtCvHHTgJKYf";
+
+  static PeerId peer(String text) {
+    try {
+      return PeerId.parse(text);
+    } catch (MalformedException e) {
+      throw new IllegalArgumentException(e);
+    }
+  }
+
+  private static MdnsPacket read(Bytes message) throws MalformedException {
+    return MdnsPacket.read(message, SERVICE);
+  }
+
+  private static List<Multiaddr> addresses(String... texts) {
+    return Stream.of(texts).map(Multiaddr::of).toList();
+  }
+
+  private static Bytes answer(int ttlSeconds, List<Multiaddr> addresses) {
+    return MdnsPacket.answer(SERVICE, NAME, peer(GO), addresses, ttlSeconds).orElseThrow();
+  }
+
+  @Test
+  void readsWhatGoSays() throws MalformedException {
+    var seen = new Sighting(peer(GO), addresses("/ip4/192.168.77.2/tcp/45411"), 3_200);
+
+    assertThat(read(Overheard.GO_QUESTION)).isEqualTo(new MdnsPacket(0xf3cd, true, List.of()));
+    assertThat(read(Overheard.GO_ANSWER).sightings()).containsExactly(seen);
+    assertThat(read(Overheard.GO_ANNOUNCEMENT).sightings()).containsExactly(seen);
+    assertThat(read(Overheard.GO_GOODBYE).sightings())
+        .containsExactly(new Sighting(seen.peer(), seen.addresses(), 0));
+  }
+
+  @Test
+  void readsWhatJsSays() throws MalformedException {
+    assertThat(read(Overheard.JS_QUESTION)).isEqualTo(new MdnsPacket(0, true, List.of()));
+    assertThat(read(Overheard.JS_ANSWER).sightings())
+        .containsExactly(new Sighting(peer(JS), addresses("/ip4/192.168.77.3/tcp/38139"), 120));
+  }
+
+  @Test
+  void hearsOnlyItsOwnService() throws MalformedException {
+    for (var message : Overheard.ALL) {
+      var packet = MdnsPacket.read(message, "_other._udp.local");
+      assertThat(packet.asks()).isFalse();
+      assertThat(packet.sightings()).isEmpty();
+    }
+  }
+
+  @Test
+  void asksAsOthersDo() {
+    assertThat(MdnsPacket.question(0xf3cd, SERVICE)).isEqualTo(Overheard.GO_QUESTION);
+  }
+
+  @Test
+  void tellsOnlyWhatHelpsOnALan() throws MalformedException {
+    var ours =
+        addresses(
+            "/ip4/192.168.1.2/tcp/4001",
+            "/ip4/127.0.0.1/tcp/4001",
+            "/ip4/8.8.8.8/tcp/4001",
+            "/ip4/169.254.1.2/tcp/4001",
+            "/ip4/192.168.1.2/tcp/4002/ws",
+            "/ip4/192.168.1.2/udp/4001/quic-v1",
+            "/ip4/192.168.1.2/udp/4001/quic-v1/webtransport",
+            "/ip4/192.168.1.2/udp/4001/webrtc-direct",
+            "/ip4/192.168.1.3/tcp/4001/p2p/" + JS + "/p2p-circuit",
+            "/ip6/fd00::2/tcp/4001",
+            "/ip6/fe80::2/tcp/4001",
+            "/dns4/printer.local/tcp/4001");
+
+    assertThat(read(answer(120, ours)).sightings())
+        .containsExactly(
+            new Sighting(
+                peer(GO),
+                addresses(
+                    "/ip4/192.168.1.2/tcp/4001",
+                    "/ip4/169.254.1.2/tcp/4001",
+                    "/ip4/192.168.1.2/udp/4001/quic-v1",
+                    "/ip6/fd00::2/tcp/4001"),
+                120));
+    assertThat(MdnsPacket.answer(SERVICE, NAME, peer(GO), addresses("/ip4/8.8.8.8/tcp/1"), 120))
+        .isEmpty();
+  }
+
+  @Test
+  void anAnswerFitsIntoOnePacket() throws MalformedException {
+    var many =
+        IntStream.range(1, 200).mapToObj(i -> Multiaddr.of("/ip4/10.0.0." + i + "/tcp/1")).toList();
+
+    var answer = answer(120, many);
+
+    assertThat(answer.size()).isLessThan(1_232);
+    assertThat(read(answer).sightings().getFirst().addresses())
+        .hasSizeGreaterThan(7)
+        .isSubsetOf(many);
+  }
+
+  @Test
+  void believesNoAddressesBeyondTheLan() throws MalformedException {
+    var text = "dnsaddr=/ip4/192.168.77.2/tcp/45411";
+    var elsewhere = "dnsaddr=/ip4/193.168.77.2/tcp/45411";
+    var spoiled =
+        Bytes.fromHex(
+            Overheard.GO_ANSWER.hex().replace(Bytes.utf8(text).hex(), Bytes.utf8(elsewhere).hex()));
+
+    assertThat(read(spoiled).sightings()).containsExactly(new Sighting(peer(GO), List.of(), 3_200));
+  }
+
+  /** A pointer to itself, to each other, and forward. */
+  @ParameterizedTest
+  @ValueSource(strings = {"c00c", "c00ec00c", "0161c00c", "c0ff", "3f", "41"})
+  void namesThatDoNotEndAreRefused(String name) {
+    var message = Bytes.fromHex("000000000001000000000000" + name);
+
+    assertThatThrownBy(() -> read(message)).isInstanceOf(MalformedException.class);
+  }
+
+  @Test
+  void whatStandsBehindManyRecordsIsNotRead() throws MalformedException {
+    var record = "0000010001000000000000";
+    var flood = "000084000000ffff00000000" + record.repeat(MdnsPacket.MAX_RECORDS) + "ff";
+
+    assertThat(read(Bytes.fromHex(flood)).sightings()).isEmpty();
+    assertThatThrownBy(() -> read(Bytes.wrap(new byte[MdnsPacket.MAX_SIZE + 1])))
+        .isInstanceOf(MalformedException.class);
+  }
+
+  /** Others on the LAN may say what they like. */
+  @ParameterizedTest
+  @ValueSource(longs = {1, 2, 3, 4})
+  void spoiledMessagesAreRefusedOrRead(long seed) {
+    var random = new SplittableRandom(seed);
+    for (int i = 0; i < 20_000; i++) {
+      byte[] bytes = Overheard.ALL.get(i % Overheard.ALL.size()).toArray();
+      for (int changes = 1 + random.nextInt(4); changes > 0; changes--) {
+        bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      }
+      int cut = i % 3 == 0 ? random.nextInt(bytes.length) : 0;
+      var message = Bytes.copyOf(bytes, 0, bytes.length - cut);
+      try {
+        for (var sighting : read(message).sightings()) {
+          assertThat(sighting.addresses()).as("seed %d", seed).allMatch(Sighting::isOnLan);
+        }
+      } catch (MalformedException e) {
+        assertThat(e.getMessage()).isNotEmpty();
+      }
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.discovery.pex.actor;
+
+import org.jspecify.annotations.NullMarked;

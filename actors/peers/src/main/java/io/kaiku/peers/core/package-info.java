@@ -1,9 +1,0 @@
-/**
- * Peer exchange: /kaiku/peers/1.0.0.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.peers.core;
-
-import org.jspecify.annotations.NullMarked;

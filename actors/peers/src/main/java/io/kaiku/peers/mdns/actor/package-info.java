@@ -1,9 +1,0 @@
-/**
- * Finding peers on the local network.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.peers.mdns.actor;
-
-import org.jspecify.annotations.NullMarked;

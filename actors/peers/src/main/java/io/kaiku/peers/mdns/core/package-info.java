@@ -1,9 +1,0 @@
-/**
- * Finding peers on the local network (libp2p specs: discovery/mdns.md).
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.peers.mdns.core;
-
-import org.jspecify.annotations.NullMarked;

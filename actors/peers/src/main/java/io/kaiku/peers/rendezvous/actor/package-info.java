@@ -1,9 +1,0 @@
-/**
- * Meeting strangers at a peer that both know.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.peers.rendezvous.actor;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.peers.core;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.peers.mdns.actor;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.peers.rendezvous.actor;
-
-import org.jspecify.annotations.NullMarked;

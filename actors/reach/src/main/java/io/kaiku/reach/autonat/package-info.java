@@ -1,9 +1,0 @@
-/**
- * At which addresses others reach us, as they find out by dialing them.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.reach.autonat;
-
-import org.jspecify.annotations.NullMarked;
