@@ -3,7 +3,7 @@ package io.kaiku.streams;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
-import io.kaiku.node.ApplicationLoader;
+import io.kaiku.node.config.ApplicationLoader;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

@@ -4,8 +4,8 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
-import io.kaiku.node.ApplicationLoader;
 import io.kaiku.node.NettyCheck;
+import io.kaiku.node.config.ApplicationLoader;
 import java.util.List;
 import java.util.Optional;
 

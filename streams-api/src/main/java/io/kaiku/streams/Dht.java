@@ -13,7 +13,7 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.streams.internal.flow.Failures;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
@@ -146,7 +146,7 @@ public final class Dht {
   public Source<Located, NotUsed> findPeer(PeerId peer) {
     var known =
         search(
-            Lookup.Goal.nearest(peer.bytes()),
+            Lookup.Goal.closestPeers(peer.bytes()),
             MAX_CLAIMS,
             event ->
                 event instanceof Lookup.Event.Found(Contact contact)
@@ -160,7 +160,7 @@ public final class Dht {
 
   private Source<Located, NotUsed> findRecord(PeerId peer) {
     return search(
-        Lookup.Goal.value(Validators.recordKey(peer), QUORUM),
+        Lookup.Goal.value(Validators.peerRecordKey(peer), QUORUM),
         MAX_CLAIMS,
         event -> event instanceof Lookup.Event.Value(Bytes record) ? contact(record) : null);
   }
@@ -178,11 +178,11 @@ public final class Dht {
   public CompletionStage<List<PeerId>> nearest(Bytes key) {
     var found = new CompletableFuture<List<PeerId>>();
     seek(
-        Lookup.Goal.nearest(key),
+        Lookup.Goal.closestPeers(key),
         found,
         event -> {},
-        ended -> ended.nearest().stream().map(Contact::peer).toList());
-    return Failures.translated(found, cause -> unanswered("the search for peers", cause));
+        ended -> ended.closest().stream().map(Contact::peer).toList());
+    return ApiFutures.translated(found, cause -> unanswered("the search for peers", cause));
   }
 
   /** The best value of a key such as {@link #valueKey} returns; empty if there is none. */
@@ -199,7 +199,7 @@ public final class Dht {
           }
         },
         ended -> Optional.ofNullable(newest[0]));
-    return Failures.translated(best, cause -> unanswered("the search for a value", cause));
+    return ApiFutures.translated(best, cause -> unanswered("the search for a value", cause));
   }
 
   /**
@@ -215,8 +215,12 @@ public final class Dht {
       return CompletableFuture.failedFuture(new KaikuException.Misconfigured("key", e));
     }
     var taken = new CompletableFuture<Integer>();
-    seek(Lookup.Goal.tell(Message.put(key, value)), taken, event -> {}, Lookup.Event.Ended::took);
-    return Failures.translated(taken, cause -> unanswered("storing a value", cause));
+    seek(
+        Lookup.Goal.store(Message.put(key, value)),
+        taken,
+        event -> {},
+        Lookup.Event.Finished::stored);
+    return ApiFutures.translated(taken, cause -> unanswered("storing a value", cause));
   }
 
   /**
@@ -234,13 +238,13 @@ public final class Dht {
         () ->
             actor.accept(
                 new Kademlia.Command.Provide(
-                    key, heard(told, event -> {}, Lookup.Event.Ended::took))));
-    return Failures.translated(told, cause -> unanswered("providing", cause));
+                    key, heard(told, event -> {}, Lookup.Event.Finished::stored))));
+    return ApiFutures.translated(told, cause -> unanswered("providing", cause));
   }
 
   /** Does not say so again; others forget it within two days. */
   public void withdraw(Bytes key) {
-    actor.accept(new Kademlia.Command.Withdraw(key));
+    actor.accept(new Kademlia.Command.StopProviding(key));
   }
 
   /**
@@ -276,9 +280,9 @@ public final class Dht {
                               queue.offer(new Located(contact.peer(), contact.addresses(), "dht"));
                         }
                       },
-                      Lookup.Event.Ended::took);
+                      Lookup.Event.Finished::stored);
               var unusedEnd = gone.whenComplete((done, failure) -> over.complete(0));
-              whenReady(over, () -> actor.accept(new Kademlia.Command.Seek(goal, listener)));
+              whenReady(over, () -> actor.accept(new Kademlia.Command.Find(goal, listener)));
               var unused =
                   over.whenComplete(
                       (took, failure) -> {
@@ -302,7 +306,7 @@ public final class Dht {
                     table.stream()
                         .map(bucket -> bucket.stream().map(Contact::peer).toList())
                         .toList())));
-    return Failures.translated(
+    return ApiFutures.translated(
         shown.orTimeout(READY_S, TimeUnit.SECONDS), cause -> unanswered("the DHT", cause));
   }
 
@@ -310,9 +314,9 @@ public final class Dht {
       Lookup.Goal goal,
       CompletableFuture<R> result,
       Consumer<Lookup.Event> listener,
-      Function<Lookup.Event.Ended, R> end) {
+      Function<Lookup.Event.Finished, R> end) {
     whenReady(
-        result, () -> actor.accept(new Kademlia.Command.Seek(goal, heard(result, listener, end))));
+        result, () -> actor.accept(new Kademlia.Command.Find(goal, heard(result, listener, end))));
   }
 
   /**
@@ -322,14 +326,15 @@ public final class Dht {
   private <R> Predicate<Lookup.Event> heard(
       CompletableFuture<R> result,
       Consumer<Lookup.Event> listener,
-      Function<Lookup.Event.Ended, R> end) {
+      Function<Lookup.Event.Finished, R> end) {
     boolean[] answered = {false}; // only for the actor of the lookup
     return event -> {
       switch (event) {
-        case Lookup.Event.Asked(PeerId peer) -> watcher.accept(new Step(peer, Step.What.ASKED, 0));
-        case Lookup.Event.Answered(PeerId peer, Message answer) -> {
+        case Lookup.Event.Queried(PeerId peer) ->
+            watcher.accept(new Step(peer, Step.What.ASKED, 0));
+        case Lookup.Event.Responded(PeerId peer, Message answer) -> {
           answered[0] = true;
-          watcher.accept(new Step(peer, Step.What.ANSWERED, answer.closer().size()));
+          watcher.accept(new Step(peer, Step.What.ANSWERED, answer.closerPeers().size()));
         }
         case Lookup.Event.Failed(PeerId peer, var why) ->
             watcher.accept(new Step(peer, Step.What.FAILED, 0));
@@ -340,7 +345,7 @@ public final class Dht {
         case Lookup.Event.Aborted(Throwable cause) -> result.completeExceptionally(cause);
         default -> listener.accept(event);
       }
-      if (event instanceof Lookup.Event.Ended ended) {
+      if (event instanceof Lookup.Event.Finished ended) {
         if (answered[0]) {
           result.complete(end.apply(ended));
         } else {
@@ -387,7 +392,7 @@ public final class Dht {
     void await(CompletableFuture<?> result, Runnable begin) {
       var one = new Waiting(result, begin);
       synchronized (this) {
-        if (running >= Math.clamp(module.servers(), FEW_LOOKUPS, MANY_LOOKUPS)) {
+        if (running >= Math.clamp(module.routingTableSize(), FEW_LOOKUPS, MANY_LOOKUPS)) {
           waiting.add(one);
           return;
         }

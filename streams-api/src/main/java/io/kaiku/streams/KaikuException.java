@@ -1,7 +1,7 @@
 package io.kaiku.streams;
 
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.SwarmException;
@@ -60,7 +60,7 @@ public abstract sealed class KaikuException extends RuntimeException {
     }
 
     /** Names the file, what is wrong with it, and the remedy. */
-    static Misconfigured of(FileUnusable file) {
+    static Misconfigured of(UnusableFileException file) {
       return new Misconfigured(file.setting(), file.problem(), file.remedy());
     }
   }

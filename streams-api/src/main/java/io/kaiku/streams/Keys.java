@@ -2,7 +2,7 @@ package io.kaiku.streams;
 
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
-import io.kaiku.node.KeyFile;
+import io.kaiku.node.storage.KeyFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;

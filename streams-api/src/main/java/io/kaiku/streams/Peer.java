@@ -1,7 +1,7 @@
 package io.kaiku.streams;
 
 import io.kaiku.discovery.mdns.actor.MdnsModule;
-import io.kaiku.discovery.pex.actor.PeersModule;
+import io.kaiku.discovery.pex.actor.PeerExchangeModule;
 import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.PubSub;
@@ -12,7 +12,7 @@ import io.kaiku.identify.core.IdentifyMessage;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
@@ -21,18 +21,18 @@ import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.StreamThreads;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
-import io.kaiku.node.metrics.Rarely;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
-import io.kaiku.streams.internal.Addresses;
+import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.flow.Failures;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.Router;
@@ -95,24 +95,24 @@ public final class Peer implements AutoCloseable {
   /** Those that have something of one name, at most. */
   private static final int MAX_FOUND = 20;
 
-  private final Ground ground;
+  private final SharedRuntime ground;
   private final PeerHandle handle;
   private final Protocols protocols;
-  private final Settings settings;
-  private final Seeds seeds;
+  private final ReloadableSettings settings;
+  private final SeedDialer seeds;
 
   /** The direct peers of gossipsub, which are kept connected as seeds are. */
-  private final Seeds direct;
+  private final SeedDialer direct;
 
-  private final Peers peers;
+  private final RemotePeerView peers;
   private final Topics topics;
-  private final Labels labels;
+  private final DataCentreResolver labels;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
   private final DatagramProtocols datagrams;
   private final Routing<PeerId> routing;
   private final OverlayMonitor overlay;
   private final long closeMs;
-  private final DataCentres dataCentres;
+  private final DataCentreMetrics dataCentres;
   private final List<Runnable> gauges = new ArrayList<>();
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
   private final AtomicBoolean stopping = new AtomicBoolean();
@@ -122,7 +122,7 @@ public final class Peer implements AutoCloseable {
   record Protocols(
       IdentifyModule identify,
       PingModule ping,
-      PeersModule peers,
+      PeerExchangeModule peers,
       GossipsubModule gossipsub,
       SortedMap<String, KademliaModule> dhts,
       Optional<MdnsModule> lan,
@@ -139,11 +139,11 @@ public final class Peer implements AutoCloseable {
   }
 
   Peer(
-      Ground ground,
+      SharedRuntime ground,
       PeerHandle handle,
       Protocols protocols,
       List<List<Multiaddr>> seeds,
-      Settings settings,
+      ReloadableSettings settings,
       StreamsConfig config,
       UnaryOperator<Routing<PeerId>> routing,
       String name) {
@@ -151,12 +151,12 @@ public final class Peer implements AutoCloseable {
     this.handle = handle;
     this.protocols = protocols;
     this.settings = settings;
-    this.seeds = Seeds.start(handle, config, seeds);
-    this.peers = new Peers(handle);
-    this.labels = new Labels(handle, protocols.peers(), config.labelsMs());
+    this.seeds = SeedDialer.start(handle, config, seeds);
+    this.peers = new RemotePeerView(handle);
+    this.labels = new DataCentreResolver(handle, protocols.peers(), config.labelsMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
-    pubSub.dataCentres(labels::others);
-    this.topics = new Topics(pubSub, Metrics.nameOf(id()), config, counters("bus"));
+    pubSub.setDataCentres(labels::others);
+    this.topics = new Topics(pubSub, Metrics.peerTag(id()), config, counters("bus"));
     protocols.dhts().forEach((named, module) -> dhts.put(named, new Dht(module, handle)));
     this.datagrams = new DatagramProtocols(handle.swarm(), counters("datagrams"));
     this.routing =
@@ -174,15 +174,19 @@ public final class Peer implements AutoCloseable {
             protocols.peers().directory()::size,
             config.overlay());
     this.direct =
-        Seeds.start(handle, config, pubSub.settings().direct().stream().map(List::of).toList());
+        SeedDialer.start(
+            handle, config, pubSub.settings().direct().stream().map(List::of).toList());
     this.closeMs = config.closeMs();
-    this.dataCentres = new DataCentres(handle, labels);
+    this.dataCentres = new DataCentreMetrics(handle, labels);
     gauges.addAll(reach().gauges());
     gauges.add(
         Metrics.gauge(
             MetricNames.DHT_SERVERS,
-            Map.of("peer", Metrics.nameOf(id())),
-            () -> protocols.dhts().values().stream().mapToInt(KademliaModule::servers).sum()));
+            Map.of("peer", Metrics.peerTag(id())),
+            () ->
+                protocols.dhts().values().stream()
+                    .mapToInt(KademliaModule::routingTableSize)
+                    .sum()));
     expectPeers();
   }
 
@@ -320,7 +324,7 @@ public final class Peer implements AutoCloseable {
 
   /** The same for an address as people write it: a multiaddr, or {@code host:port}. */
   public CompletionStage<PeerId> connect(String address) {
-    return connected(handle.swarm().dial(Addresses.ways("connect", address)), address);
+    return connected(handle.swarm().dial(AddressParser.dialAddresses("connect", address)), address);
   }
 
   /** Closes all connections to a peer. */
@@ -350,13 +354,15 @@ public final class Peer implements AutoCloseable {
    * peer was given as one.
    */
   public CompletionStage<PeerId> seeded() {
-    return Failures.translated(seeds.first(), KaikuException.Unreachable::new);
+    return ApiFutures.translated(seeds.first(), KaikuException.Unreachable::new);
   }
 
   /** Puts other peers in the place of the seeds; who is connected stays so. */
   public void seeds(String... addresses) {
     seeds.replace(
-        Arrays.stream(addresses).map(address -> Addresses.ways("seeds", address)).toList());
+        Arrays.stream(addresses)
+            .map(address -> AddressParser.dialAddresses("seeds", address))
+            .toList());
   }
 
   /** The settings below {@code kaiku} that it runs with, as JSON writes their values. */
@@ -390,7 +396,7 @@ public final class Peer implements AutoCloseable {
    */
   public CompletionStage<PeerSubstream> open(PeerId peer, String... protocols) {
     List<String> wanted = List.of(protocols);
-    return Failures.translated(
+    return ApiFutures.translated(
         found(peer, () -> handle.swarm().open(peer, wanted)).thenApply(PeerSubstream::new),
         cause -> new KaikuException.SubstreamFailed(peer, wanted, cause));
   }
@@ -401,7 +407,7 @@ public final class Peer implements AutoCloseable {
    */
   public CompletionStage<PeerSubstream> openLimited(PeerId peer, String... protocols) {
     List<String> wanted = List.of(protocols);
-    return Failures.translated(
+    return ApiFutures.translated(
         found(peer, () -> handle.swarm().dial(peer))
             .thenCompose(way -> handle.swarm().openConnected(peer, wanted))
             .thenApply(PeerSubstream::new),
@@ -432,11 +438,11 @@ public final class Peer implements AutoCloseable {
   public Registration handle(
       String protocol, Function<PeerId, Flow<ByteString, ByteString, ?>> handler) {
     Materializer materializer = SystemMaterializer.get(system()).materializer();
-    Rarely complaints = new Rarely(); // for a remote peer may cause as many as it likes
+    LogThrottle complaints = new LogThrottle(); // for a remote peer may cause as many as it likes
     Consumer<Throwable> failed =
         cause -> {
           if (!(cause instanceof SubstreamResetException)
-              && complaints.pass(1, System.currentTimeMillis()) > 0) {
+              && complaints.record(1, System.currentTimeMillis()) > 0) {
             LOG.warn("a flow of {} failed; the substream is reset", protocol, cause);
           }
         };
@@ -459,7 +465,7 @@ public final class Peer implements AutoCloseable {
     try {
       return handle
               .swarm()
-              .handle(served, substream -> Failures.aside(() -> accept(handler, substream)))
+              .handle(served, substream -> ApiFutures.aside(() -> accept(handler, substream)))
           ::close;
     } catch (IllegalStateException e) {
       throw new KaikuException.AlreadyServed(served, e);
@@ -474,7 +480,7 @@ public final class Peer implements AutoCloseable {
    */
   public CompletionStage<PeerDatagrams> openDatagrams(PeerId peer, String protocol) {
     List<String> control = List.of(DatagramProtocols.CONTROL);
-    return Failures.translated(
+    return ApiFutures.translated(
         found(peer, () -> handle.swarm().open(peer, control))
             .thenApply(opened -> datagrams.begin(opened, protocol)),
         cause -> new KaikuException.SubstreamFailed(peer, control, cause));
@@ -546,7 +552,7 @@ public final class Peer implements AutoCloseable {
   public void reloadMembers() {
     try {
       handle.reloadMembers();
-    } catch (FileUnusable e) {
+    } catch (UnusableFileException e) {
       throw KaikuException.Misconfigured.of(e);
     }
   }
@@ -586,7 +592,7 @@ public final class Peer implements AutoCloseable {
 
   /** Counters in Kamon, tagged with this peer and {@code module}, which end with the peer. */
   public Counters counters(String module) {
-    return counters.computeIfAbsent(module, name -> Metrics.events(Metrics.nameOf(id()), name));
+    return counters.computeIfAbsent(module, name -> Metrics.events(Metrics.peerTag(id()), name));
   }
 
   /**
@@ -611,7 +617,7 @@ public final class Peer implements AutoCloseable {
                 each.accept(new PingResult.Failed(reason));
           }
         };
-    return Failures.translated(
+    return ApiFutures.translated(
         protocols
             .ping()
             .ping(handle, peer, count, interval, heard)
@@ -621,9 +627,9 @@ public final class Peer implements AutoCloseable {
 
   /** Asks a peer who it is, dialing it if it is not connected. */
   public CompletionStage<Identification> identify(PeerId peer) {
-    return Failures.translated(
+    return ApiFutures.translated(
         connect(peer)
-            .thenCompose(found -> protocols.identify().ask(handle, found))
+            .thenCompose(found -> protocols.identify().identify(handle, found))
             .thenApply(Peer::identification),
         cause ->
             new KaikuException.Unanswered("kaiku.identify.deadline", "identify to " + peer, cause));
@@ -697,7 +703,7 @@ public final class Peer implements AutoCloseable {
                     topics.hide();
                     dataCentres.close();
                     gauges.forEach(Runnable::run);
-                    Failures.aside(() -> ended.complete(Done.getInstance()));
+                    ApiFutures.aside(() -> ended.complete(Done.getInstance()));
                   });
     }
     return ended.copy();
@@ -705,7 +711,7 @@ public final class Peer implements AutoCloseable {
 
   /** Completes when the peer has stopped, exceptionally if that was not asked for. */
   public CompletionStage<Done> stopped() {
-    return Failures.translated(
+    return ApiFutures.translated(
         handle.stopped(), cause -> new KaikuException.Stopped(String.valueOf(cause.getMessage())));
   }
 
@@ -737,7 +743,7 @@ public final class Peer implements AutoCloseable {
   }
 
   private CompletionStage<PeerId> connected(CompletionStage<Connection> dialed, String whom) {
-    return Failures.translated(
+    return ApiFutures.translated(
         dialed.thenCompose(this::letIn), cause -> new KaikuException.Unreachable(whom, cause));
   }
 
@@ -749,7 +755,7 @@ public final class Peer implements AutoCloseable {
     }
     return protocols
         .identify()
-        .ask(handle, peer)
+        .identify(handle, peer)
         .thenApply(said -> peer)
         .exceptionallyCompose(silent -> dialed.ping().thenApply(roundTrip -> peer))
         .exceptionallyCompose(

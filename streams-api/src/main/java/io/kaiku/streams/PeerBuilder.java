@@ -6,8 +6,8 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.discovery.mdns.actor.MdnsModule;
 import io.kaiku.discovery.mdns.actor.MdnsSettings;
-import io.kaiku.discovery.pex.actor.PeersModule;
-import io.kaiku.discovery.pex.actor.PeersSettings;
+import io.kaiku.discovery.pex.actor.PeerExchangeModule;
+import io.kaiku.discovery.pex.actor.PeerExchangeSettings;
 import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
 import io.kaiku.discovery.rendezvous.actor.RendezvousSettings;
 import io.kaiku.gossipsub.actor.GossipsubModule;
@@ -21,20 +21,20 @@ import io.kaiku.kademlia.actor.KademliaSettings;
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kademlia.core.Validators;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.ApplicationLoader;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
-import io.kaiku.node.metrics.Rarely;
-import io.kaiku.streams.internal.Addresses;
+import io.kaiku.node.config.ApplicationLoader;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.flow.Failures;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.PeerLabels;
 import java.nio.file.Path;
@@ -125,14 +125,14 @@ public final class PeerBuilder {
 
   /** Where to listen: multiaddrs or {@code host:port}; none: the peer only dials. */
   public PeerBuilder listen(String... addresses) {
-    listen = Arrays.stream(addresses).map(text -> Addresses.parse("listen", text)).toList();
+    listen = Arrays.stream(addresses).map(text -> AddressParser.parse("listen", text)).toList();
     return this;
   }
 
   /** Peers to begin with: multiaddrs with or without {@code /p2p/…}, or {@code host:port}. */
   public PeerBuilder seeds(String... addresses) {
     for (String text : addresses) {
-      seeds.add(Addresses.ways("seeds", text));
+      seeds.add(AddressParser.dialAddresses("seeds", text));
     }
     return this;
   }
@@ -230,7 +230,7 @@ public final class PeerBuilder {
 
   /** Which addresses of a peer are dialed, in which order, and which connection is used. */
   public PeerBuilder dialPolicy(DialPolicy policy) {
-    dialing = new GuardedPolicy(Objects.requireNonNull(policy, "policy"), new Rarely());
+    dialing = new GuardedDialPolicy(Objects.requireNonNull(policy, "policy"), new LogThrottle());
     return this;
   }
 
@@ -322,7 +322,7 @@ public final class PeerBuilder {
     return switch (cause) {
       case KaikuException known -> known;
       case TransportException address -> new KaikuException.ListenFailed(address);
-      case FileUnusable file -> KaikuException.Misconfigured.of(file);
+      case UnusableFileException file -> KaikuException.Misconfigured.of(file);
       default -> ClassPathChecks.explain(cause).orElseGet(() -> unexplained(cause));
     };
   }
@@ -335,13 +335,13 @@ public final class PeerBuilder {
   }
 
   private CompletionStage<Peer> begin() {
-    Settings settings = new Settings(said.withFallback(config.merged()));
+    ReloadableSettings settings = new ReloadableSettings(said.withFallback(config.merged()));
     Config all = settings.first();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
     PeerConfig listening = listen == null ? node : node.withListen(listen);
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
-    PeersSettings peers = PeersSettings.parse(kaiku.getConfig("peers"));
+    PeerExchangeSettings peers = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
     SortedMap<String, KademliaModule> dhts = new TreeMap<>();
     KademliaSettings.parse(kaiku.getConfig("dht"))
         .forEach(
@@ -367,19 +367,21 @@ public final class PeerBuilder {
         new Peer.Protocols(
             identify,
             new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
-            new PeersModule(dataCentre == null ? peers : peers.in(dataCentre)),
+            new PeerExchangeModule(dataCentre == null ? peers : peers.withDataCentre(dataCentre)),
             new GossipsubModule(gossipsub),
             dhts,
-            lan.on() ? Optional.of(new MdnsModule(lan)) : Optional.empty(),
-            rendezvous.isUsed() ? Optional.of(new RendezvousModule(rendezvous)) : Optional.empty(),
+            lan.enabled() ? Optional.of(new MdnsModule(lan)) : Optional.empty(),
+            rendezvous.isEnabled()
+                ? Optional.of(new RendezvousModule(rendezvous))
+                : Optional.empty(),
             new Reach.Modules(kaiku, identify));
     PeerLabels labels = PeerLabels.NONE.withName(kaiku.getString("node.name"));
     Identity who = identity == null ? ownIdentity(node.dataFolder()) : identity.get();
     List<List<Multiaddr>> known = List.copyOf(seeds);
-    Ground ground = Ground.acquire(system, all);
+    SharedRuntime ground = SharedRuntime.acquire(system, all);
     PeerSettings parts =
         new PeerSettings(who, listening, ground.transports(), protocols.all(), dialing);
-    return Failures.translated(
+    return ApiFutures.translated(
         PeerSupervisor.start(ground.system(), parts)
             .thenApply(
                 handle ->

@@ -6,9 +6,9 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
-import io.kaiku.streams.internal.flow.Aside;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.AsyncPublisher;
 import io.kaiku.streams.internal.flow.ByteStrings;
-import io.kaiku.streams.internal.flow.Failures;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
@@ -97,7 +97,7 @@ public final class PeerSubstream {
    * virtual threads, so it may block: then its writer is slowed down, and nobody else.
    */
   public Flow.Publisher<Bytes> publisher() {
-    return new Aside<>(substream.inbound(), ByteStrings.AHEAD);
+    return new AsyncPublisher<>(substream.inbound(), ByteStrings.AHEAD);
   }
 
   /**
@@ -125,7 +125,7 @@ public final class PeerSubstream {
 
   /** Completes, never exceptionally, when both directions have ended. */
   public CompletionStage<io.kaiku.kernel.net.End> closed() {
-    return Failures.translated(
+    return ApiFutures.translated(
         substream.closed(), cause -> new KaikuException.Stopped("a substream"));
   }
 }

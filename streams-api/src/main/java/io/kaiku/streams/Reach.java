@@ -7,16 +7,16 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.address.actor.AddressModule;
-import io.kaiku.nat.address.actor.ReachSettings;
-import io.kaiku.nat.address.actor.StunTests;
+import io.kaiku.nat.address.actor.NatSettings;
+import io.kaiku.nat.address.actor.StunClient;
+import io.kaiku.nat.autonat.actor.AutonatClientModule;
+import io.kaiku.nat.autonat.actor.AutonatServerModule;
 import io.kaiku.nat.autonat.actor.AutonatSettings;
-import io.kaiku.nat.autonat.actor.DialBackModule;
-import io.kaiku.nat.autonat.actor.ReachabilityModule;
 import io.kaiku.nat.dcutr.actor.DcutrModule;
 import io.kaiku.nat.portmap.actor.PortMappingModule;
-import io.kaiku.nat.relay.actor.RelayModule;
+import io.kaiku.nat.relay.actor.RelayClientModule;
+import io.kaiku.nat.relay.actor.RelayServiceModule;
 import io.kaiku.nat.relay.actor.RelaySettings;
-import io.kaiku.nat.relay.actor.ReservationsModule;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -27,7 +27,7 @@ import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.reach.mapping.PortMappings;
 import io.kaiku.reach.nat.NatDiagnosis;
 import io.kaiku.reach.relay.RelayService;
-import io.kaiku.streams.internal.flow.Failures;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -125,9 +125,9 @@ public final class Reach {
       return CompletableFuture.failedFuture(
           new KaikuException.Misconfigured(setting, "there is no STUN server", "name one or two"));
     }
-    return Failures.translated(
+    return ApiFutures.translated(
         CompletableFuture.supplyAsync(
-            () -> StunTests.run(handle.swarm().names(), servers, lifetime),
+            () -> StunClient.run(handle.swarm().names(), servers, lifetime),
             Thread::startVirtualThread),
         cause -> new KaikuException.Misconfigured(setting, cause));
   }
@@ -145,32 +145,32 @@ public final class Reach {
 
   private Runnable gauge(String what, LongSupplier number) {
     return Metrics.gauge(
-        MetricNames.REACH, Map.of("peer", Metrics.nameOf(handle.id()), "what", what), number);
+        MetricNames.REACH, Map.of("peer", Metrics.peerTag(handle.id()), "what", what), number);
   }
 
   /** The protocols by which a peer is reached. Those that are off do not run, and know nothing. */
   static final class Modules {
     private final List<ProtocolModule<?>> running = new ArrayList<>();
-    private final ReachSettings settings;
+    private final NatSettings settings;
     private final AddressModule address;
     private final DcutrModule dcutr;
     private final PortMappingModule mapping;
-    private final RelayModule relay;
+    private final RelayServiceModule relay;
 
     Modules(Config kaiku, IdentifyModule identify) {
-      settings = ReachSettings.parse(kaiku);
-      address = runIf(true, new AddressModule(settings, identify::observedOver));
-      identify.onObserved(address::observed);
+      settings = NatSettings.parse(kaiku);
+      address = runIf(true, new AddressModule(settings, identify::requestObservedAddress));
+      identify.onObservedAddress(address::observed);
       dcutr = runIf(settings.punches(), new DcutrModule(settings, address::look));
       mapping = runIf(settings.mapsPorts(), new PortMappingModule(settings.withPrivate()));
 
       RelaySettings relays = RelaySettings.parse(kaiku.getConfig("relay"));
-      runIf(true, new ReservationsModule(relays, settings.withPrivate()));
-      relay = runIf(relays.serves(), new RelayModule(relays));
+      runIf(true, new RelayClientModule(relays, settings.withPrivate()));
+      relay = runIf(relays.serves(), new RelayServiceModule(relays));
 
       AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
-      runIf(autonat.asks(), new ReachabilityModule(autonat));
-      runIf(autonat.serves(), new DialBackModule(autonat));
+      runIf(autonat.asks(), new AutonatClientModule(autonat));
+      runIf(autonat.serves(), new AutonatServerModule(autonat));
     }
 
     List<ProtocolModule<?>> all() {

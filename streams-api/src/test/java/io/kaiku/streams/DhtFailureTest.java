@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,13 +54,13 @@ class DhtFailureTest {
   @Test
   void aValueThatMakesTheValidatorOfAServerThrowIsRejected() {
     Bytes key = Bytes.utf8("/server/count");
-    Await.until("the value is stored", () -> put(key, "7") == 1);
+    Poll.until("the value is stored", () -> put(key, "7") == 1);
 
     assertThat(put(key, "x")).as("check throws").isZero();
     assertThat(put(key, "9999999999")).as("isBetter throws").isZero();
 
-    Await.until("the value is still there", () -> Await.done(client.dht().get(key)).isPresent());
-    assertThat(Await.done(client.dht().get(key))).contains(Bytes.utf8("7"));
+    Poll.until("the value is still there", () -> Poll.done(client.dht().get(key)).isPresent());
+    assertThat(Poll.done(client.dht().get(key))).contains(Bytes.utf8("7"));
   }
 
   @Test
@@ -68,18 +68,18 @@ class DhtFailureTest {
     Bytes key = Bytes.utf8("/client/count");
     String seed = server.addresses().getFirst().toString();
     try (Peer writer = peer("server", "client").dht(false).seeds(seed).startBlocking()) {
-      Await.until(
-          "the value is stored", () -> Await.done(writer.dht().put(key, Bytes.utf8("x"))) == 1);
+      Poll.until(
+          "the value is stored", () -> Poll.done(writer.dht().put(key, Bytes.utf8("x"))) == 1);
     }
 
-    assertThat(Await.done(client.dht().get(key))).isEmpty();
+    assertThat(Poll.done(client.dht().get(key))).isEmpty();
   }
 
   @Test
   void putReportsTheExceptionOfTheLocalValidatorThroughItsStage() {
     var stored = client.dht().put(Bytes.utf8("/client/local"), Bytes.utf8("x"));
 
-    assertThatThrownBy(() -> Await.done(stored))
+    assertThatThrownBy(() -> Poll.done(stored))
         .hasMessageContaining("the validator of /client/ threw")
         .hasRootCauseInstanceOf(NumberFormatException.class);
   }
@@ -94,14 +94,14 @@ class DhtFailureTest {
                   throw new IllegalStateException("the watcher is broken");
                 });
 
-    assertThatThrownBy(() -> Await.done(crashing.nearest(Bytes.utf8("key"))))
+    assertThatThrownBy(() -> Poll.done(crashing.nearest(Bytes.utf8("key"))))
         .hasMessageContaining("the watcher is broken");
-    Await.until(
+    Poll.until(
         "other lookups work",
-        () -> Await.done(client.dht().nearest(Bytes.utf8("key"))).contains(server.id()));
+        () -> Poll.done(client.dht().nearest(Bytes.utf8("key"))).contains(server.id()));
   }
 
   private static int put(Bytes key, String value) {
-    return Await.done(client.dht().put(key, Bytes.utf8(value)));
+    return Poll.done(client.dht().put(key, Bytes.utf8(value)));
   }
 }

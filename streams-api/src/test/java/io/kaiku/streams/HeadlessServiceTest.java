@@ -1,6 +1,6 @@
 package io.kaiku.streams;
 
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -35,19 +35,19 @@ class HeadlessServiceTest {
         Peer other = peers.get(first + 1);
         one.seeds("shop.test:" + port);
         other.seeds("shop.test:" + port);
-        Await.until("two are a pair", () -> connected(one) == 1 && connected(other) == 1);
+        Poll.until("two are a pair", () -> connected(one) == 1 && connected(other) == 1);
       }
 
       dns.say("127.0.7.1", "127.0.7.2", "127.0.7.3", "127.0.7.4");
 
-      Await.until("all know all", () -> peers.stream().allMatch(peer -> connected(peer) == 3));
+      Poll.until("all know all", () -> peers.stream().allMatch(peer -> connected(peer) == 3));
     } finally {
       peers.forEach(Peer::close);
     }
   }
 
   private static long connected(Peer peer) {
-    return Await.done(peer.peers()).stream().filter(RemotePeer::connected).count();
+    return Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count();
   }
 
   /** Has the same IPv4 addresses for every name. */

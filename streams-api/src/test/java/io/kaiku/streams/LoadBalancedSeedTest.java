@@ -3,7 +3,7 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Protocol;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -33,12 +33,12 @@ class LoadBalancedSeedTest {
         Peer d = start()) {
       balancer.routeTo(a);
       b.seeds(balancer.address());
-      Await.until("b is connected to a", () -> connected(b) == 1);
+      Poll.until("b is connected to a", () -> connected(b) == 1);
 
       balancer.routeTo(c);
       d.seeds(balancer.address());
 
-      Await.until(
+      Poll.until(
           "all peers are connected",
           () -> List.of(a, b, c, d).stream().allMatch(peer -> connected(peer) == 3));
     }
@@ -52,7 +52,7 @@ class LoadBalancedSeedTest {
       balancer.routeTo(seed);
       peer.seeds(balancer.address());
 
-      Await.until(
+      Poll.until(
           "only the first connection is left after three probes",
           () -> balancer.accepted.get() > 3 && balancer.open.get() == 1);
 
@@ -69,7 +69,7 @@ class LoadBalancedSeedTest {
   }
 
   private static long connected(Peer peer) {
-    return Await.done(peer.peers()).stream().filter(RemotePeer::connected).count();
+    return Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count();
   }
 
   /** A TCP proxy on loopback whose backend the test chooses. */

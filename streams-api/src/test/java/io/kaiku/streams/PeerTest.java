@@ -8,8 +8,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.SubstreamResetException;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Logged;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
 import java.lang.ref.WeakReference;
 import java.net.ServerSocket;
@@ -45,7 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Whole peers on TCP, in one ActorSystem. */
-@ResourceLock(Logged.LOCK)
+@ResourceLock(CapturedLog.LOCK)
 class PeerTest {
 
   private static ActorSystem<Void> system;
@@ -155,7 +155,7 @@ class PeerTest {
         peer ->
             Flow.fromSinkAndSource(
                 Sink.ignore(), Source.failed(new IllegalStateException("while it writes"))));
-    try (Logged log = new Logged()) {
+    try (CapturedLog log = new CapturedLog()) {
       for (String protocol : List.of("/test/reads", "/test/writes")) {
         CompletionStage<Done> called =
             Source.single(ByteString.fromString("hello"))
@@ -429,7 +429,7 @@ class PeerTest {
   @Test
   void aClosedPeerIsForgotten() {
     WeakReference<Peer> gone = closedPeer();
-    Await.until(
+    Poll.until(
         "nobody knows it",
         () -> {
           System.gc();

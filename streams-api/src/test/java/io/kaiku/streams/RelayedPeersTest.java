@@ -8,7 +8,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import io.kaiku.swarm.dial.DialPolicy;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,15 +53,15 @@ class RelayedPeersTest {
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
-      Await.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
+      Poll.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
       Multiaddr there = bob.addresses().getFirst();
 
       assertThat(there.toString()).contains("/p2p/" + relay.id() + "/p2p-circuit/p2p/");
-      assertThat(Await.done(alice.connect(there))).isEqualTo(bob.id());
-      assertThatThrownBy(() -> Await.done(alice.open(bob.id(), "/test/echo")))
+      assertThat(Poll.done(alice.connect(there))).isEqualTo(bob.id());
+      assertThatThrownBy(() -> Poll.done(alice.open(bob.id(), "/test/echo")))
           .cause()
           .hasMessageContaining("openLimited");
-      PeerSubstream echo = Await.done(alice.openLimited(bob.id(), "/test/echo"));
+      PeerSubstream echo = Poll.done(alice.openLimited(bob.id(), "/test/echo"));
       assertThat(hello(echo)).isEqualTo("hello");
     }
   }
@@ -73,10 +73,10 @@ class RelayedPeersTest {
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
-      Await.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
-      Await.done(alice.connect(bob.addresses().getFirst()));
+      Poll.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
+      Poll.done(alice.connect(bob.addresses().getFirst()));
 
-      assertThat(hello(Await.done(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
+      assertThat(hello(Poll.done(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
     }
   }
 
@@ -102,7 +102,7 @@ class RelayedPeersTest {
                     one.addresses().getFirst().toString(), other.addresses().getFirst().toString())
                 .startBlocking();
         Peer alice = peer().startBlocking()) {
-      Await.until("both are held", () -> bob.reach().relays().size() == 2);
+      Poll.until("both are held", () -> bob.reach().relays().size() == 2);
       connect(alice, bob);
       allEventsArrive(alice, bob, () -> (one.reach().load().circuits() > 0 ? one : other).stop());
     }
@@ -116,13 +116,13 @@ class RelayedPeersTest {
         Peer alice = peer().config(ALONE).startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       connect(alice, bob);
-      PeerSubstream early = Await.done(alice.open(bob.id(), "/test/echo"));
+      PeerSubstream early = Poll.done(alice.open(bob.id(), "/test/echo"));
       assertThat(alice.reach().relayed()).containsExactly(bob.id());
 
       allEventsArrive(alice, bob, () -> alice.connect(bob.addresses().getFirst()));
 
       assertThat(hello(early)).isEqualTo("hello");
-      Await.until("the circuit is closed", () -> relay.reach().load().circuits() == 0);
+      Poll.until("the circuit is closed", () -> relay.reach().load().circuits() == 0);
     }
   }
 
@@ -136,8 +136,8 @@ class RelayedPeersTest {
         Peer alice = peer(quic).config(local).startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       connect(alice, bob);
-      assertThat(Await.done(alice.open(bob.id(), "/test/echo")).limited()).isFalse();
-      Await.until("it is told", () -> !alice.reach().punches().isEmpty());
+      assertThat(Poll.done(alice.open(bob.id(), "/test/echo")).limited()).isFalse();
+      Poll.until("it is told", () -> !alice.reach().punches().isEmpty());
       assertThat(alice.reach().why(bob.id()).toString()).contains("punch over QUIC4", "(direct)");
     }
   }
@@ -159,7 +159,7 @@ class RelayedPeersTest {
           };
       for (int life = 0; life < 2; life++) {
         try (Peer alice = peer().dialPolicy(registry).dataFolder(folder).startBlocking()) {
-          Await.done(alice.connect(bob.id()));
+          Poll.done(alice.connect(bob.id()));
           assertThat(Math.round(alice.reach().why(bob.id()).getFirst().odds().successes()))
               .isEqualTo(life);
         }
@@ -173,12 +173,12 @@ class RelayedPeersTest {
     try (Peer bob = peer("127.0.0.1:0").config(local + ", kaiku.dht.mode = auto").startBlocking();
         Peer alice = peer().config("kaiku.autonat.serve.mode = off").startBlocking();
         Peer tester = peer().config(local).startBlocking()) {
-      Await.done(alice.connect(bob.addresses().getFirst()));
+      Poll.done(alice.connect(bob.addresses().getFirst()));
       BooleanSupplier serves =
-          () -> Await.done(alice.identify(bob.id())).protocols().contains("/kaiku/kad/1.0.0");
+          () -> Poll.done(alice.identify(bob.id())).protocols().contains("/kaiku/kad/1.0.0");
       assertThat(serves.getAsBoolean()).isFalse();
-      Await.done(tester.connect(bob.addresses().getFirst()));
-      Await.until("it serves", serves);
+      Poll.done(tester.connect(bob.addresses().getFirst()));
+      Poll.until("it serves", serves);
     }
   }
 
@@ -197,23 +197,23 @@ class RelayedPeersTest {
                   }
                 });
     EventTopic<String> news = EventBus.of(from).topic("news", Codec.json(String.class));
-    Await.done(news.ready());
-    Await.done(
+    Poll.done(news.ready());
+    Poll.done(
         Source.range(1, count)
             .throttle(1_000, Duration.ofSeconds(1))
             .map(number -> number + " ".repeat(1_200))
             .runWith(news.sink(), system));
-    Await.until("the last is handled", () -> handled.contains(count));
+    Poll.until("the last is handled", () -> handled.contains(count));
     assertThat(List.copyOf(handled)).hasSize(count).isSorted().doesNotHaveDuplicates();
   }
 
   private static void connect(Peer from, Peer relayed) {
-    Await.until("it is reached through a relay", () -> !relayed.reach().relays().isEmpty());
-    Await.done(from.connect(relayed.addresses().getLast()));
+    Poll.until("it is reached through a relay", () -> !relayed.reach().relays().isEmpty());
+    Poll.done(from.connect(relayed.addresses().getLast()));
   }
 
   private static String hello(PeerSubstream echo) {
-    return Await.done(
+    return Poll.done(
             Source.single(ByteString.fromString("hello"))
                 .via(echo.flow())
                 .runWith(Sink.seq(), system))

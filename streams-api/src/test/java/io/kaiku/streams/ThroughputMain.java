@@ -1,7 +1,7 @@
 package io.kaiku.streams;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -29,7 +29,7 @@ public final class ThroughputMain {
     ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "throughput");
     try (Peer alice = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
         Peer bob = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking()) {
-      Await.done(alice.connect(bob.addresses().getFirst()));
+      Poll.done(alice.connect(bob.addresses().getFirst()));
       for (String how : List.of("flow", "pekko", "flow", "pekko")) {
         List<Double> rates = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
@@ -59,7 +59,7 @@ public final class ThroughputMain {
               }
             },
             protocol);
-    PeerSubstream substream = Await.done(alice.open(bob.id(), protocol));
+    PeerSubstream substream = Poll.done(alice.open(bob.id(), protocol));
     long start = System.nanoTime();
     if (how.equals("flow")) {
       substream.subscriber().onSubscribe(new Sending(substream.subscriber(), bytes));
@@ -69,7 +69,7 @@ public final class ThroughputMain {
           .via(substream.flow())
           .runWith(Sink.ignore(), alice.system());
     }
-    long got = Await.done(received);
+    long got = Poll.done(received);
     double seconds = (System.nanoTime() - start) / 1e9;
     served.close();
     substream.reset(io.kaiku.kernel.error.ErrorCode.NO_ERROR);

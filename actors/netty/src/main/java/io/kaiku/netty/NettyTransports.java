@@ -8,18 +8,19 @@ import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
-import io.kaiku.netty.connection.FairBudget;
-import io.kaiku.netty.connection.LoopContext;
+import io.kaiku.netty.connection.EventLoopContext;
+import io.kaiku.netty.connection.FairMemoryBudget;
 import io.kaiku.netty.connection.QuicTls;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.DnsResolver;
-import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.engine.NativeLibrary;
-import io.kaiku.netty.socket.MemoryMedium;
-import io.kaiku.netty.socket.NettyCircuits;
-import io.kaiku.netty.socket.NettyTransport;
+import io.kaiku.netty.socket.ByteStreamTransport;
+import io.kaiku.netty.socket.MemoryChannelType;
+import io.kaiku.netty.socket.NettyCircuitUpgrader;
 import io.kaiku.netty.socket.QuicTransport;
-import io.kaiku.netty.socket.TcpMedium;
-import io.kaiku.netty.websocket.WebSockets;
+import io.kaiku.netty.socket.TcpChannelType;
+import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
@@ -39,26 +40,26 @@ import java.util.function.Supplier;
  */
 public final class NettyTransports {
   private final NettyConfig config;
-  private final TransportEvents events;
-  private final Engine engine;
+  private final TransportObserver events;
+  private final IoEngine engine;
   private final EventLoopGroup sockets;
   private final EventLoopGroup pipes;
-  private final NameResolver names;
-  private final FairBudget memory;
-  private final WebSockets webSockets;
+  private final NameResolver resolver;
+  private final FairMemoryBudget memory;
+  private final WebSocketInitializer webSockets;
 
-  private NettyTransports(NettyConfig config, DnsConfig dns, TransportEvents events) {
+  private NettyTransports(NettyConfig config, DnsConfig dns, TransportObserver events) {
     this.config = config;
     this.events = events;
-    this.engine = Engine.firstAvailable(config.threads().engines());
+    this.engine = IoEngine.firstAvailable(config.threads().engines());
     if (config.security().getFirst() == Security.TLS && !OpenSsl.isAvailable()) {
       throw NativeLibrary.TLS.unavailable(OpenSsl.unavailabilityCause());
     }
     this.sockets = eventLoops(engine.toString(), engine.ioHandlers());
     this.pipes = eventLoops("memory", LocalIoHandler.newFactory());
-    this.memory = new FairBudget(config.substreams().maxHeld());
-    this.webSockets = new WebSockets(config.webSocket());
-    this.names = new DnsResolver(sockets.next(), engine, dns);
+    this.memory = new FairMemoryBudget(config.substreams().maxBufferedBytes());
+    this.webSockets = new WebSocketInitializer(config.webSocket());
+    this.resolver = new DnsResolver(sockets.next(), engine, dns);
     var unused = sockets.next().schedule(NettyTransports::loadNativeCrypto, 1, TimeUnit.SECONDS);
   }
 
@@ -78,12 +79,12 @@ public final class NettyTransports {
    *
    * @param events hears what remote peers did wrong, with all transports
    */
-  public static NettyTransports start(NettyConfig config, DnsConfig dns, TransportEvents events) {
+  public static NettyTransports start(NettyConfig config, DnsConfig dns, TransportObserver events) {
     return new NettyTransports(config, dns, events);
   }
 
   /** The engine that was chosen. */
-  public Engine engine() {
+  public IoEngine engine() {
     return engine;
   }
 
@@ -95,8 +96,8 @@ public final class NettyTransports {
    *     none
    */
   public Transport tcp(Identity identity, String network, Supplier<List<NetworkKey>> keys) {
-    return new NettyTransport(
-        new TcpMedium(engine, config, names),
+    return new ByteStreamTransport(
+        new TcpChannelType(engine, config, resolver),
         sockets,
         () -> context(identity, network),
         keys,
@@ -113,7 +114,7 @@ public final class NettyTransports {
         engine,
         sockets,
         config,
-        names,
+        resolver,
         () -> context(identity, network),
         () -> new QuicTls(identity, network));
   }
@@ -124,8 +125,8 @@ public final class NettyTransports {
    * @param network that it belongs to; empty: none
    */
   public Transport memory(Identity identity, String network) {
-    return new NettyTransport(
-        new MemoryMedium(config.sockets()),
+    return new ByteStreamTransport(
+        new MemoryChannelType(config.sockets()),
         pipes,
         () -> context(identity, network),
         List::of,
@@ -138,19 +139,20 @@ public final class NettyTransports {
    * @param network that it belongs to; empty: none
    */
   public Circuits circuits(Identity identity, String network) {
-    return new NettyCircuits(() -> context(identity, network));
+    return new NettyCircuitUpgrader(() -> context(identity, network));
   }
 
   /**
-   * Bytes that all connections together hold now, of {@link NettyConfig.SubstreamConfig#maxHeld}.
+   * Bytes that all connections together hold now, of {@link
+   * NettyConfig.SubstreamConfig#maxBufferedBytes}.
    */
-  public long heldBytes() {
+  public long bufferedBytes() {
     return memory.used();
   }
 
   /** Looks names up; closed with this. */
-  public NameResolver names() {
-    return names;
+  public NameResolver resolver() {
+    return resolver;
   }
 
   /**
@@ -158,7 +160,7 @@ public final class NettyTransports {
    * off.
    */
   public CompletionStage<Void> close() {
-    names.close();
+    resolver.close();
     return CompletableFuture.allOf(ended(sockets), ended(pipes));
   }
 
@@ -168,7 +170,7 @@ public final class NettyTransports {
     return ended;
   }
 
-  private LoopContext context(Identity identity, String network) {
-    return new LoopContext(identity, network, config, events, memory);
+  private EventLoopContext context(Identity identity, String network) {
+    return new EventLoopContext(identity, network, config, events, memory);
   }
 }

@@ -7,32 +7,32 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.net.Inet4Address;
 import org.junit.jupiter.api.Test;
 
 class EpollTransportTest extends TcpContract {
   EpollTransportTest() {
-    super(Engine.EPOLL);
+    super(IoEngine.EPOLL);
   }
 
   /** As everywhere in libp2p, {@code 0.0.0.0} and {@code ::} are two listeners at one port. */
   @Test
   void aListenerTakesItsFamilyOnly() {
-    try (Host listener = host(1);
-        Host dialer = host(2)) {
+    try (TransportHost listener = host(1);
+        TransportHost dialer = host(2)) {
       Listener ip4 = listener.listen(Multiaddr.of("/ip4/0.0.0.0/tcp/0"));
       int port = ip4.addresses().getFirst().port(Protocol.TCP).orElseThrow();
       Multiaddr home = Multiaddr.of("/ip6/::1/tcp/" + port);
       assertThat(ip4.addresses()).allMatch(EpollTransportTest::isIp4);
-      assertThat(Await.failure(dialer.transport().dial(Dial.to(home)).connection()))
+      assertThat(Wait.failure(dialer.transport().dial(Dial.to(home)).connection()))
           .isInstanceOf(TransportException.Refused.class);
 
       Listener ip6 = listener.listen(Multiaddr.of("/ip6/::/tcp/" + port));
       assertThat(ip6.addresses()).contains(home).noneMatch(EpollTransportTest::isIp4);
-      Await.value(dialer.transport().dial(Dial.to(home).expecting(listener.peerId())).connection());
+      Wait.value(dialer.transport().dial(Dial.to(home).expecting(listener.peerId())).connection());
     }
   }
 

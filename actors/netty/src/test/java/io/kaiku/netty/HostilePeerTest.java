@@ -1,15 +1,15 @@
 package io.kaiku.netty;
 
-import static io.kaiku.netty.testing.BadPeer.ACK;
-import static io.kaiku.netty.testing.BadPeer.DATA;
-import static io.kaiku.netty.testing.BadPeer.FIN;
-import static io.kaiku.netty.testing.BadPeer.GO_AWAY;
-import static io.kaiku.netty.testing.BadPeer.PING;
-import static io.kaiku.netty.testing.BadPeer.RST;
-import static io.kaiku.netty.testing.BadPeer.SYN;
-import static io.kaiku.netty.testing.BadPeer.WINDOW_UPDATE;
-import static io.kaiku.netty.testing.BadPeer.frame;
-import static io.kaiku.netty.testing.BadPeer.line;
+import static io.kaiku.netty.testing.RawYamuxPeer.ACK;
+import static io.kaiku.netty.testing.RawYamuxPeer.DATA;
+import static io.kaiku.netty.testing.RawYamuxPeer.FIN;
+import static io.kaiku.netty.testing.RawYamuxPeer.GO_AWAY;
+import static io.kaiku.netty.testing.RawYamuxPeer.PING;
+import static io.kaiku.netty.testing.RawYamuxPeer.RST;
+import static io.kaiku.netty.testing.RawYamuxPeer.SYN;
+import static io.kaiku.netty.testing.RawYamuxPeer.WINDOW_UPDATE;
+import static io.kaiku.netty.testing.RawYamuxPeer.frame;
+import static io.kaiku.netty.testing.RawYamuxPeer.line;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
@@ -23,12 +23,12 @@ import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.config.NettyConfig.DeadlineConfig;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.BadPeer;
+import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.testing.CountingGate;
-import io.kaiku.netty.testing.Host;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.RawYamuxPeer;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -55,7 +55,7 @@ class HostilePeerTest {
 
   private final Queue<String> incidents = new ConcurrentLinkedQueue<>();
   private NettyTransports netty;
-  private Host host;
+  private TransportHost host;
 
   @AfterAll
   static void noBufferWasLost() {
@@ -64,39 +64,39 @@ class HostilePeerTest {
 
   @BeforeEach
   void start() {
-    use(DeadlineConfig.defaults());
+    use(TimeoutConfig.defaults());
   }
 
   @AfterEach
   void stop() {
     host.close();
-    Await.value(netty.close());
+    Wait.value(netty.close());
   }
 
   /** MS3: connections that drip bytes hold their places until the deadline, and no longer. */
   @Test
   void halfOpenConnectionsAreFewAndEndAtTheDeadline() {
-    restart(new DeadlineConfig(5_000, 300, 10_000, 2_000, 15_000));
+    restart(new TimeoutConfig(5_000, 300, 10_000, 2_000, 15_000));
     CountingGate gate = new CountingGate(5);
     int port = listen(gate);
-    List<BadPeer> slow = new ArrayList<>();
+    List<RawYamuxPeer> slow = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
-      BadPeer peer = BadPeer.connect(port);
+      RawYamuxPeer peer = RawYamuxPeer.connect(port);
       slow.add(peer);
       int asked = i + 1;
-      Await.until("the gate was asked", () -> gate.admitted() + gate.refused() == asked);
+      Wait.until("the gate was asked", () -> gate.admitted() + gate.refused() == asked);
       assertThat(gate.taken()).isLessThanOrEqualTo(5);
     }
-    slow.forEach(BadPeer::awaitEnd);
-    slow.forEach(BadPeer::close);
-    Await.until("all places are free", gate::isEven);
+    slow.forEach(RawYamuxPeer::awaitEnd);
+    slow.forEach(RawYamuxPeer::close);
+    Wait.until("all places are free", gate::isEven);
     assertThat(incidents).hasSize(gate.admitted()).containsOnly("upgrade.timeout");
   }
 
   /** MS4. */
   @Test
   void endlessProposalsEndWithAReset() {
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       Bytes proposals = HELLO;
       for (int i = 0; i < 32; i++) {
@@ -109,7 +109,7 @@ class HostilePeerTest {
       }
       Bytes oneMore = line("/unknown/32");
       peer.send(frame(DATA, 0, 1, oneMore.size(), oneMore));
-      BadPeer.Frame frame = peer.hear(WINDOW_UPDATE);
+      RawYamuxPeer.Frame frame = peer.hear(WINDOW_UPDATE);
       assertThat(frame.flags() & RST).isEqualTo(RST);
       assertThat(frame.length()).isEqualTo((int) ErrorCode.PROTOCOL_NEGOTIATION_FAILED.value());
       assertThat(incidents).containsExactly("substream.too_many_proposals");
@@ -123,12 +123,12 @@ class HostilePeerTest {
     try (ServerSocket server = silent()) {
       PendingDial dial = host.transport().dial(Dial.to(addressOf(server)));
       for (int tried = 0; tried < 2; tried++) {
-        try (BadPeer peer = new BadPeer(server.accept())) {
+        try (RawYamuxPeer peer = new RawYamuxPeer(server.accept())) {
           peer.sendRaw(HELLO.concat(line("na")));
           peer.awaitEnd();
         }
       }
-      assertThat(Await.failure(dial.connection()))
+      assertThat(Wait.failure(dial.connection()))
           .isInstanceOf(TransportException.NoCommonSecurity.class)
           .hasMessageContaining("[/noise, /tls/1.0.0]");
     }
@@ -137,9 +137,9 @@ class HostilePeerTest {
   /** NO1. */
   @Test
   void aHandshakeMessageThatNeverComesEndsAtTheDeadline() {
-    restart(new DeadlineConfig(5_000, 300, 10_000, 2_000, 15_000));
+    restart(new TimeoutConfig(5_000, 300, 10_000, 2_000, 15_000));
     int port = listen(new CountingGate());
-    try (BadPeer peer = BadPeer.connect(port)) {
+    try (RawYamuxPeer peer = RawYamuxPeer.connect(port)) {
       peer.sendRaw(HELLO.concat(line("/noise"), Bytes.fromHex("002000")));
       peer.awaitEnd();
     }
@@ -148,7 +148,7 @@ class HostilePeerTest {
 
   @Test
   void anEmptyHandshakeMessageEndsAtOnce() {
-    try (BadPeer peer = BadPeer.connect(listen(new CountingGate()))) {
+    try (RawYamuxPeer peer = RawYamuxPeer.connect(listen(new CountingGate()))) {
       peer.sendRaw(HELLO.concat(line("/noise"), Bytes.fromHex("0000")));
       peer.awaitEnd();
     }
@@ -157,11 +157,11 @@ class HostilePeerTest {
 
   @Test
   void aForgedRecordEndsTheConnectionWithoutAWord() {
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       peer.sendRaw(Bytes.fromHex("0020").concat(Bytes.wrap(new byte[32])));
       assertThat(peer.awaitEnd()).isZero();
-      assertThat(Await.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+      assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
       assertThat(incidents).containsExactly("connection.forged_record");
     }
   }
@@ -184,11 +184,11 @@ class HostilePeerTest {
   @ParameterizedTest
   @MethodSource("violations")
   void aFrameAgainstTheRulesEndsTheConnection(Bytes frames) {
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       peer.send(frames);
       assertThat(peer.hear(GO_AWAY).length()).isEqualTo(1);
-      assertThat(Await.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+      assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
       assertThat(incidents).containsExactly("connection.muxer_violation");
     }
   }
@@ -197,7 +197,7 @@ class HostilePeerTest {
   @Test
   void aFloodOfOpeningsIsReset() {
     int port = portOf(host.listen(ANY, new CountingGate(), connection -> {}));
-    try (BadPeer peer = BadPeer.upgraded(port)) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(port)) {
       Connection connection = host.nextInbound();
       int id = 1;
       int resets = 0;
@@ -221,16 +221,16 @@ class HostilePeerTest {
   /** YA8: data after FIN of both sides is dropped. */
   @Test
   void lateDataIsDropped() {
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
-      Bytes hello = HELLO.concat(line(Host.ECHO));
+      Bytes hello = HELLO.concat(line(TransportHost.ECHO));
       peer.send(
           frame(DATA, SYN, 1, hello.size(), hello), frame(DATA, FIN, 1, 3, Bytes.utf8("bye")));
-      BadPeer.Frame heard = peer.hear(DATA);
+      RawYamuxPeer.Frame heard = peer.hear(DATA);
       while ((heard.flags() & FIN) == 0) {
         heard = peer.hear(DATA);
       }
-      Await.until("it is freed", () -> connection.stats().substreamsOpen() == 0);
+      Wait.until("it is freed", () -> connection.stats().substreamsOpen() == 0);
       peer.send(frame(DATA, 0, 1, 4, Bytes.utf8("late")));
       assertLives(peer, connection);
     }
@@ -238,8 +238,8 @@ class HostilePeerTest {
 
   @Test
   void aSubstreamWithoutProposalEndsAtTheDeadline() {
-    restart(new DeadlineConfig(5_000, 10_000, 200, 2_000, 15_000));
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    restart(new TimeoutConfig(5_000, 10_000, 200, 2_000, 15_000));
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       peer.send(frame(DATA, SYN, 1, HELLO.size(), HELLO));
       assertThat(peer.hear(WINDOW_UPDATE).flags()).isEqualTo(RST);
@@ -250,10 +250,10 @@ class HostilePeerTest {
 
   @Test
   void aPeerThatDoesNotAnswerPingsIsDead() {
-    restart(new DeadlineConfig(5_000, 10_000, 10_000, 2_000, 100));
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    restart(new TimeoutConfig(5_000, 10_000, 10_000, 2_000, 100));
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
-      assertThat(Await.value(connection.closed()).detail()).contains("ping");
+      assertThat(Wait.value(connection.closed()).detail()).contains("ping");
       assertThat(peer.hear(PING).flags()).isEqualTo(SYN);
       assertThat(incidents).containsExactly("connection.dead");
     }
@@ -262,23 +262,23 @@ class HostilePeerTest {
   /** Whoever speaks is alive, though a ping was lost on it; the next ping is another one. */
   @Test
   void aLostPongFailsItsPingAndNoOther() {
-    restart(new DeadlineConfig(5_000, 10_000, 10_000, 2_000, 200));
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    restart(new TimeoutConfig(5_000, 10_000, 10_000, 2_000, 200));
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       CompletableFuture<Duration> lost = connection.ping().toCompletableFuture();
       while (!lost.isDone()) {
         peer.send(frame(0, PING, SYN, 0, 42));
         peer.hear(PING);
       }
-      assertThat(Await.failure(lost)).isInstanceOf(TransportException.PingTimeout.class);
+      assertThat(Wait.failure(lost)).isInstanceOf(TransportException.PingTimeout.class);
 
       CompletionStage<Duration> next = connection.ping();
-      BadPeer.Frame ping = peer.hear(PING);
+      RawYamuxPeer.Frame ping = peer.hear(PING);
       while (ping.flags() != SYN) {
         ping = peer.hear(PING);
       }
       peer.send(frame(0, PING, ACK, 0, ping.length()));
-      assertThat(Await.value(next)).isPositive();
+      assertThat(Wait.value(next)).isPositive();
       assertThat(incidents).isEmpty();
     }
   }
@@ -287,11 +287,11 @@ class HostilePeerTest {
   @Test
   void aSubstreamOfAPeerThatGoesAwayIsStillAnswered() {
     int port = portOf(host.listen(ANY, new CountingGate(), connection -> {}));
-    try (BadPeer peer = BadPeer.upgraded(port)) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(port)) {
       Connection connection = host.nextInbound();
-      Bytes hello = HELLO.concat(line(Host.ECHO));
+      Bytes hello = HELLO.concat(line(TransportHost.ECHO));
       peer.send(frame(DATA, SYN, 1, hello.size(), hello), frame(0, GO_AWAY, 0, 0, 0));
-      Await.until("it came", () -> connection.stats().substreamsInbound() == 1);
+      Wait.until("it came", () -> connection.stats().substreamsInbound() == 1);
       connection.accept(host.answering());
       assertThat(peer.hear(DATA).payload()).isEqualTo(hello);
     }
@@ -301,7 +301,7 @@ class HostilePeerTest {
   @Test
   void aPeerThatIsStillSendingHearsWhyItIsClosed() {
     Connection connection;
-    try (BadPeer peer = BadPeer.upgraded(listen(new CountingGate()))) {
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       connection = host.nextInbound();
       connection.close(ErrorCode.SUPPLANTED, "another one is better");
       assertThat(peer.hear(GO_AWAY).length()).isEqualTo((int) ErrorCode.SUPPLANTED.value());
@@ -310,7 +310,7 @@ class HostilePeerTest {
       }
       assertThat(peer.awaitEnd()).isZero();
     }
-    assertThat(Await.value(connection.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
+    assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
     assertThat(incidents).isEmpty();
   }
 
@@ -319,15 +319,15 @@ class HostilePeerTest {
     try (ServerSocket server = silent()) {
       PendingDial dial = host.transport().dial(Dial.to(addressOf(server)));
       Socket accepted = server.accept();
-      try (BadPeer peer = new BadPeer(accepted)) {
+      try (RawYamuxPeer peer = new RawYamuxPeer(accepted)) {
         assertThat(accepted.getInputStream().read()).as("it has begun").isPositive();
         dial.cancel();
-        assertThat(Await.failure(dial.connection()))
+        assertThat(Wait.failure(dial.connection()))
             .isInstanceOf(TransportException.Cancelled.class);
         peer.awaitEnd();
       }
     }
-    restart(DeadlineConfig.defaults());
+    restart(TimeoutConfig.defaults());
     assertThat(incidents).isEmpty();
   }
 
@@ -335,28 +335,28 @@ class HostilePeerTest {
   void aListenerThatClosesBlamesNobody() {
     CountingGate gate = new CountingGate();
     Listener listener = host.listen(ANY, gate, connection -> {});
-    try (BadPeer peer = BadPeer.connect(portOf(listener))) {
-      Await.until("it is accepted", () -> gate.admitted() == 1);
-      Await.value(listener.close());
+    try (RawYamuxPeer peer = RawYamuxPeer.connect(portOf(listener))) {
+      Wait.until("it is accepted", () -> gate.admitted() == 1);
+      Wait.value(listener.close());
       peer.awaitEnd();
-      Await.until("its permit is back", gate::isEven);
+      Wait.until("its permit is back", gate::isEven);
     }
-    restart(DeadlineConfig.defaults());
+    restart(TimeoutConfig.defaults());
     assertThat(incidents).isEmpty();
   }
 
   @Test
   void aSilentListenerIsGivenUp() throws IOException {
-    restart(new DeadlineConfig(5_000, 200, 10_000, 2_000, 15_000));
+    restart(new TimeoutConfig(5_000, 200, 10_000, 2_000, 15_000));
     try (ServerSocket server = silent()) {
       PendingDial dial = host.transport().dial(Dial.to(addressOf(server)));
-      assertThat(Await.failure(dial.connection()))
+      assertThat(Wait.failure(dial.connection()))
           .isInstanceOf(TransportException.DialTimeout.class)
           .hasMessageContaining("200 ms");
     }
   }
 
-  private void assertLives(BadPeer peer, Connection connection) {
+  private void assertLives(RawYamuxPeer peer, Connection connection) {
     peer.send(frame(0, PING, SYN, 0, 42));
     assertThat(peer.hear(PING).length()).isEqualTo(42);
     assertThat(connection.closed().toCompletableFuture()).isNotDone();
@@ -370,12 +370,12 @@ class HostilePeerTest {
     return listener.addresses().getFirst().port(Protocol.TCP).orElseThrow();
   }
 
-  private void restart(DeadlineConfig deadlines) {
+  private void restart(TimeoutConfig deadlines) {
     stop();
     use(deadlines);
   }
 
-  private void use(DeadlineConfig deadlines) {
+  private void use(TimeoutConfig deadlines) {
     NettyConfig usual = NettyConfig.defaults();
     netty =
         NettyTransports.start(
@@ -389,7 +389,7 @@ class HostilePeerTest {
                 usual.webSocket()),
             DnsConfig.defaults(),
             (name, remote, detail) -> incidents.add(name));
-    host = new Host(1, identity -> netty.tcp(identity, "", List::of));
+    host = new TransportHost(1, identity -> netty.tcp(identity, "", List::of));
   }
 
   private static ServerSocket silent() throws IOException {

@@ -1,9 +1,9 @@
 package io.kaiku.netty;
 
-import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.IoEngine;
 
 class IoUringTransportTest extends TcpContract {
   IoUringTransportTest() {
-    super(Engine.IO_URING);
+    super(IoEngine.IO_URING);
   }
 }

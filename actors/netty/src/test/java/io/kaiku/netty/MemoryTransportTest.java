@@ -7,8 +7,9 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.testing.Await;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.Wait;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -19,12 +20,12 @@ class MemoryTransportTest implements TransportContract, SubstreamContract {
   @BeforeAll
   static void start() {
     netty =
-        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
+        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   }
 
   @AfterAll
   static void stop() {
-    Await.value(netty.close());
+    Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
@@ -40,7 +41,7 @@ class MemoryTransportTest implements TransportContract, SubstreamContract {
 
   @Override
   public long held() {
-    return netty.heldBytes();
+    return netty.bufferedBytes();
   }
 
   @Override

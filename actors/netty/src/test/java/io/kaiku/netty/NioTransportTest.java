@@ -8,17 +8,17 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.netty.config.NettyConfig.Security;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
+import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.CountingGate;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.net.Inet4Address;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class NioTransportTest extends TcpContract {
   NioTransportTest() {
-    super(Engine.NIO);
+    super(IoEngine.NIO);
   }
 
   /** Such as a peer of a library without TLS. */
@@ -31,13 +31,13 @@ class NioTransportTest extends TcpContract {
   @Test
   void anIp4PeerOfAnIp6SocketIsKnownByItsIp4Address() {
     CountingGate gate = new CountingGate();
-    try (Host listener = host(1);
-        Host dialer = host(2)) {
+    try (TransportHost listener = host(1);
+        TransportHost dialer = host(2)) {
       Listener at = listener.listen(Multiaddr.of("/ip6/::/tcp/0"), gate, connection -> {});
       int port = at.addresses().getFirst().port(Protocol.TCP).orElseThrow();
       Multiaddr ip4 = Multiaddr.of("/ip4/127.0.0.1/tcp/" + port);
       Connection here =
-          Await.value(
+          Wait.value(
               dialer.transport().dial(Dial.to(ip4).expecting(listener.peerId())).connection());
       Connection there = listener.nextInbound();
       assertThat(there.facts().localAddress()).isEqualTo(ip4);

@@ -12,12 +12,12 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.BadPeer;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.testing.ChunkPublisher;
+import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
-import io.kaiku.netty.testing.Reading;
+import io.kaiku.netty.testing.RawYamuxPeer;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.util.List;
 import java.util.Queue;
@@ -45,15 +45,15 @@ class PrivateNetworkTest {
 
   @AfterEach
   void stop() {
-    Await.value(netty.close());
+    Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @Test
   void membersSpeakWithOneAnother() {
     keys = List.of(NEW, OLD);
-    try (Host listener = host(1, keys);
-        Host dialer = host(2, List.of(OLD))) {
+    try (TransportHost listener = host(1, keys);
+        TransportHost dialer = host(2, List.of(OLD))) {
       Connection connection = dialer.dial(listener.listen(ANYWHERE), listener.peerId());
       assertEchoes(connection, 1 << 20);
     }
@@ -62,31 +62,32 @@ class PrivateNetworkTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void othersCannotConnect(boolean haveAnotherKey) {
-    try (Host member = host(1, List.of(OLD));
-        Host outsider = host(2, haveAnotherKey ? List.of(NEW) : List.of())) {
+    try (TransportHost member = host(1, List.of(OLD));
+        TransportHost outsider = host(2, haveAnotherKey ? List.of(NEW) : List.of())) {
       isRefused(outsider, member.listen(ANYWHERE));
-      Await.until("it is told", () -> incidents.contains("upgrade.foreign_network"));
+      Wait.until("it is told", () -> incidents.contains("upgrade.foreign_network"));
       isRefused(member, outsider.listen(ANYWHERE));
     }
   }
 
   @Test
   void whoAsksWithoutAKeyHearsNothingOfUse() {
-    try (Host member = host(1, List.of(OLD))) {
+    try (TransportHost member = host(1, List.of(OLD))) {
       int port = portOf(member.listen(ANYWHERE));
-      Bytes hello = BadPeer.line("/multistream/1.0.0").concat(BadPeer.line("/noise"));
-      try (BadPeer peer = BadPeer.connect(port)) {
+      Bytes hello = RawYamuxPeer.line("/multistream/1.0.0").concat(RawYamuxPeer.line("/noise"));
+      try (RawYamuxPeer peer = RawYamuxPeer.connect(port)) {
         peer.sendRaw(hello.concat(hello));
         assertThat(peer.awaitEnd()).isLessThanOrEqualTo(24);
       }
-      Await.until("it is told", () -> incidents.contains("upgrade.foreign_network"));
+      Wait.until("it is told", () -> incidents.contains("upgrade.foreign_network"));
     }
   }
 
   @Test
   void keysRotateWithoutANewConnectionUntilTheOldOneIsTakenBack() {
-    try (Host listener = new Host(1, identity -> netty.tcp(identity, "", () -> keys));
-        Host dialer = host(2, List.of(OLD))) {
+    try (TransportHost listener =
+            new TransportHost(1, identity -> netty.tcp(identity, "", () -> keys));
+        TransportHost dialer = host(2, List.of(OLD))) {
       Listener at = listener.listen(ANYWHERE);
       Connection connection = dialer.dial(at, listener.peerId());
       keys = List.of(NEW, OLD);
@@ -94,29 +95,29 @@ class PrivateNetworkTest {
 
       keys = List.of(NEW);
       connection.ping();
-      Await.value(connection.closed());
-      assertThat(Await.value(listener.nextInbound().closed()).detail())
+      Wait.value(connection.closed());
+      assertThat(Wait.value(listener.nextInbound().closed()).detail())
           .contains("its network key is not valid any more");
       isRefused(dialer, at);
     }
   }
 
   private static void assertEchoes(Connection connection, int size) {
-    Substream echo = Await.value(connection.open(List.of(Host.ECHO)));
-    Reading reading = Reading.all(echo.inbound());
-    Feed.random(7, size, 1_000).subscribe(echo.outbound());
-    assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(7, size, 1_000));
+    Substream echo = Wait.value(connection.open(List.of(TransportHost.ECHO)));
+    HashingSubscriber reading = HashingSubscriber.all(echo.inbound());
+    ChunkPublisher.random(7, size, 1_000).subscribe(echo.outbound());
+    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(7, size, 1_000));
   }
 
-  private static void isRefused(Host dialer, Listener at) {
+  private static void isRefused(TransportHost dialer, Listener at) {
     Multiaddr there = at.addresses().getFirst();
-    assertThat(Await.failure(dialer.transport().dial(Dial.to(there)).connection()))
+    assertThat(Wait.failure(dialer.transport().dial(Dial.to(there)).connection()))
         .isInstanceOf(TransportException.HandshakeFailed.class)
         .hasMessageContaining("its network key");
   }
 
-  private Host host(int number, List<NetworkKey> own) {
-    return new Host(number, identity -> netty.tcp(identity, "", () -> own));
+  private TransportHost host(int number, List<NetworkKey> own) {
+    return new TransportHost(number, identity -> netty.tcp(identity, "", () -> own));
   }
 
   private static int portOf(Listener listener) {

@@ -11,10 +11,11 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.LeakRecorder;
-import io.kaiku.netty.testing.UdpLink;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.UdpProxy;
+import io.kaiku.netty.testing.Wait;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -27,25 +28,25 @@ class QuicDatagramTest {
   private static final int SMALL_MTU = 1_280 - 28;
 
   private final NettyTransports netty =
-      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
-  private final Host listener = new Host(1, identity -> netty.quic(identity, ""));
-  private final Host dialer = new Host(2, identity -> netty.quic(identity, ""));
-  private final UdpLink link =
-      new UdpLink(listener.listen(Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1")));
+      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
+  private final TransportHost listener = new TransportHost(1, identity -> netty.quic(identity, ""));
+  private final TransportHost dialer = new TransportHost(2, identity -> netty.quic(identity, ""));
+  private final UdpProxy link =
+      new UdpProxy(listener.listen(Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1")));
 
   @AfterEach
   void stop() {
     dialer.close();
     listener.close();
     link.close();
-    Await.value(netty.close());
+    Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @Test
   void someGetLostOrOvertakeOthersAndNoneComesTwice() {
     Connection connection = dial();
-    Substream here = Await.value(connection.open(List.of(Host.KEEP)));
+    Substream here = Wait.value(connection.open(List.of(TransportHost.KEEP)));
     Datagrams sending = here.datagrams().orElseThrow();
     List<Integer> arrived = new CopyOnWriteArrayList<>();
     Datagrams reading = listener.nextKept().datagrams().orElseThrow();
@@ -56,7 +57,7 @@ class QuicDatagramTest {
     for (int i = 0; i < 500; i++) {
       sending.send(numbered(i, sending.largest()), () -> {});
       if (i % 10 == 9) {
-        Await.value(connection.ping());
+        Wait.value(connection.ping());
       }
     }
     assertThat(arrived).doesNotHaveDuplicates().hasSizeBetween(20, 499);
@@ -65,20 +66,20 @@ class QuicDatagramTest {
 
   @Test
   void thoseThatComeTooEarlyWaitForTheirReader() {
-    Substream here = Await.value(dial().open(List.of(Host.KEEP)));
+    Substream here = Wait.value(dial().open(List.of(TransportHost.KEEP)));
     Datagrams sending = here.datagrams().orElseThrow();
     for (int i = 0; i < 10; i++) {
       sending.send(numbered(i, 4), () -> {});
     }
-    Await.value(here.connection().ping());
+    Wait.value(here.connection().ping());
     List<Bytes> arrived = new CopyOnWriteArrayList<>();
     listener.nextKept().datagrams().orElseThrow().receive(arrived::add);
-    Await.until("all are there", () -> arrived.size() == 10);
+    Wait.until("all are there", () -> arrived.size() == 10);
   }
 
   @Test
   void whatThePathDoesNotTakeIsDroppedAtOnce() {
-    Substream here = Await.value(dial().open(List.of(Host.KEEP)));
+    Substream here = Wait.value(dial().open(List.of(TransportHost.KEEP)));
     Datagrams sending = here.datagrams().orElseThrow();
     link.cut();
     AtomicInteger dropped = new AtomicInteger();
@@ -87,7 +88,7 @@ class QuicDatagramTest {
     }
     here.reset(ErrorCode.NO_ERROR);
     int before = dropped.get();
-    Await.until(
+    Wait.until(
         "it has ended",
         () -> {
           sending.send(numbered(0, 4), dropped::incrementAndGet);
@@ -97,7 +98,7 @@ class QuicDatagramTest {
 
   private Connection dial() {
     Dial dial = Dial.to(link.address()).expecting(listener.peerId());
-    return Await.value(dialer.transport().dial(dial).connection());
+    return Wait.value(dialer.transport().dial(dial).connection());
   }
 
   private static Bytes numbered(int number, int size) {

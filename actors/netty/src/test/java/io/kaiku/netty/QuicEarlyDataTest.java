@@ -11,14 +11,15 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.config.NettyConfig.DeadlineConfig;
 import io.kaiku.netty.config.NettyConfig.ThreadConfig;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Host;
-import io.kaiku.netty.testing.Reading;
-import io.kaiku.netty.testing.UdpLink;
+import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
+import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.ChunkPublisher;
+import io.kaiku.netty.testing.HashingSubscriber;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.UdpProxy;
+import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.DatagramPacket;
@@ -51,17 +52,17 @@ class QuicEarlyDataTest {
   }
 
   static Stream<Arguments> cases() {
-    return Stream.of(ThreadConfig.defaults().engines(), List.of(Engine.NIO))
+    return Stream.of(ThreadConfig.defaults().engines(), List.of(IoEngine.NIO))
         .flatMap(engines -> Stream.of(Arrival.values()).map(how -> Arguments.of(engines, how)));
   }
 
   @ParameterizedTest
   @MethodSource("cases")
-  void requestIsEchoed(List<Engine> engines, Arrival arrival) {
+  void requestIsEchoed(List<IoEngine> engines, Arrival arrival) {
     NettyTransports netty =
-        NettyTransports.start(config(engines), DnsConfig.defaults(), TransportEvents.NONE);
-    try (Host listener = new Host(1, identity -> netty.quic(identity, ""));
-        Host dialer = new Host(2, identity -> netty.quic(identity, ""));
+        NettyTransports.start(config(engines), DnsConfig.defaults(), TransportObserver.NONE);
+    try (TransportHost listener = new TransportHost(1, identity -> netty.quic(identity, ""));
+        TransportHost dialer = new TransportHost(2, identity -> netty.quic(identity, ""));
         Proxy proxy =
             new Proxy(
                 listener
@@ -69,30 +70,30 @@ class QuicEarlyDataTest {
                     .addresses()
                     .getFirst())) {
       Connection connection =
-          Await.value(dialer.transport().dial(Dial.to(proxy.address())).connection());
-      Substream echo = Await.value(connection.openKnown(Host.ECHO));
-      Reading response = Reading.all(echo.inbound());
-      Feed.random(1, REQUEST_BYTES, REQUEST_BYTES).subscribe(echo.outbound());
-      Await.until("the proxy holds the request", proxy::holdsRequest);
+          Wait.value(dialer.transport().dial(Dial.to(proxy.address())).connection());
+      Substream echo = Wait.value(connection.openKnown(TransportHost.ECHO));
+      HashingSubscriber response = HashingSubscriber.all(echo.inbound());
+      ChunkPublisher.random(1, REQUEST_BYTES, REQUEST_BYTES).subscribe(echo.outbound());
+      Wait.until("the proxy holds the request", proxy::holdsRequest);
 
       proxy.release(arrival);
 
-      assertThat(Await.value(response.end()))
-          .isEqualTo(Feed.hashOf(1, REQUEST_BYTES, REQUEST_BYTES));
+      assertThat(Wait.value(response.end()))
+          .isEqualTo(ChunkPublisher.hashOf(1, REQUEST_BYTES, REQUEST_BYTES));
       connection.close(ErrorCode.NO_ERROR, "done");
-      Await.value(connection.closed());
+      Wait.value(connection.closed());
     } finally {
-      Await.value(netty.close());
+      Wait.value(netty.close());
     }
   }
 
-  private static NettyConfig config(List<Engine> engines) {
+  private static NettyConfig config(List<IoEngine> engines) {
     NettyConfig defaults = NettyConfig.defaults();
     return new NettyConfig(
         defaults.security(),
         new ThreadConfig(engines, 2),
         defaults.sockets(),
-        new DeadlineConfig(60_000, 60_000, 60_000, 100, 60_000),
+        new TimeoutConfig(60_000, 60_000, 60_000, 100, 60_000),
         defaults.substreams(),
         defaults.yamux(),
         defaults.webSocket());
@@ -100,7 +101,7 @@ class QuicEarlyDataTest {
 
   /** Forwards datagrams, but holds back the dialer's Handshake and 1-RTT packets until released. */
   private static final class Proxy implements AutoCloseable {
-    private final DatagramSocket socket = UdpLink.open();
+    private final DatagramSocket socket = UdpProxy.open();
     private final SocketAddress listener;
     private final List<Bytes> handshake = new ArrayList<>();
     private final List<Bytes> data = new ArrayList<>();

@@ -13,14 +13,15 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.testing.Await;
+import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.CountingGate;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.FrameForger;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
-import io.kaiku.netty.testing.Reading;
-import io.kaiku.netty.testing.UdpLink;
+import io.kaiku.netty.testing.QuicFrameForger;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.UdpProxy;
+import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -45,23 +46,23 @@ class QuicHostileTest {
           + "18030008030303030303030303030303030303030303030303030303";
 
   private final NettyTransports netty =
-      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
-  private final Host listener = host(1);
-  private final Host dialer = host(2);
+      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
+  private final TransportHost listener = host(1);
+  private final TransportHost dialer = host(2);
 
   @AfterEach
   void stop() {
     dialer.close();
     listener.close();
-    Await.value(netty.close());
+    Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   /** Netty answers to whoever has sent the last packet, be it forged. */
   @Test
   void aForgedPacketRedirectsNothing() throws IOException {
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE));
-        DatagramSocket forger = UdpLink.open()) {
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE));
+        DatagramSocket forger = UdpProxy.open()) {
       Connection here = dial(link);
       assertEchoes(here);
       Connection there = listener.nextInbound();
@@ -80,24 +81,24 @@ class QuicHostileTest {
   /** What was under way is lost in Netty when a peer moves, so it has to come again. */
   @Test
   void aPeerWhosePortChangesIsToldToComeAgain() {
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE))) {
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
       Connection here = dial(link);
       assertEchoes(here);
       link.rebind();
       here.ping();
-      assertThat(Await.value(here.closed()).by()).isEqualTo(End.By.PEER);
+      assertThat(Wait.value(here.closed()).by()).isEqualTo(End.By.PEER);
       assertEchoes(dial(link));
     }
   }
 
   @Test
   void aPeerThatVanishesIsNoticed() {
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE))) {
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
       Connection here = dial(link);
       assertEchoes(here);
       link.cut();
-      assertThat(Await.value(here.closed()).by()).isEqualTo(End.By.NETWORK);
-      assertThat(Await.value(listener.nextInbound().closed()).by()).isEqualTo(End.By.NETWORK);
+      assertThat(Wait.value(here.closed()).by()).isEqualTo(End.By.NETWORK);
+      assertThat(Wait.value(listener.nextInbound().closed()).by()).isEqualTo(End.By.NETWORK);
     }
   }
 
@@ -110,40 +111,40 @@ class QuicHostileTest {
             normal.security(),
             normal.threads(),
             normal.sockets(),
-            new NettyConfig.DeadlineConfig(5_000, 10_000, 10_000, 60_000, 15_000),
+            new NettyConfig.TimeoutConfig(5_000, 10_000, 10_000, 60_000, 15_000),
             normal.substreams(),
             normal.yamux(),
             normal.webSocket());
     NettyTransports own =
-        NettyTransports.start(patient, DnsConfig.defaults(), TransportEvents.NONE);
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE));
-        Host leaving = new Host(3, identity -> own.quic(identity, ""))) {
+        NettyTransports.start(patient, DnsConfig.defaults(), TransportObserver.NONE);
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE));
+        TransportHost leaving = new TransportHost(3, identity -> own.quic(identity, ""))) {
       Dial there = Dial.to(link.address()).expecting(listener.peerId());
-      Connection here = Await.value(leaving.transport().dial(there).connection());
+      Connection here = Wait.value(leaving.transport().dial(there).connection());
       link.loseOneOf(4);
-      Substream last = Await.value(here.open(List.of(Host.KEEP)));
-      Feed feed = Feed.random(9, 200_000, 10_000);
+      Substream last = Wait.value(here.open(List.of(TransportHost.KEEP)));
+      ChunkPublisher feed = ChunkPublisher.random(9, 200_000, 10_000);
       feed.subscribe(last.outbound());
-      Await.until("all is handed over", feed::isOver);
+      Wait.until("all is handed over", feed::isOver);
       here.close(ErrorCode.SHUTDOWN, "done");
-      Reading reading = Reading.all(listener.nextKept().inbound());
-      assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(9, 200_000, 10_000));
+      HashingSubscriber reading = HashingSubscriber.all(listener.nextKept().inbound());
+      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(9, 200_000, 10_000));
     }
-    Await.value(own.close());
+    Wait.value(own.close());
   }
 
   @Test
   void whoMissesTheLastPacketGetsItAgain() {
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE))) {
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
       Connection here = dial(link);
       assertEchoes(here);
       Connection there = listener.nextInbound();
       link.mute(true);
       there.close(ErrorCode.RATE_LIMITED, "");
-      Await.value(there.closed());
+      Wait.value(there.closed());
       link.mute(false);
       here.ping();
-      assertThat(Await.value(here.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
+      assertThat(Wait.value(here.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
     }
   }
 
@@ -153,13 +154,13 @@ class QuicHostileTest {
     ErrorCode large = new ErrorCode(0xffff_ffffL);
     Listener at = listener.listen(ANYWHERE);
     Connection here = dialer.dial(at, listener.peerId());
-    Substream substream = Await.value(here.open(List.of(Host.KEEP)));
-    Reading reading = Reading.all(listener.nextKept().inbound());
+    Substream substream = Wait.value(here.open(List.of(TransportHost.KEEP)));
+    HashingSubscriber reading = HashingSubscriber.all(listener.nextKept().inbound());
     substream.reset(large);
-    assertThat(((SubstreamResetException) Await.failure(reading.end())).code())
+    assertThat(((SubstreamResetException) Wait.failure(reading.end())).code())
         .isEqualTo(ErrorCode.CODE_OUT_OF_RANGE);
     here.close(large, "");
-    assertThat(Await.value(listener.nextInbound().closed()).code())
+    assertThat(Wait.value(listener.nextInbound().closed()).code())
         .isEqualTo(ErrorCode.CODE_OUT_OF_RANGE);
   }
 
@@ -172,14 +173,14 @@ class QuicHostileTest {
     for (int i = 0; i < 100; i++) {
       List<CompletionStage<Substream>> opened = new ArrayList<>();
       for (int j = 0; j < 100; j++) {
-        opened.add(here.open(List.of(Host.KEEP)));
+        opened.add(here.open(List.of(TransportHost.KEEP)));
       }
-      opened.forEach(one -> Await.value(one).reset(ErrorCode.NO_ERROR));
+      opened.forEach(one -> Wait.value(one).reset(ErrorCode.NO_ERROR));
       for (int j = 0; j < 100; j++) {
         listener.nextKept().reset(ErrorCode.RATE_LIMITED);
       }
     }
-    Await.until("all have ended", () -> open(here) == 0 && open(there) == 0);
+    Wait.until("all have ended", () -> open(here) == 0 && open(there) == 0);
     assertEchoes(here);
     assertEchoes(there);
   }
@@ -191,16 +192,16 @@ class QuicHostileTest {
     Connection here = dialer.dial(at, listener.peerId());
     List<Substream> idle = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
-      idle.add(Await.value(here.open(List.of(Host.ECHO))));
+      idle.add(Wait.value(here.open(List.of(TransportHost.ECHO))));
     }
-    Substream busy = Await.value(here.open(List.of(Host.ECHO)));
-    Reading reading = Reading.all(busy.inbound());
-    Feed.random(8, 20_000_000, 50_000).subscribe(busy.outbound());
-    assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(8, 20_000_000, 50_000));
+    Substream busy = Wait.value(here.open(List.of(TransportHost.ECHO)));
+    HashingSubscriber reading = HashingSubscriber.all(busy.inbound());
+    ChunkPublisher.random(8, 20_000_000, 50_000).subscribe(busy.outbound());
+    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(8, 20_000_000, 50_000));
     for (Substream substream : idle) {
-      Reading answer = Reading.all(substream.inbound());
-      Feed.random(9, 10, 10).subscribe(substream.outbound());
-      assertThat(Await.value(answer.end())).isEqualTo(Feed.hashOf(9, 10, 10));
+      HashingSubscriber answer = HashingSubscriber.all(substream.inbound());
+      ChunkPublisher.random(9, 10, 10).subscribe(substream.outbound());
+      assertThat(Wait.value(answer.end())).isEqualTo(ChunkPublisher.hashOf(9, 10, 10));
     }
   }
 
@@ -215,7 +216,7 @@ class QuicHostileTest {
       Dial dial = Dial.to(at.addresses().getFirst()).expecting(listener.peerId());
       dials.add(dialer.transport().dial(dial).connection());
     }
-    dials.forEach(one -> assertThat(Await.value(one).isClosed()).isFalse());
+    dials.forEach(one -> assertThat(Wait.value(one).isClosed()).isFalse());
     assertThat(gate.admitted()).isBetween(100, 200); // a repeated packet may count for two
   }
 
@@ -228,8 +229,8 @@ class QuicHostileTest {
     CountingGate gate = new CountingGate();
     Listener at =
         listener.listen(ANYWHERE, gate, connection -> connection.accept(listener.answering()));
-    try (UdpLink link = new UdpLink(at);
-        DatagramSocket forger = UdpLink.open()) {
+    try (UdpProxy link = new UdpProxy(at);
+        DatagramSocket forger = UdpProxy.open()) {
       byte[] id = new byte[8];
       Bytes header =
           Bytes.join(
@@ -259,8 +260,8 @@ class QuicHostileTest {
     Connection here = dialer.dial(at, listener.peerId());
     Random random = new Random(2);
     for (int i = 0; i < 20; i++) {
-      try (UdpLink link = new UdpLink(at);
-          DatagramSocket forger = UdpLink.open()) {
+      try (UdpProxy link = new UdpProxy(at);
+          DatagramSocket forger = UdpProxy.open()) {
         for (int j = 0; j < 500; j++) {
           byte[] initial = firstPacket(random);
           forger.send(new DatagramPacket(initial, initial.length, link.listener()));
@@ -275,7 +276,7 @@ class QuicHostileTest {
   /** Who cannot know the token of a connection cannot end it (RFC 9000, 10.3). */
   @Test
   void aForgedResetEndsNothing() throws IOException {
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE))) {
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
       Connection here = dial(link);
       Random random = new Random(3);
       for (int i = 0; i < 100; i++) {
@@ -291,7 +292,7 @@ class QuicHostileTest {
   /** No packet is larger than every path must carry, so nobody has to say that one is too large. */
   @Test
   void aPathThatBecomesNarrowStallsNothing() {
-    try (UdpLink link = new UdpLink(listener.listen(ANYWHERE))) {
+    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
       Connection here = dial(link);
       assertEchoes(here);
       link.narrow(1_280 - 48);
@@ -310,13 +311,13 @@ class QuicHostileTest {
       throws Exception {
     Listener at = listener.listen(ANYWHERE);
     Connection here = dialer.dial(at, listener.peerId());
-    try (UdpLink link = new UdpLink(at);
-        FrameForger forger = new FrameForger(link)) {
+    try (UdpProxy link = new UdpProxy(at);
+        QuicFrameForger forger = new QuicFrameForger(link)) {
       Bytes padding = Bytes.fromHex("00000000"); // which is not acknowledged
       for (int i = 0; i < 40; i++) { // so that it is among packets that are read together, too
         forger.send(i == 20 ? Bytes.fromHex(frames) : padding);
       }
-      assertThat(Await.value(forger.closed())).as(what).isEqualTo(code);
+      assertThat(Wait.value(forger.closed())).as(what).isEqualTo(code);
       assertEchoes(here);
     }
   }
@@ -326,8 +327,8 @@ class QuicHostileTest {
   void aFloodOfPathChallengesSlowsNobody() throws Exception {
     Listener at = listener.listen(ANYWHERE);
     Connection here = dialer.dial(at, listener.peerId());
-    try (UdpLink link = new UdpLink(at);
-        FrameForger forger = new FrameForger(link)) {
+    try (UdpProxy link = new UdpProxy(at);
+        QuicFrameForger forger = new QuicFrameForger(link)) {
       Bytes challenges = Bytes.fromHex("1a0102030405060708".repeat(120));
       for (int i = 0; i < 20; i++) {
         for (int j = 0; j < 500; j++) {
@@ -347,9 +348,9 @@ class QuicHostileTest {
     return packet;
   }
 
-  private Connection dial(UdpLink link) {
+  private Connection dial(UdpProxy link) {
     Dial dial = Dial.to(link.address()).expecting(listener.peerId());
-    Connection connection = Await.value(dialer.transport().dial(dial).connection());
+    Connection connection = Wait.value(dialer.transport().dial(dial).connection());
     connection.accept(dialer.answering());
     return connection;
   }
@@ -359,10 +360,10 @@ class QuicHostileTest {
   }
 
   private static void assertEchoes(Connection connection) {
-    Substream echo = Await.value(connection.open(List.of(Host.ECHO)));
-    Reading reading = Reading.all(echo.inbound());
-    Feed.random(7, 100_000, 10_000).subscribe(echo.outbound());
-    assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(7, 100_000, 10_000));
+    Substream echo = Wait.value(connection.open(List.of(TransportHost.ECHO)));
+    HashingSubscriber reading = HashingSubscriber.all(echo.inbound());
+    ChunkPublisher.random(7, 100_000, 10_000).subscribe(echo.outbound());
+    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(7, 100_000, 10_000));
   }
 
   private static void assertHeardNothing(DatagramSocket socket) throws IOException {
@@ -376,7 +377,7 @@ class QuicHostileTest {
     throw new AssertionError("it was sent " + heard.getLength() + " bytes");
   }
 
-  private Host host(int number) {
-    return new Host(number, identity -> netty.quic(identity, ""));
+  private TransportHost host(int number) {
+    return new TransportHost(number, identity -> netty.quic(identity, ""));
   }
 }

@@ -11,12 +11,13 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.testing.ChunkPublisher;
+import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
-import io.kaiku.netty.testing.Reading;
-import io.kaiku.netty.testing.UdpLink;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.UdpProxy;
+import io.kaiku.netty.testing.Wait;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -28,12 +29,12 @@ class QuicTransportTest implements TransportContract, SubstreamContract {
   @BeforeAll
   static void start() {
     netty =
-        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
+        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   }
 
   @AfterAll
   static void stop() {
-    Await.value(netty.close());
+    Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
@@ -49,7 +50,7 @@ class QuicTransportTest implements TransportContract, SubstreamContract {
 
   @Override
   public long held() {
-    return netty.heldBytes();
+    return netty.bufferedBytes();
   }
 
   @Override
@@ -75,19 +76,19 @@ class QuicTransportTest implements TransportContract, SubstreamContract {
   /** One for the handshake, and one for the question and its answer. */
   @Test
   void theFirstAnswerComesAfterTwoRoundTrips() {
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener there = listener.listen(anywhere());
-      Await.value(dialer.transport().dial(Dial.to(there.addresses().getFirst())).connection());
+      Wait.value(dialer.transport().dial(Dial.to(there.addresses().getFirst())).connection());
       // The first one is slow.
-      try (UdpLink link = new UdpLink(there)) {
+      try (UdpProxy link = new UdpProxy(there)) {
         link.delay(400);
         Dial through = Dial.to(link.address()).expecting(listener.peerId());
-        Connection connection = Await.value(dialer.transport().dial(through).connection());
-        Substream echo = Await.value(connection.openKnown(Host.ECHO));
-        Reading answer = Reading.all(echo.inbound());
-        Feed.of("question").subscribe(echo.outbound());
-        Await.until("an answer", () -> answer.size() > 0);
+        Connection connection = Wait.value(dialer.transport().dial(through).connection());
+        Substream echo = Wait.value(connection.openKnown(TransportHost.ECHO));
+        HashingSubscriber answer = HashingSubscriber.all(echo.inbound());
+        ChunkPublisher.of("question").subscribe(echo.outbound());
+        Wait.until("an answer", () -> answer.size() > 0);
         assertThat(link.roundTrips()).isEqualTo(2);
       }
     }

@@ -2,14 +2,14 @@ package io.kaiku.netty;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
-import io.kaiku.netty.testing.Certificate;
+import io.kaiku.netty.testing.TestCertificate;
 import java.nio.file.Path;
 
 /** Nor does TLS below them change anything for those above. */
 class SecureWebSocketTransportTest extends WebSocketTransportTest {
   @Override
   WebSocketConfig certificates(Path folder) throws Exception {
-    return Certificate.of("localhost").write(folder);
+    return TestCertificate.of("localhost").write(folder);
   }
 
   @Override

@@ -10,11 +10,11 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.Transport;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Host;
-import io.kaiku.netty.testing.Pair;
-import io.kaiku.netty.testing.Reading;
+import io.kaiku.netty.testing.ChunkPublisher;
+import io.kaiku.netty.testing.HashingSubscriber;
+import io.kaiku.netty.testing.HostPair;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -34,41 +34,41 @@ public interface SubstreamContract {
   /** An address with a free port. */
   Multiaddr anywhere();
 
-  default Pair pair() {
-    return Pair.of(transports(), anywhere());
+  default HostPair pair() {
+    return HostPair.of(transports(), anywhere());
   }
 
   @Test
   default void echo() {
-    try (Pair pair = pair()) {
-      Substream substream = pair.open(Host.ECHO);
-      Reading reading = Reading.all(substream.inbound());
-      Feed.of("hello, ", "substream").subscribe(substream.outbound());
-      Await.value(reading.end());
+    try (HostPair pair = pair()) {
+      Substream substream = pair.open(TransportHost.ECHO);
+      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      ChunkPublisher.of("hello, ", "substream").subscribe(substream.outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("hello, substream");
-      assertThat(Await.value(substream.closed()).finished()).isTrue();
+      assertThat(Wait.value(substream.closed()).finished()).isTrue();
     }
   }
 
   @Test
   default void bigTransferBothWays() {
-    try (Pair pair = pair()) {
+    try (HostPair pair = pair()) {
       long size = 64L * MIB;
-      Substream substream = pair.open(Host.ECHO);
-      Reading reading = Reading.all(substream.inbound());
-      Feed.random(7, size, 50_000).subscribe(substream.outbound());
-      assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(7, size, 50_000));
+      Substream substream = pair.open(TransportHost.ECHO);
+      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      ChunkPublisher.random(7, size, 50_000).subscribe(substream.outbound());
+      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(7, size, 50_000));
       assertThat(reading.size()).isEqualTo(size);
     }
   }
 
   @Test
   default void chunksLargerThanAWindow() {
-    try (Pair pair = pair()) {
-      Substream substream = pair.open(Host.ECHO);
-      Reading reading = Reading.all(substream.inbound());
-      Feed.random(8, 5L * MIB, MIB).subscribe(substream.outbound());
-      assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(8, 5L * MIB, MIB));
+    try (HostPair pair = pair()) {
+      Substream substream = pair.open(TransportHost.ECHO);
+      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      ChunkPublisher.random(8, 5L * MIB, MIB).subscribe(substream.outbound());
+      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(8, 5L * MIB, MIB));
       assertThat(reading.largest()).isBetween(1, 65_536);
     }
   }
@@ -76,16 +76,16 @@ public interface SubstreamContract {
   @Test
   default void aPublisherOnOtherThreads() {
     SubmissionPublisher<Bytes> publisher = new SubmissionPublisher<>();
-    try (Pair pair = pair()) {
-      Substream substream = pair.open(Host.ECHO);
-      Reading reading = Reading.all(substream.inbound());
+    try (HostPair pair = pair()) {
+      Substream substream = pair.open(TransportHost.ECHO);
+      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
       publisher.subscribe(substream.outbound());
       int chunks = 5_000;
       for (int i = 0; i < chunks; i++) {
         publisher.submit(Bytes.utf8(" " + i));
       }
       publisher.close();
-      Await.value(reading.end());
+      Wait.value(reading.end());
       StringBuilder all = new StringBuilder();
       for (int i = 0; i < chunks; i++) {
         all.append(" ").append(i);
@@ -96,193 +96,194 @@ public interface SubstreamContract {
 
   @Test
   default void eachSideClosesItsHalf() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
       Substream there = pair.listener().nextKept();
-      Feed.of().subscribe(here.outbound());
-      Await.value(Reading.all(there.inbound()).end());
-      Reading reading = Reading.all(here.inbound());
-      Feed.of("still ", "open").subscribe(there.outbound());
-      Await.value(reading.end());
+      ChunkPublisher.of().subscribe(here.outbound());
+      Wait.value(HashingSubscriber.all(there.inbound()).end());
+      HashingSubscriber reading = HashingSubscriber.all(here.inbound());
+      ChunkPublisher.of("still ", "open").subscribe(there.outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("still open");
-      assertThat(Await.value(there.closed()).finished()).isTrue();
+      assertThat(Wait.value(there.closed()).finished()).isTrue();
     }
   }
 
   @Test
   default void theOtherSideClosesItsHalfFirst() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
       Substream there = pair.listener().nextKept();
-      Feed.of("bye").subscribe(there.outbound());
-      Await.value(Reading.all(here.inbound()).end());
-      Reading reading = Reading.all(there.inbound());
-      Feed.random(3, 2L * MIB, 10_000).subscribe(here.outbound());
-      assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(3, 2L * MIB, 10_000));
+      ChunkPublisher.of("bye").subscribe(there.outbound());
+      Wait.value(HashingSubscriber.all(here.inbound()).end());
+      HashingSubscriber reading = HashingSubscriber.all(there.inbound());
+      ChunkPublisher.random(3, 2L * MIB, 10_000).subscribe(here.outbound());
+      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(3, 2L * MIB, 10_000));
     }
   }
 
   @Test
   default void resetCarriesItsCode() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
       Substream there = pair.listener().nextKept();
-      Reading reading = Reading.all(there.inbound());
+      HashingSubscriber reading = HashingSubscriber.all(there.inbound());
       here.reset(ErrorCode.RATE_LIMITED);
-      assertThat(Await.failure(reading.end()))
+      assertThat(Wait.failure(reading.end()))
           .isInstanceOfSatisfying(
               SubstreamResetException.class,
               e -> {
                 assertThat(e.code()).isEqualTo(ErrorCode.RATE_LIMITED);
                 assertThat(e.byRemote()).isTrue();
               });
-      assertThat(Await.value(here.closed()).byRemote()).isFalse();
-      assertThat(Await.value(there.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
+      assertThat(Wait.value(here.closed()).byRemote()).isFalse();
+      assertThat(Wait.value(there.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
     }
   }
 
   @Test
   default void aResetWithoutCodeIsNoOrderlyEnd() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
       Substream there = pair.listener().nextKept();
-      Feed.of().subscribe(there.outbound());
-      Await.value(Reading.all(here.inbound()).end());
+      ChunkPublisher.of().subscribe(there.outbound());
+      Wait.value(HashingSubscriber.all(here.inbound()).end());
       there.reset(ErrorCode.NO_ERROR);
-      assertThat(Await.value(here.closed()).finished()).isFalse();
-      assertThat(Await.value(there.closed()).finished()).isFalse();
+      assertThat(Wait.value(here.closed()).finished()).isFalse();
+      assertThat(Wait.value(there.closed()).finished()).isFalse();
     }
   }
 
   @Test
   default void theEndOfTheConnectionIsNoOrderlyEnd() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
       Substream there = pair.listener().nextKept();
-      Feed.of().subscribe(there.outbound());
-      Await.value(Reading.all(here.inbound()).end());
+      ChunkPublisher.of().subscribe(there.outbound());
+      Wait.value(HashingSubscriber.all(here.inbound()).end());
       there.connection().close(ErrorCode.NO_ERROR, "enough");
-      assertThat(Await.value(here.closed()).finished()).isFalse();
+      assertThat(Wait.value(here.closed()).finished()).isFalse();
     }
   }
 
   @Test
   default void aFailingSourceResets() {
-    try (Pair pair = pair();
+    try (HostPair pair = pair();
         SubmissionPublisher<Bytes> source = new SubmissionPublisher<>()) {
-      Substream here = pair.open(Host.KEEP);
-      Reading reading = Reading.all(pair.listener().nextKept().inbound());
+      Substream here = pair.open(TransportHost.KEEP);
+      HashingSubscriber reading = HashingSubscriber.all(pair.listener().nextKept().inbound());
       source.subscribe(here.outbound());
       source.closeExceptionally(
           new SubstreamResetException(new End(End.By.US, ErrorCode.PROTOCOL_VIOLATION, "bad")));
-      assertThat(((SubstreamResetException) Await.failure(reading.end())).code())
+      assertThat(((SubstreamResetException) Wait.failure(reading.end())).code())
           .isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     }
   }
 
   @Test
   default void aResetStopsTheWriter() {
-    try (Pair pair = pair()) {
-      Feed endless = new Feed(() -> Bytes.wrap(new byte[10_000]));
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      ChunkPublisher endless = new ChunkPublisher(() -> Bytes.wrap(new byte[10_000]));
+      Substream here = pair.open(TransportHost.KEEP);
       endless.subscribe(here.outbound());
       pair.listener().nextKept().reset(ErrorCode.GATED);
-      Await.until("the source is cancelled", endless::isOver);
-      assertThat(Await.value(here.closed()).code()).isEqualTo(ErrorCode.GATED);
+      Wait.until("the source is cancelled", endless::isOver);
+      assertThat(Wait.value(here.closed()).code()).isEqualTo(ErrorCode.GATED);
     }
   }
 
   @Test
   default void aSlowReaderStallsOnlyItsWriter() {
-    try (Pair pair = pair()) {
-      Feed endless = new Feed(() -> Bytes.wrap(new byte[10_000]));
-      Substream stalled = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      ChunkPublisher endless = new ChunkPublisher(() -> Bytes.wrap(new byte[10_000]));
+      Substream stalled = pair.open(TransportHost.KEEP);
       endless.subscribe(stalled.outbound());
-      List<Reading> flowing = new ArrayList<>();
+      List<HashingSubscriber> flowing = new ArrayList<>();
       for (int i = 0; i < 99; i++) {
-        Substream substream = pair.open(Host.ECHO);
-        flowing.add(Reading.all(substream.inbound()));
-        Feed.random(i, MIB, 20_000).subscribe(substream.outbound());
+        Substream substream = pair.open(TransportHost.ECHO);
+        flowing.add(HashingSubscriber.all(substream.inbound()));
+        ChunkPublisher.random(i, MIB, 20_000).subscribe(substream.outbound());
       }
       for (int i = 0; i < 99; i++) {
-        assertThat(Await.value(flowing.get(i).end())).isEqualTo(Feed.hashOf(i, MIB, 20_000));
+        assertThat(Wait.value(flowing.get(i).end()))
+            .isEqualTo(ChunkPublisher.hashOf(i, MIB, 20_000));
       }
       long window = 256 * 1024;
       assertThat(endless.sent()).isBetween(window, 3 * window);
-      Reading late = Reading.of(pair.listener().nextKept().inbound(), 1);
-      Await.until("the first chunk arrives", () -> late.chunks() == 1);
+      HashingSubscriber late = HashingSubscriber.of(pair.listener().nextKept().inbound(), 1);
+      Wait.until("the first chunk arrives", () -> late.chunks() == 1);
       late.more(Long.MAX_VALUE);
-      Await.until("it flows again", () -> late.size() > 4 * window);
+      Wait.until("it flows again", () -> late.size() > 4 * window);
       stalled.reset(ErrorCode.NO_ERROR);
-      assertThat(Await.failure(late.end())).isInstanceOf(SubstreamResetException.class);
+      assertThat(Wait.failure(late.end())).isInstanceOf(SubstreamResetException.class);
     }
   }
 
   @Test
   default void chunksArriveUnderDemandOnly() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
-      Feed.random(1, 4L * MIB, 50_000).subscribe(here.outbound());
-      Reading reading = Reading.of(pair.listener().nextKept().inbound(), 0);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
+      ChunkPublisher.random(1, 4L * MIB, 50_000).subscribe(here.outbound());
+      HashingSubscriber reading = HashingSubscriber.of(pair.listener().nextKept().inbound(), 0);
       for (int i = 1; i <= 20; i++) {
         int wanted = i;
         reading.more(1);
-        Await.until("chunk " + i, () -> reading.chunks() == wanted);
+        Wait.until("chunk " + i, () -> reading.chunks() == wanted);
       }
-      Await.value(pair.connection().ping());
+      Wait.value(pair.connection().ping());
       assertThat(reading.chunks()).isEqualTo(20);
       reading.more(Long.MAX_VALUE);
-      assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(1, 4L * MIB, 50_000));
+      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(1, 4L * MIB, 50_000));
     }
   }
 
   @Test
   default void whoCancelsReadingStillWrites() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
-      Feed feed = Feed.random(1, 4L * MIB, 50_000);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
+      ChunkPublisher feed = ChunkPublisher.random(1, 4L * MIB, 50_000);
       feed.subscribe(here.outbound());
       Substream there = pair.listener().nextKept();
-      Reading.of(there.inbound(), 1).cancel();
-      Await.until("all is taken", () -> feed.sent() == 4L * MIB && feed.isOver());
-      Reading reading = Reading.all(here.inbound());
-      Feed.of("answer").subscribe(there.outbound());
-      Await.value(reading.end());
+      HashingSubscriber.of(there.inbound(), 1).cancel();
+      Wait.until("all is taken", () -> feed.sent() == 4L * MIB && feed.isOver());
+      HashingSubscriber reading = HashingSubscriber.all(here.inbound());
+      ChunkPublisher.of("answer").subscribe(there.outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("answer");
     }
   }
 
   @Test
   default void aSecondReaderIsRefused() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.ECHO);
-      Reading first = Reading.all(here.inbound());
-      assertThat(Await.failure(Reading.all(here.inbound()).end()))
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.ECHO);
+      HashingSubscriber first = HashingSubscriber.all(here.inbound());
+      assertThat(Wait.failure(HashingSubscriber.all(here.inbound()).end()))
           .isInstanceOf(IllegalStateException.class);
-      Feed.of("one").subscribe(here.outbound());
-      Await.value(first.end());
+      ChunkPublisher.of("one").subscribe(here.outbound());
+      Wait.value(first.end());
       assertThat(first.text()).isEqualTo("one");
     }
   }
 
   @Test
   default void aLazilyNegotiatedSubstream() {
-    try (Pair pair = pair()) {
-      Substream known = Await.value(pair.connection().openKnown(Host.ECHO));
-      Reading reading = Reading.all(known.inbound());
-      Feed.of("at ", "once").subscribe(known.outbound());
-      Await.value(reading.end());
+    try (HostPair pair = pair()) {
+      Substream known = Wait.value(pair.connection().openKnown(TransportHost.ECHO));
+      HashingSubscriber reading = HashingSubscriber.all(known.inbound());
+      ChunkPublisher.of("at ", "once").subscribe(known.outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("at once");
     }
   }
 
   @Test
   default void aLazilyNegotiatedSubstreamThatOnlyReads() {
-    try (Pair pair = pair()) {
-      Substream known = Await.value(pair.connection().openKnown(Host.KEEP));
-      Reading reading = Reading.all(known.inbound());
-      Feed.of("for you").subscribe(pair.listener().nextKept().outbound());
-      Await.value(reading.end());
+    try (HostPair pair = pair()) {
+      Substream known = Wait.value(pair.connection().openKnown(TransportHost.KEEP));
+      HashingSubscriber reading = HashingSubscriber.all(known.inbound());
+      ChunkPublisher.of("for you").subscribe(pair.listener().nextKept().outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("for you");
     }
   }
@@ -290,29 +291,29 @@ public interface SubstreamContract {
   /** What is opened while the muxer is at work has its proposal sent, too. */
   @Test
   default void aLazilyNegotiatedSubstreamThatTheEndOfAnotherOpens() {
-    try (Pair pair = pair()) {
-      Substream first = pair.open(Host.KEEP);
-      Feed.of().subscribe(pair.listener().nextKept().outbound());
-      Await.value(Reading.all(first.inbound()).end());
+    try (HostPair pair = pair()) {
+      Substream first = pair.open(TransportHost.KEEP);
+      ChunkPublisher.of().subscribe(pair.listener().nextKept().outbound());
+      Wait.value(HashingSubscriber.all(first.inbound()).end());
       CompletionStage<Substream> second =
-          first.closed().thenCompose(end -> pair.connection().openKnown(Host.KEEP));
-      Feed.of().subscribe(first.outbound());
-      Reading reading = Reading.all(Await.value(second).inbound());
-      Feed.of("for you").subscribe(pair.listener().nextKept().outbound());
-      Await.value(reading.end());
+          first.closed().thenCompose(end -> pair.connection().openKnown(TransportHost.KEEP));
+      ChunkPublisher.of().subscribe(first.outbound());
+      HashingSubscriber reading = HashingSubscriber.all(Wait.value(second).inbound());
+      ChunkPublisher.of("for you").subscribe(pair.listener().nextKept().outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("for you");
     }
   }
 
   @Test
   default void aLazyProposalMayBeRefused() {
-    try (Pair pair = pair()) {
-      Substream unknown = Await.value(pair.connection().openKnown("/nobody/1"));
-      Feed.of("anybody?").subscribe(unknown.outbound());
-      End refused = Await.value(unknown.closed());
+    try (HostPair pair = pair()) {
+      Substream unknown = Wait.value(pair.connection().openKnown("/nobody/1"));
+      ChunkPublisher.of("anybody?").subscribe(unknown.outbound());
+      End refused = Wait.value(unknown.closed());
       assertThat(refused.by()).isEqualTo(End.By.PEER);
       assertThat(refused.code()).isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-      assertThat(Await.failure(Reading.all(unknown.inbound()).end()))
+      assertThat(Wait.failure(HashingSubscriber.all(unknown.inbound()).end()))
           .isInstanceOf(SubstreamResetException.class)
           .hasMessageContaining(refused.sentence());
     }
@@ -320,54 +321,54 @@ public interface SubstreamContract {
 
   @Test
   default void twoThousandAtOnce() {
-    try (Pair pair = pair()) {
+    try (HostPair pair = pair()) {
       List<CompletableFuture<String>> echoes = new ArrayList<>();
       for (int i = 0; i < 2_000; i++) {
         String text = "number " + i;
         echoes.add(
             pair.connection()
-                .open(List.of(Host.ECHO))
+                .open(List.of(TransportHost.ECHO))
                 .thenCompose(
                     substream -> {
-                      Reading reading = Reading.all(substream.inbound());
-                      Feed.of(text).subscribe(substream.outbound());
+                      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+                      ChunkPublisher.of(text).subscribe(substream.outbound());
                       return reading.end().thenApply(hash -> reading.text());
                     })
                 .toCompletableFuture());
       }
       for (int i = 0; i < 2_000; i++) {
-        assertThat(Await.value(echoes.get(i))).isEqualTo("number " + i);
+        assertThat(Wait.value(echoes.get(i))).isEqualTo("number " + i);
       }
-      Await.until("all have ended", () -> pair.connection().stats().substreamsOpen() == 0);
+      Wait.until("all have ended", () -> pair.connection().stats().substreamsOpen() == 0);
       assertThat(pair.connection().stats().substreamsOutbound()).isEqualTo(2_000);
     }
   }
 
   @Test
   default void aReaderThatThrowsCostsItsSubstreamOnly() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
       pair.listener().nextKept().inbound().subscribe(new Throwing());
-      Feed.of("boom").subscribe(here.outbound());
-      assertThat(Await.value(here.closed()).byRemote()).isTrue();
-      Substream next = pair.open(Host.ECHO);
-      Reading reading = Reading.all(next.inbound());
-      Feed.of("fine").subscribe(next.outbound());
-      Await.value(reading.end());
+      ChunkPublisher.of("boom").subscribe(here.outbound());
+      assertThat(Wait.value(here.closed()).byRemote()).isTrue();
+      Substream next = pair.open(TransportHost.ECHO);
+      HashingSubscriber reading = HashingSubscriber.all(next.inbound());
+      ChunkPublisher.of("fine").subscribe(next.outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("fine");
     }
   }
 
   @Test
   default void aSourceThatThrowsWhenCancelledHidesNoEnd() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
-      Reading reading = Reading.all(here.inbound());
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
+      HashingSubscriber reading = HashingSubscriber.all(here.inbound());
       here.outbound().onSubscribe(new ThrowingSubscription());
       pair.listener().nextKept().reset(ErrorCode.GATED);
-      assertThat(Await.failure(reading.end())).isInstanceOf(SubstreamResetException.class);
-      assertThat(Await.value(here.closed()).code()).isEqualTo(ErrorCode.GATED);
-      assertThat(Await.value(pair.connection().ping())).isPositive();
+      assertThat(Wait.failure(reading.end())).isInstanceOf(SubstreamResetException.class);
+      assertThat(Wait.value(here.closed()).code()).isEqualTo(ErrorCode.GATED);
+      assertThat(Wait.value(pair.connection().ping())).isPositive();
     }
   }
 

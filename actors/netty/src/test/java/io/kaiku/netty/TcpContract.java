@@ -16,14 +16,15 @@ import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
 import io.kaiku.netty.config.NettyConfig.ThreadConfig;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.BadPeer;
-import io.kaiku.netty.testing.DelayingLink;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.ChunkPublisher;
+import io.kaiku.netty.testing.DelayingTcpProxy;
+import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
-import io.kaiku.netty.testing.Reading;
+import io.kaiku.netty.testing.RawYamuxPeer;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -38,10 +39,10 @@ import org.junit.jupiter.api.TestInstance;
 /** What every engine of TCP keeps. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class TcpContract implements TransportContract, SubstreamContract {
-  private final Engine engine;
+  private final IoEngine engine;
   private NettyTransports netty;
 
-  TcpContract(Engine engine) {
+  TcpContract(IoEngine engine) {
     this.engine = engine;
   }
 
@@ -56,12 +57,12 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
                 securities(),
                 new ThreadConfig(List.of(engine), config.threads().count()),
                 config.sockets(),
-                config.deadlines(),
+                config.timeouts(),
                 config.substreams(),
                 config.yamux(),
                 config.webSocket()),
             DnsConfig.defaults(),
-            TransportEvents.NONE);
+            TransportObserver.NONE);
   }
 
   /** What its connections are secured with. */
@@ -72,7 +73,7 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   @AfterAll
   void stop() {
     if (netty != null) {
-      Await.value(netty.close());
+      Wait.value(netty.close());
       assertThat(LeakRecorder.leaks()).isEmpty();
     }
   }
@@ -89,7 +90,7 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
 
   @Override
   public long held() {
-    return netty.heldBytes();
+    return netty.bufferedBytes();
   }
 
   @Override
@@ -101,13 +102,13 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   @Test
   void whoDialsMayAnswer() throws IOException {
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-        Host dialer = host(2)) {
+        TransportHost dialer = host(2)) {
       Multiaddr there = Multiaddr.of("/ip4/127.0.0.1/tcp/" + other.getLocalPort());
       CompletionStage<Connection> answered =
           dialer.transport().dial(Dial.to(there).as(Role.RESPONDER)).connection();
-      try (BadPeer initiator = new BadPeer(other.accept())) {
+      try (RawYamuxPeer initiator = new RawYamuxPeer(other.accept())) {
         initiator.upgrade();
-        assertThat(Await.value(answered).direction()).isEqualTo(Direction.OUTBOUND);
+        assertThat(Wait.value(answered).direction()).isEqualTo(Direction.OUTBOUND);
       }
     }
   }
@@ -115,13 +116,13 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   /** A NAT lets those in who come to the port that it has seen. */
   @Test
   void whoListensDialsFromTheSamePort() {
-    try (Host listener = host(1);
-        Host dialer = host(2)) {
+    try (TransportHost listener = host(1);
+        TransportHost dialer = host(2)) {
       Multiaddr own = dialer.listen(anywhere()).addresses().getFirst();
       int port = own.port(Protocol.TCP).orElseThrow();
       Multiaddr there = listener.listen(anywhere()).addresses().getFirst();
       Connection connection =
-          Await.value(dialer.transport().dial(Dial.to(there).from(port)).connection());
+          Wait.value(dialer.transport().dial(Dial.to(there).from(port)).connection());
       assertThat(connection.facts().localAddress()).isEqualTo(own);
       assertThat(listener.nextInbound().remoteAddress()).isEqualTo(own);
     }
@@ -130,20 +131,21 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   /** One for TCP, one for the handshake, and one for the question and its answer. */
   @Test
   void theFirstAnswerComesAfterThreeRoundTrips() throws IOException {
-    try (Host listener = host(1);
-        Host dialer = host(2);
-        DelayingLink link = new DelayingLink(listener.listen(anywhere()).addresses().getFirst())) {
+    try (TransportHost listener = host(1);
+        TransportHost dialer = host(2);
+        DelayingTcpProxy link =
+            new DelayingTcpProxy(listener.listen(anywhere()).addresses().getFirst())) {
       Dial there = Dial.to(link.address()).expecting(listener.peerId());
-      Connection connection = Await.value(dialer.transport().dial(there).connection());
-      Substream echo = Await.value(connection.openKnown(Host.ECHO));
-      Reading answer = Reading.all(echo.inbound());
-      Feed.of("question").subscribe(echo.outbound());
-      Await.until("an answer", () -> answer.size() > 0);
+      Connection connection = Wait.value(dialer.transport().dial(there).connection());
+      Substream echo = Wait.value(connection.openKnown(TransportHost.ECHO));
+      HashingSubscriber answer = HashingSubscriber.all(echo.inbound());
+      ChunkPublisher.of("question").subscribe(echo.outbound());
+      Wait.until("an answer", () -> answer.size() > 0);
       assertThat(link.roundTrips()).isEqualTo(3);
     }
   }
 
-  final Host host(int number) {
-    return new Host(number, identity -> netty.tcp(identity, "", List::of));
+  final TransportHost host(int number) {
+    return new TransportHost(number, identity -> netty.tcp(identity, "", List::of));
   }
 }

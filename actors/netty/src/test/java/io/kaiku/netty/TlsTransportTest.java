@@ -6,16 +6,16 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.netty.config.NettyConfig.Security;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** TCP between peers that prefer TLS. */
 class TlsTransportTest extends TcpContract {
   TlsTransportTest() {
-    super(Engine.NIO);
+    super(IoEngine.NIO);
   }
 
   @Override
@@ -32,12 +32,12 @@ class TlsTransportTest extends TcpContract {
   void whoIsRefusedTriesTheNextSecurityProtocol() {
     var noiseOnly = new NioTransportTest();
     noiseOnly.start();
-    try (Host listener = noiseOnly.host(1);
-        Host dialer = host(2)) {
+    try (TransportHost listener = noiseOnly.host(1);
+        TransportHost dialer = host(2)) {
       Listener at = listener.listen(anywhere());
       var there = Dial.to(at.addresses().getFirst()).expecting(listener.peerId());
 
-      Connection connection = Await.value(dialer.transport().dial(there).connection());
+      Connection connection = Wait.value(dialer.transport().dial(there).connection());
 
       assertThat(connection.facts().security()).isEqualTo("/noise");
     } finally {

@@ -15,13 +15,13 @@ import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.testing.Await;
+import io.kaiku.netty.testing.AdmissionGate;
+import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.CountingGate;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Gate;
-import io.kaiku.netty.testing.Host;
-import io.kaiku.netty.testing.Pair;
-import io.kaiku.netty.testing.Reading;
+import io.kaiku.netty.testing.HashingSubscriber;
+import io.kaiku.netty.testing.HostPair;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -55,7 +55,7 @@ interface TransportContract {
   /** Whatever a test did, every budget is at zero in the end. */
   @AfterEach
   default void nothingIsHeldInTheEnd() {
-    Await.until("nothing is held", () -> held() == 0);
+    Wait.until("nothing is held", () -> held() == 0);
   }
 
   /** An address that this transport does not understand. */
@@ -68,13 +68,13 @@ interface TransportContract {
     return "/yamux/1.0.0";
   }
 
-  private Pair pair() {
-    return Pair.of(transports(), anywhere());
+  private HostPair pair() {
+    return HostPair.of(transports(), anywhere());
   }
 
   @Test
   default void bothSidesKnowOneAnother() {
-    try (Pair pair = pair()) {
+    try (HostPair pair = pair()) {
       Connection here = pair.connection();
       Connection there = pair.listener().nextInbound();
       assertThat(here.remotePeer()).isEqualTo(pair.listener().peerId());
@@ -92,20 +92,20 @@ interface TransportContract {
 
   @Test
   default void pingsMeasureTheWay() {
-    try (Pair pair = pair()) {
-      assertThat(Await.value(pair.connection().ping())).isPositive();
+    try (HostPair pair = pair()) {
+      assertThat(Wait.value(pair.connection().ping())).isPositive();
       assertThat(pair.connection().stats().rttNanos()).isPositive();
     }
   }
 
   @Test
   default void bothSidesOpenSubstreams() {
-    try (Pair pair = pair()) {
+    try (HostPair pair = pair()) {
       Connection there = pair.listener().nextInbound();
-      Substream substream = Await.value(there.open(List.of(Host.ECHO)));
-      Reading reading = Reading.all(substream.inbound());
-      Feed.of("back").subscribe(substream.outbound());
-      Await.value(reading.end());
+      Substream substream = Wait.value(there.open(List.of(TransportHost.ECHO)));
+      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      ChunkPublisher.of("back").subscribe(substream.outbound());
+      Wait.value(reading.end());
       assertThat(reading.text()).isEqualTo("back");
     }
   }
@@ -113,11 +113,11 @@ interface TransportContract {
   @Test
   default void anotherPeerThanExpectedFailsTheDial() {
     CountingGate gate = new CountingGate();
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports());
-        Host other = new Host(3, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports());
+        TransportHost other = new TransportHost(3, transports())) {
       Listener at = listener.listen(anywhere(), gate, connection -> {});
-      Throwable failure = Await.failure(dial(dialer, at, Optional.of(other.peerId())).connection());
+      Throwable failure = Wait.failure(dial(dialer, at, Optional.of(other.peerId())).connection());
       assertThat(failure)
           .isInstanceOfSatisfying(
               TransportException.PeerIdMismatch.class,
@@ -125,28 +125,28 @@ interface TransportContract {
                 assertThat(e.expected()).isEqualTo(other.peerId());
                 assertThat(e.actual()).isEqualTo(listener.peerId());
               });
-      Await.until("the permit is back", gate::isEven);
+      Wait.until("the permit is back", gate::isEven);
     }
   }
 
   @Test
   default void thePeerInTheAddressIsExpected() {
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anywhere());
       Multiaddr wrong = at.addresses().getFirst().withPeerId(dialer.peerId());
-      assertThat(Await.failure(dialer.transport().dial(Dial.to(wrong)).connection()))
+      assertThat(Wait.failure(dialer.transport().dial(Dial.to(wrong)).connection()))
           .isInstanceOf(TransportException.PeerIdMismatch.class);
     }
   }
 
   @Test
   default void theGateRefusesWithoutAWord() {
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(anywhere(), (remote, giveWay) -> Optional.empty(), connection -> {});
-      assertThat(Await.failure(dial(dialer, at, Optional.empty()).connection()))
+      assertThat(Wait.failure(dial(dialer, at, Optional.empty()).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class)
           .hasMessageContaining("its log says");
     }
@@ -155,14 +155,14 @@ interface TransportContract {
   @Test
   default void whoIsClosedAtOnceHearsTheReason() {
     CountingGate gate = new CountingGate();
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(
               anywhere(), gate, connection -> connection.close(ErrorCode.GATED, "not wanted"));
-      Connection connection = Await.value(dial(dialer, at, Optional.empty()).connection());
-      assertThat(Await.value(connection.closed()).code()).isEqualTo(ErrorCode.GATED);
-      Await.until("the permit is back", gate::isEven);
+      Connection connection = Wait.value(dial(dialer, at, Optional.empty()).connection());
+      assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.GATED);
+      Wait.until("the permit is back", gate::isEven);
     }
   }
 
@@ -170,30 +170,30 @@ interface TransportContract {
   default void aGateThatThrowsCostsOneConnection() {
     CountingGate gate = new CountingGate();
     AtomicInteger asked = new AtomicInteger();
-    Gate throwing =
+    AdmissionGate throwing =
         (remote, giveWay) -> {
           if (asked.getAndIncrement() == 0) {
             throw new IllegalStateException("a bug in a gate");
           }
           return gate.admit(remote, giveWay);
         };
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(
               anywhere(), throwing, connection -> connection.accept(listener.answering()));
-      assertThat(Await.failure(dial(dialer, at, Optional.empty()).connection()))
+      assertThat(Wait.failure(dial(dialer, at, Optional.empty()).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class);
       Connection next = dialer.dial(at, listener.peerId());
-      assertThat(Await.value(next.ping())).isPositive();
+      assertThat(Wait.value(next.ping())).isPositive();
     }
   }
 
   @Test
   default void aHandlerThatThrowsCostsOneConnection() {
     CountingGate gate = new CountingGate();
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(
               anywhere(),
@@ -201,9 +201,9 @@ interface TransportContract {
               connection -> {
                 throw new IllegalStateException("a bug in a handler");
               });
-      Connection connection = Await.value(dial(dialer, at, Optional.empty()).connection());
-      assertThat(Await.value(connection.closed()).byRemote()).isTrue();
-      Await.until("the permit is back", gate::isEven);
+      Connection connection = Wait.value(dial(dialer, at, Optional.empty()).connection());
+      assertThat(Wait.value(connection.closed()).byRemote()).isTrue();
+      Wait.until("the permit is back", gate::isEven);
     }
   }
 
@@ -212,26 +212,27 @@ interface TransportContract {
   default void aConnectionGivesWay() {
     CountingGate gate = new CountingGate();
     AtomicReference<Runnable> last = new AtomicReference<>();
-    Gate keeping =
+    AdmissionGate keeping =
         (remote, giveWay) -> {
           last.set(giveWay);
           return gate.admit(remote, giveWay);
         };
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anywhere(), keeping, connection -> {});
-      Connection connection = Await.value(dial(dialer, at, Optional.empty()).connection());
+      Connection connection = Wait.value(dial(dialer, at, Optional.empty()).connection());
       last.get().run();
-      assertThat(Await.value(connection.closed()).byRemote()).isTrue();
-      Await.until("the permit is back", gate::isEven);
+      assertThat(Wait.value(connection.closed()).byRemote()).isTrue();
+      Wait.until("the permit is back", gate::isEven);
     }
   }
 
   @Test
   default void eachSideHearsTheNetworkOfTheOther() {
-    try (Host listener = new Host(1, identity -> transport(identity, "production"));
-        Host dialer = new Host(2, identity -> transport(identity, "staging"));
-        Host nameless = new Host(3, transports())) {
+    try (TransportHost listener =
+            new TransportHost(1, identity -> transport(identity, "production"));
+        TransportHost dialer = new TransportHost(2, identity -> transport(identity, "staging"));
+        TransportHost nameless = new TransportHost(3, transports())) {
       Listener at = listener.listen(anywhere());
       assertThat(dialer.dial(at, listener.peerId()).facts().remoteNetwork())
           .isEqualTo("production");
@@ -243,27 +244,27 @@ interface TransportContract {
 
   @Test
   default void nobodyListens() {
-    try (Host dialer = new Host(2, transports())) {
+    try (TransportHost dialer = new TransportHost(2, transports())) {
       Multiaddr gone;
-      try (Host listener = new Host(1, transports())) {
+      try (TransportHost listener = new TransportHost(1, transports())) {
         gone = listener.listen(anywhere()).addresses().getFirst();
       }
       // io_uring lets go of a port a moment after its close is done: until then it resets.
-      Await.until(
+      Wait.until(
           "it is refused",
           () ->
-              Await.failure(dialer.transport().dial(Dial.to(gone)).connection())
+              Wait.failure(dialer.transport().dial(Dial.to(gone)).connection())
                   instanceof TransportException.Refused);
     }
   }
 
   @Test
   default void anAddressIsBoundOnce() {
-    try (Host first = new Host(1, transports());
-        Host second = new Host(2, transports())) {
+    try (TransportHost first = new TransportHost(1, transports());
+        TransportHost second = new TransportHost(2, transports())) {
       Multiaddr taken = first.listen(anywhere()).addresses().getFirst();
       assertThat(
-              Await.failure(
+              Wait.failure(
                   second.transport().listen(taken, new CountingGate().then(connection -> {}))))
           .isInstanceOf(TransportException.ListenFailed.class);
     }
@@ -271,10 +272,10 @@ interface TransportContract {
 
   @Test
   default void aForeignAddressIsUnsupported() {
-    try (Host host = new Host(1, transports())) {
+    try (TransportHost host = new TransportHost(1, transports())) {
       assertThat(host.transport().dials(foreign())).isFalse();
       assertThat(host.transport().listens(foreign())).isFalse();
-      assertThat(Await.failure(host.transport().dial(Dial.to(foreign())).connection()))
+      assertThat(Wait.failure(host.transport().dial(Dial.to(foreign())).connection()))
           .isInstanceOf(TransportException.Unsupported.class);
     }
   }
@@ -283,8 +284,8 @@ interface TransportContract {
   default void aCancelledDialLeavesNothing() {
     CountingGate gate = new CountingGate();
     List<CompletableFuture<Boolean>> dials = new ArrayList<>();
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anywhere(), gate, connection -> {});
       for (int i = 0; i < 50; i++) {
         PendingDial pending = dial(dialer, at, Optional.of(listener.peerId()));
@@ -302,78 +303,79 @@ interface TransportContract {
                     })
                 .toCompletableFuture());
       }
-      assertThat(dials).allMatch(Await::value);
-      Await.value(dialer.transport().close());
-      Await.until("all permits are back", gate::isEven);
+      assertThat(dials).allMatch(Wait::value);
+      Wait.value(dialer.transport().close());
+      Wait.until("all permits are back", gate::isEven);
     }
   }
 
   @Test
   default void anUnknownProtocolIsRefused() {
-    try (Pair pair = pair()) {
-      assertThat(Await.failure(pair.connection().open(List.of("/nobody/1", "/speaks/2"))))
+    try (HostPair pair = pair()) {
+      assertThat(Wait.failure(pair.connection().open(List.of("/nobody/1", "/speaks/2"))))
           .isInstanceOf(TransportException.NegotiationFailed.class);
-      Substream second = Await.value(pair.connection().open(List.of("/nobody/1", Host.ECHO)));
-      assertThat(second.protocol()).isEqualTo(Host.ECHO);
+      Substream second =
+          Wait.value(pair.connection().open(List.of("/nobody/1", TransportHost.ECHO)));
+      assertThat(second.protocol()).isEqualTo(TransportHost.ECHO);
     }
   }
 
   @Test
   default void closingTellsTheOtherSideWhy() {
-    try (Pair pair = pair()) {
+    try (HostPair pair = pair()) {
       Connection there = pair.listener().nextInbound();
-      Substream substream = pair.open(Host.KEEP);
+      Substream substream = pair.open(TransportHost.KEEP);
       pair.connection().close(ErrorCode.SUPPLANTED, "another one is better");
       pair.connection().close(ErrorCode.SHUTDOWN, "the first reason stands");
-      assertThat(Await.value(there.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
-      assertThat(Await.value(there.closed()).byRemote()).isTrue();
-      assertThat(Await.value(pair.connection().closed()).byRemote()).isFalse();
-      assertThat(Await.value(substream.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
+      assertThat(Wait.value(there.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
+      assertThat(Wait.value(there.closed()).byRemote()).isTrue();
+      assertThat(Wait.value(pair.connection().closed()).byRemote()).isFalse();
+      assertThat(Wait.value(substream.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
     }
   }
 
   @Test
   default void closingFlushesWhatWasHandedOver() {
-    try (Pair pair = pair()) {
-      Substream here = pair.open(Host.KEEP);
-      Feed feed = Feed.random(9, 200_000, 10_000);
+    try (HostPair pair = pair()) {
+      Substream here = pair.open(TransportHost.KEEP);
+      ChunkPublisher feed = ChunkPublisher.random(9, 200_000, 10_000);
       feed.subscribe(here.outbound());
-      Await.until("all is handed over", feed::isOver);
+      Wait.until("all is handed over", feed::isOver);
       pair.connection().close(ErrorCode.SHUTDOWN, "done");
-      Reading reading = Reading.all(pair.listener().nextKept().inbound());
-      assertThat(Await.value(reading.end())).isEqualTo(Feed.hashOf(9, 200_000, 10_000));
+      HashingSubscriber reading = HashingSubscriber.all(pair.listener().nextKept().inbound());
+      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(9, 200_000, 10_000));
     }
   }
 
   @Test
   default void aClosedConnectionOpensNothing() {
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anywhere(), new CountingGate(), unanswered -> {});
       Connection connection = dialer.dial(at, listener.peerId());
-      CompletionStage<Substream> under = connection.open(List.of(Host.ECHO));
+      CompletionStage<Substream> under = connection.open(List.of(TransportHost.ECHO));
       connection.close(ErrorCode.NO_ERROR, "");
-      Await.value(connection.closed());
-      assertThat(Await.failure(under)).isInstanceOf(TransportException.ConnectionClosed.class);
-      assertThat(Await.failure(connection.open(List.of(Host.ECHO))))
+      Wait.value(connection.closed());
+      assertThat(Wait.failure(under)).isInstanceOf(TransportException.ConnectionClosed.class);
+      assertThat(Wait.failure(connection.open(List.of(TransportHost.ECHO))))
           .isInstanceOf(TransportException.ConnectionClosed.class);
-      assertThat(Await.failure(connection.ping()))
+      assertThat(Wait.failure(connection.ping()))
           .isInstanceOf(TransportException.ConnectionClosed.class);
     }
   }
 
   @Test
   default void substreamsWaitForWhoAcceptsThem() {
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anywhere(), new CountingGate(), connection -> {});
       Connection connection = dialer.dial(at, listener.peerId());
-      CompletionStage<Substream> waiting = connection.open(List.of(Host.ECHO));
+      CompletionStage<Substream> waiting = connection.open(List.of(TransportHost.ECHO));
       Connection there = listener.nextInbound();
-      Await.value(connection.ping());
+      Wait.value(connection.ping());
       assertThat(waiting.toCompletableFuture().isDone()).isFalse();
       there.accept(listener.answering());
-      assertThat(Await.value(waiting).protocol()).isEqualTo(Host.ECHO);
+      assertThat(Wait.value(waiting).protocol()).isEqualTo(TransportHost.ECHO);
       assertThatThrownBy(() -> there.accept(listener.answering()))
           .isInstanceOf(IllegalStateException.class);
     }
@@ -381,37 +383,36 @@ interface TransportContract {
 
   @Test
   default void aListenerThatClosesKeepsItsConnections() {
-    try (Host listener = new Host(1, transports());
-        Host dialer = new Host(2, transports())) {
+    try (TransportHost listener = new TransportHost(1, transports());
+        TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anywhere());
       Connection connection = dialer.dial(at, listener.peerId());
       listener.nextInbound();
       Multiaddr address = at.addresses().getFirst();
-      Await.value(at.close());
-      assertThat(Await.failure(dialer.transport().dial(Dial.to(address)).connection()))
+      Wait.value(at.close());
+      assertThat(Wait.failure(dialer.transport().dial(Dial.to(address)).connection()))
           .isInstanceOf(TransportException.class)
           .isNotInstanceOf(TransportException.DialTimeout.class);
-      assertThat(Await.value(connection.ping())).isPositive();
+      assertThat(Wait.value(connection.ping())).isPositive();
     }
   }
 
   @Test
   default void closingTheTransportClosesEverything() {
-    try (Pair pair = pair()) {
+    try (HostPair pair = pair()) {
       Connection there = pair.listener().nextInbound();
-      Await.value(pair.dialer().transport().close());
-      assertThat(Await.value(pair.connection().closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
-      assertThat(Await.value(there.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+      Wait.value(pair.dialer().transport().close());
+      assertThat(Wait.value(pair.connection().closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+      assertThat(Wait.value(there.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
       Transport closed = pair.dialer().transport();
-      assertThat(Await.failure(closed.dial(Dial.to(there.facts().localAddress())).connection()))
+      assertThat(Wait.failure(closed.dial(Dial.to(there.facts().localAddress())).connection()))
           .isInstanceOf(TransportException.TransportClosed.class);
-      assertThat(
-              Await.failure(closed.listen(anywhere(), new CountingGate().then(connection -> {}))))
+      assertThat(Wait.failure(closed.listen(anywhere(), new CountingGate().then(connection -> {}))))
           .isInstanceOf(TransportException.TransportClosed.class);
     }
   }
 
-  private static PendingDial dial(Host dialer, Listener at, Optional<PeerId> expected) {
+  private static PendingDial dial(TransportHost dialer, Listener at, Optional<PeerId> expected) {
     Dial dial = Dial.to(at.addresses().getFirst());
     return dialer.transport().dial(expected.map(dial::expecting).orElse(dial));
   }

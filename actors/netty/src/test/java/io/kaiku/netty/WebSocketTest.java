@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Inbound;
@@ -13,14 +13,14 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.config.NettyConfig.DeadlineConfig;
+import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.BadPeer;
-import io.kaiku.netty.testing.Certificate;
 import io.kaiku.netty.testing.CountingGate;
-import io.kaiku.netty.testing.Host;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.RawYamuxPeer;
+import io.kaiku.netty.testing.TestCertificate;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import io.kaiku.wire.pnet.NetworkKey;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.net.InetAddress;
@@ -66,7 +66,7 @@ class WebSocketTest {
   private final CountingGate gate = new CountingGate();
   private List<NetworkKey> keys = List.of();
   private NettyTransports netty;
-  private Host host;
+  private TransportHost host;
 
   @TempDir private Path folder;
 
@@ -78,8 +78,8 @@ class WebSocketTest {
   @AfterEach
   void stop() {
     host.close();
-    Await.until("all permits are back", gate::isEven);
-    Await.value(netty.close());
+    Wait.until("all permits are back", gate::isEven);
+    Wait.value(netty.close());
   }
 
   /** The first bytes tell them apart; those of a private network are random. */
@@ -87,19 +87,20 @@ class WebSocketTest {
   @ValueSource(booleans = {false, true})
   void onePortTakesAllKinds(boolean isPrivate) throws Exception {
     keys = isPrivate ? List.of(NetworkKey.generate(new SplittableRandom(1))) : List.of();
-    use(DeadlineConfig.defaults(), Certificate.of("localhost").write(folder));
+    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(folder));
     List<Listener> listeners = listen("", "/ws", "/tls/ws");
-    try (Host dialer = new Host(2, identity -> netty.tcp(identity, "", () -> keys))) {
+    try (TransportHost dialer =
+        new TransportHost(2, identity -> netty.tcp(identity, "", () -> keys))) {
       for (Listener listener : listeners) {
         Connection connection = dialer.dial(listener, host.peerId());
-        assertThat(Await.value(connection.ping())).isPositive();
+        assertThat(Wait.value(connection.ping())).isPositive();
         assertThat(connection.facts().transport())
             .isEqualTo(listener.equals(listeners.getFirst()) ? "tcp" : "ws");
         Connection there = host.nextInbound();
         assertThat(there.facts().localAddress()).isEqualTo(connection.remoteAddress());
       }
-      Await.value(listeners.getFirst().close());
-      Await.value(dialer.dial(listeners.getLast(), host.peerId()).ping());
+      Wait.value(listeners.getFirst().close());
+      Wait.value(dialer.dial(listeners.getLast(), host.peerId()).ping());
     }
     assertThat(incidents).isEmpty();
   }
@@ -107,22 +108,22 @@ class WebSocketTest {
   /** Both are told, and may try again. */
   @Test
   void aPortThatIsTakenIsTakenForAll() throws Exception {
-    use(DeadlineConfig.defaults(), WebSocketConfig.defaults());
+    use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
     Inbound inbound = gate.then(host::take);
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       Multiaddr plain = Multiaddr.of("/ip4/127.0.0.1/tcp/" + other.getLocalPort());
       for (int i = 0; i < 3; i++) {
         var one = host.transport().listen(plain, inbound);
         var two = host.transport().listen(plain.encapsulate(Multiaddr.of("/ws")), inbound);
-        assertThat(Await.failure(one)).isInstanceOf(TransportException.ListenFailed.class);
-        assertThat(Await.failure(two)).hasMessageContaining("/ws: Address already in use");
+        assertThat(Wait.failure(one)).isInstanceOf(TransportException.ListenFailed.class);
+        assertThat(Wait.failure(two)).hasMessageContaining("/ws: Address already in use");
       }
     }
   }
 
   @Test
   void aBrowserIsToldThatThereIsNoPage() throws Exception {
-    use(DeadlineConfig.defaults(), WebSocketConfig.defaults());
+    use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
     int port = portOf(listen("", "/ws"));
     HttpResponse<String> answer =
         HttpClient.newHttpClient()
@@ -132,7 +133,7 @@ class WebSocketTest {
     assertThat(answer.statusCode()).isEqualTo(426);
     assertThat(answer.headers().firstValue("upgrade")).contains("websocket");
     assertThat(answer.body()).contains("libp2p");
-    Await.until("its place is free", gate::isEven);
+    Wait.until("its place is free", gate::isEven);
     assertThat(incidents).isEmpty();
   }
 
@@ -149,14 +150,14 @@ class WebSocketTest {
     "/tls/sni/example.org/ws, example.org",
   })
   void aNameIsProved(String end, String refusal) throws Exception {
-    use(DeadlineConfig.defaults(), Certificate.of("localhost").write(folder));
+    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(folder));
     int port = portOf(listen("/wss"));
     Dial dial = Dial.to(Multiaddr.of("/ip4/127.0.0.1/tcp/" + port + end));
     if (refusal.isEmpty()) {
-      assertThat(Await.value(host.transport().dial(dial).connection()).remotePeer())
+      assertThat(Wait.value(host.transport().dial(dial).connection()).remotePeer())
           .isEqualTo(host.peerId());
     } else {
-      assertThat(Await.failure(host.transport().dial(dial).connection()))
+      assertThat(Wait.failure(host.transport().dial(dial).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class)
           .hasMessageContaining("its certificate is not trusted")
           .hasMessageContaining(refusal);
@@ -167,9 +168,9 @@ class WebSocketTest {
   @ParameterizedTest
   @ValueSource(strings = {"/tls/ws", "/wss", "/tls/sni/localhost/ws"})
   void othersHearTheNameThatIsProved(String end) throws Exception {
-    use(DeadlineConfig.defaults(), Certificate.of("localhost").write(folder));
+    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(folder));
     Multiaddr named = Multiaddr.of("/dns4/localhost/tcp/0" + end);
-    Listener listener = Await.value(host.transport().listen(named, gate.then(host::take)));
+    Listener listener = Wait.value(host.transport().listen(named, gate.then(host::take)));
     assertThat(listener.addresses().getFirst().toString())
         .startsWith("/ip4/127.0.0.1/tcp/")
         .endsWith("/tls/sni/localhost/ws");
@@ -177,20 +178,20 @@ class WebSocketTest {
 
   @Test
   void whoSpeaksNoTlsIsNamed() {
-    use(DeadlineConfig.defaults(), WebSocketConfig.defaults());
+    use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
     Multiaddr secure = Multiaddr.of("/ip4/127.0.0.1/tcp/" + portOf(listen("")) + "/tls/ws");
-    assertThat(Await.failure(host.transport().dial(Dial.to(secure)).connection()))
+    assertThat(Wait.failure(host.transport().dial(Dial.to(secure)).connection()))
         .hasMessageContaining("failed: it closed the connection;");
   }
 
   @Test
   void aNewCertificateIsShownToNewConnections() throws Exception {
-    WebSocketConfig files = Certificate.of("one").write(folder);
-    use(DeadlineConfig.defaults(), files);
+    WebSocketConfig files = TestCertificate.of("one").write(folder);
+    use(TimeoutConfig.defaults(), files);
     int port = portOf(listen("/tls/ws"));
     assertThat(shown(port)).isEqualTo("CN=one");
 
-    Certificate.of("two").write(folder);
+    TestCertificate.of("two").write(folder);
     assertThat(shown(port)).isEqualTo("CN=two");
 
     Files.writeString(files.certificate().orElseThrow(), "nonsense");
@@ -205,16 +206,16 @@ class WebSocketTest {
     "key.pem, there is no file",
   })
   void aFileThatIsMissingIsNamed(String name, String message) throws Exception {
-    WebSocketConfig files = Certificate.of("localhost").write(folder);
+    WebSocketConfig files = TestCertificate.of("localhost").write(folder);
     Files.delete(folder.resolve(name));
     assertThat(refusal(files)).contains(message).contains(name);
   }
 
   @Test
   void aKeyOfAnotherCertificateOrKindIsRefused() throws Exception {
-    WebSocketConfig files = Certificate.of("localhost").write(folder);
+    WebSocketConfig files = TestCertificate.of("localhost").write(folder);
     Path key = files.key().orElseThrow();
-    Files.writeString(key, Certificate.of("another").bundle().getPrivateKeyPEM());
+    Files.writeString(key, TestCertificate.of("another").bundle().getPrivateKeyPEM());
     assertThat(refusal(files)).contains("has not the key of the certificate");
     Files.writeString(key, Files.readString(key).replace("PRIVATE", "EC PRIVATE"));
     assertThat(refusal(files)).contains("openssl pkcs8 -topk8 -nocrypt -in " + key);
@@ -236,8 +237,8 @@ class WebSocketTest {
   @ParameterizedTest
   @MethodSource("violations")
   void whatIsNoWebSocketEndsAtOnce(Bytes sent) {
-    use(DeadlineConfig.defaults(), WebSocketConfig.defaults());
-    try (BadPeer peer = BadPeer.connect(portOf(listen("/ws")))) {
+    use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
+    try (RawYamuxPeer peer = RawYamuxPeer.connect(portOf(listen("/ws")))) {
       peer.sendRaw(sent);
       peer.awaitEnd();
     }
@@ -247,8 +248,8 @@ class WebSocketTest {
   @ParameterizedTest
   @ValueSource(strings = {"", "GET", REQUEST, REQUEST + "\r\n"})
   void whoSaysHalfOfItEndsAtTheDeadline(String half) {
-    use(new DeadlineConfig(5_000, 300, 10_000, 2_000, 15_000), WebSocketConfig.defaults());
-    try (BadPeer peer = BadPeer.connect(portOf(listen("", "/ws")))) {
+    use(new TimeoutConfig(5_000, 300, 10_000, 2_000, 15_000), WebSocketConfig.defaults());
+    try (RawYamuxPeer peer = RawYamuxPeer.connect(portOf(listen("", "/ws")))) {
       peer.sendRaw(Bytes.utf8(half));
       peer.awaitEnd();
     }
@@ -269,11 +270,10 @@ class WebSocketTest {
     if (host != null) {
       stop();
     }
-    use(DeadlineConfig.defaults(), files);
+    use(TimeoutConfig.defaults(), files);
     Multiaddr address = ANYWHERE.encapsulate(Multiaddr.of("/tls/ws"));
-    Throwable failure =
-        Await.failure(host.transport().listen(address, gate.then(connection -> {})));
-    assertThat(failure).isInstanceOf(FileUnusable.class);
+    Throwable failure = Wait.failure(host.transport().listen(address, gate.then(connection -> {})));
+    assertThat(failure).isInstanceOf(UnusableFileException.class);
     return failure.getMessage();
   }
 
@@ -284,7 +284,7 @@ class WebSocketTest {
     Multiaddr where = ANYWHERE;
     for (String end : ends) {
       Multiaddr address = end.isEmpty() ? where : where.encapsulate(Multiaddr.of(end));
-      listeners.add(Await.value(host.transport().listen(address, inbound)));
+      listeners.add(Wait.value(host.transport().listen(address, inbound)));
       where = Multiaddr.of("/ip4/127.0.0.1/tcp/" + portOf(listeners));
     }
     return listeners;
@@ -294,7 +294,7 @@ class WebSocketTest {
     return listeners.getFirst().addresses().getFirst().port(Protocol.TCP).orElseThrow();
   }
 
-  private void use(DeadlineConfig deadlines, WebSocketConfig files) {
+  private void use(TimeoutConfig deadlines, WebSocketConfig files) {
     NettyConfig usual = NettyConfig.defaults();
     netty =
         NettyTransports.start(
@@ -308,6 +308,6 @@ class WebSocketTest {
                 files),
             DnsConfig.defaults(),
             (name, remote, detail) -> incidents.add(name));
-    host = new Host(1, identity -> netty.tcp(identity, "", () -> keys));
+    host = new TransportHost(1, identity -> netty.tcp(identity, "", () -> keys));
   }
 }

@@ -8,8 +8,9 @@ import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
-import io.kaiku.netty.testing.Await;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.Wait;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;
@@ -32,17 +33,17 @@ class WebSocketTransportTest implements TransportContract, SubstreamContract {
                 usual.security(),
                 usual.threads(),
                 usual.sockets(),
-                usual.deadlines(),
+                usual.timeouts(),
                 usual.substreams(),
                 usual.yamux(),
                 certificates(folder)),
             DnsConfig.defaults(),
-            TransportEvents.NONE);
+            TransportObserver.NONE);
   }
 
   @AfterAll
   void stop() {
-    Await.value(netty.close());
+    Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
@@ -62,7 +63,7 @@ class WebSocketTransportTest implements TransportContract, SubstreamContract {
 
   @Override
   public long held() {
-    return netty.heldBytes();
+    return netty.bufferedBytes();
   }
 
   @Override

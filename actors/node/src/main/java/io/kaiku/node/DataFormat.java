@@ -7,7 +7,7 @@ import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,11 +30,11 @@ final class DataFormat {
    * Checks that this release can use a directory, which need not exist. Writes nothing.
    *
    * @return the directory
-   * @throws FileUnusable if it is a file, or its version is newer or cannot be read
+   * @throws UnusableFileException if it is a file, or its version is newer or cannot be read
    */
   static Path check(Path directory) {
     if (Files.isRegularFile(directory)) {
-      throw new FileUnusable(
+      throw new UnusableFileException(
           PeerHandle.DATA_FOLDER,
           "the folder " + directory + " cannot be used: it is not a directory",
           "name a directory, which need not exist yet",
@@ -46,7 +46,7 @@ final class DataFormat {
     }
     int version = read(file);
     if (version > CURRENT) {
-      throw new FileUnusable(
+      throw new UnusableFileException(
           PeerHandle.DATA_FOLDER,
           "the data directory "
               + directory
@@ -79,7 +79,7 @@ final class DataFormat {
       }
       return Integer.parseInt(text);
     } catch (IOException | MalformedException e) {
-      throw new FileUnusable(
+      throw new UnusableFileException(
           PeerHandle.DATA_FOLDER,
           "the format version in " + file + " cannot be read: " + TextReader.describe(e),
           "restore that file, or use another directory",

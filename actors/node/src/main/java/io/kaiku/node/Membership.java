@@ -6,11 +6,11 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.text.TextReader;
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.swarm.limits.RefusedException;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
@@ -53,7 +53,7 @@ public final class Membership {
   /**
    * Reads the files that {@code kaiku.node} names.
    *
-   * @throws FileUnusable if one cannot be used
+   * @throws UnusableFileException if one cannot be used
    */
   static Membership read(Config node) {
     return new Membership(
@@ -132,7 +132,7 @@ public final class Membership {
   /**
    * Reads the files again now. Blocks.
    *
-   * @throws FileUnusable if one cannot be used; then what it said before still holds
+   * @throws UnusableFileException if one cannot be used; then what it said before still holds
    */
   void reload() {
     lock.lock();
@@ -188,7 +188,7 @@ public final class Membership {
     private final Path file;
     private final Parser<V> reader;
     private final String remedy;
-    private final Rarely complaints = new Rarely();
+    private final LogThrottle complaints = new LogThrottle();
     private volatile V value;
     private Bytes taken;
     private Bytes seen;
@@ -210,8 +210,8 @@ public final class Membership {
           take(now);
         }
         seen = now;
-      } catch (FileUnusable e) {
-        if (complaints.pass(1, System.nanoTime() / 1_000_000) > 0) {
+      } catch (UnusableFileException e) {
+        if (complaints.record(1, System.nanoTime() / 1_000_000) > 0) {
           LOG.error("{}. Until then what the file said before holds.", e.getMessage());
         }
       }
@@ -227,7 +227,7 @@ public final class Membership {
       try {
         return TextReader.readBytes(Files.newInputStream(file), MAX_BYTES);
       } catch (NoSuchFileException e) {
-        throw new FileUnusable(setting, "there is no file " + file, remedy, e);
+        throw new UnusableFileException(setting, "there is no file " + file, remedy, e);
       } catch (AccessDeniedException e) {
         throw unusable("this user may not read it", e);
       } catch (IOException e) {
@@ -243,8 +243,8 @@ public final class Membership {
       }
     }
 
-    private FileUnusable unusable(@Nullable String why, Exception cause) {
-      return new FileUnusable(
+    private UnusableFileException unusable(@Nullable String why, Exception cause) {
+      return new UnusableFileException(
           setting, "the file " + file + " cannot be used: " + why, remedy, cause);
     }
   }

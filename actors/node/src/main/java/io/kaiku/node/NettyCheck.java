@@ -1,6 +1,6 @@
 package io.kaiku.node;
 
-import io.kaiku.netty.NettyVersion;
+import io.kaiku.netty.engine.NettyVersion;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.LoggerFactory;

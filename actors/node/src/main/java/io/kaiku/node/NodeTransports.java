@@ -7,8 +7,8 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Circuits;
 import io.kaiku.netty.NettyTransports;
-import io.kaiku.netty.TransportEvents;
 import io.kaiku.netty.config.NettyConfig;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -46,7 +46,7 @@ public final class NodeTransports implements TransportFactory {
     Map<String, String> tag = Map.of("transports", Long.toString(NUMBERS.incrementAndGet()));
     this.gauges =
         List.of(
-            Metrics.gaugeOfBytes(MetricNames.MEMORY_HELD, tag, netty::heldBytes),
+            Metrics.gaugeOfBytes(MetricNames.MEMORY_HELD, tag, netty::bufferedBytes),
             Metrics.gaugeOfBytes(MetricNames.MEMORY_MAX, tag, () -> maxHeldBytes));
   }
 
@@ -60,10 +60,10 @@ public final class NodeTransports implements TransportFactory {
             .withFallback(ConfigFactory.defaultReference(NodeTransports.class.getClassLoader()))
             .resolve();
     Config netty = all.getConfig("kaiku.netty");
-    NettyConfig config = NettyParser.transports(netty);
+    NettyConfig config = TransportConfigParser.transports(netty);
     return new NodeTransports(
-        NettyTransports.start(config, NettyParser.names(netty), new Incidents()),
-        config.substreams().maxHeld());
+        NettyTransports.start(config, TransportConfigParser.names(netty), new Incidents()),
+        config.substreams().maxBufferedBytes());
   }
 
   @Override
@@ -73,7 +73,7 @@ public final class NodeTransports implements TransportFactory {
             netty.tcp(identity, network, keys),
             netty.quic(identity, network),
             netty.memory(identity, network)),
-        netty.names());
+        netty.resolver());
   }
 
   @Override
@@ -83,7 +83,7 @@ public final class NodeTransports implements TransportFactory {
 
   @Override
   public Optional<Limits.Use> memory() {
-    return Optional.of(new Limits.Use("memory", netty.heldBytes(), maxHeldBytes));
+    return Optional.of(new Limits.Use("memory", netty.bufferedBytes(), maxHeldBytes));
   }
 
   /** Ends the event loops; what is left of connections is cut off. */
@@ -95,7 +95,7 @@ public final class NodeTransports implements TransportFactory {
   /**
    * Times handshakes, counts what remote peers did wrong below identity, and logs it within bounds.
    */
-  private static final class Incidents implements TransportEvents {
+  private static final class Incidents implements TransportObserver {
     private final Counters counters = Metrics.incidents();
 
     /** Bounded: each of the few causes has one fixed sentence. */
@@ -109,24 +109,24 @@ public final class NodeTransports implements TransportFactory {
         new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), AnchoredClock.system());
 
     @Override
-    public void advice(String sentence) {
+    public void onWarning(String sentence) {
       if (advised.add(sentence)) {
         LOG.warn(sentence);
       }
     }
 
     @Override
-    public void upgraded(Direction direction, long nanos) {
+    public void onUpgraded(Direction direction, long nanos) {
       (direction == Direction.INBOUND ? inbound : outbound).accept(nanos);
     }
 
     @Override
-    public void incident(String name, Multiaddr remote, String detail) {
-      incidents(name, remote, 1, detail);
+    public void onIncident(String name, Multiaddr remote, String detail) {
+      onIncidents(name, remote, 1, detail);
     }
 
     @Override
-    public void incidents(String name, Multiaddr remote, long times, String detail) {
+    public void onIncidents(String name, Multiaddr remote, long times, String detail) {
       counters.count(name, times);
       log.note(name, remote, () -> detail);
     }

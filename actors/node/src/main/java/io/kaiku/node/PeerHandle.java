@@ -1,7 +1,7 @@
 package io.kaiku.node;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection.Stats;
 import io.kaiku.node.metrics.Counters;
@@ -17,10 +17,10 @@ import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.node.swarm.SwarmActor;
-import io.kaiku.node.swarm.SwarmHub;
+import io.kaiku.node.swarm.SwarmState;
 import io.kaiku.swarm.dial.DialConfig;
 import io.kaiku.swarm.limits.Limits;
-import io.kaiku.swarm.peers.Dialable;
+import io.kaiku.swarm.peers.DialableAddresses;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -48,7 +48,7 @@ public final class PeerHandle {
   final PeerSettings settings;
   final Slot<Peerbook.Update> peerstoreActor;
   final Slot<SwarmActor.Command> swarmActor;
-  final SwarmHub hub;
+  final SwarmState hub;
   private final ActorRef<PeerSupervisor.Command> supervisor;
   private final Optional<Notes.Book> notes;
   private final Tools tools;
@@ -75,7 +75,7 @@ public final class PeerHandle {
     this.swarmActor = new Slot<>(system.deadLetters());
     this.peerstoreActor = new Slot<>(system.deadLetters());
     Peerbook peerbook = new Peerbook(peerstoreActor::tell, tools.alarms());
-    this.hub = SwarmHub.of(settings, tools, peerbook, swarmActor::tell);
+    this.hub = SwarmState.of(settings, tools, peerbook, swarmActor::tell);
     for (ProtocolModule<?> module : settings.modules()) {
       modules.put(module, new Slot<>(system.deadLetters()));
       module.transport(context(module)).ifPresent(hub.transports()::add);
@@ -89,11 +89,11 @@ public final class PeerHandle {
                 tag,
                 () -> settings.config().swarm().connections().high()),
             Metrics.gauge(MetricNames.SUBSTREAMS, tag, () -> hub.sum(Stats::substreamsOpen)),
-            Metrics.growthOfBytes(
+            Metrics.sampledCounterOfBytes(
                 MetricNames.TRAFFIC,
                 Map.of("peer", shortId(), "direction", "in"),
                 () -> hub.intake().closedBytesIn() + hub.sum(Stats::bytesIn)),
-            Metrics.growthOfBytes(
+            Metrics.sampledCounterOfBytes(
                 MetricNames.TRAFFIC,
                 Map.of("peer", shortId(), "direction", "out"),
                 () -> hub.intake().closedBytesOut() + hub.sum(Stats::bytesOut)),
@@ -136,7 +136,7 @@ public final class PeerHandle {
   }
 
   private CompletionStage<List<Multiaddr>> behind(Multiaddr name, int most, int depth) {
-    if (!Dialable.isName(name)) {
+    if (!DialableAddresses.hasDnsName(name)) {
       return CompletableFuture.completedFuture(List.of(name));
     }
     if (depth == 0) {
@@ -188,7 +188,7 @@ public final class PeerHandle {
    * Reads the files that say who may join, which otherwise is done every few seconds, and closes
    * the connections of those who may not any more. Blocks.
    *
-   * @throws FileUnusable if one cannot be used: then what it said before still holds
+   * @throws UnusableFileException if one cannot be used: then what it said before still holds
    */
   public void reloadMembers() {
     membership().reload();
@@ -271,9 +271,9 @@ public final class PeerHandle {
 
   private static Notes.Book open(Path folder) {
     try {
-      return DataFolder.open(folder);
+      return DataDirectory.open(folder);
     } catch (NoClassDefFoundError absent) {
-      throw new FileUnusable(
+      throw new UnusableFileException(
           DATA_FOLDER,
           "a data folder needs a library that Kaiku does not bring along",
           "add the dependency com.h2database:h2-mvstore:2.5.252",
@@ -287,6 +287,6 @@ public final class PeerHandle {
   }
 
   private String shortId() {
-    return Metrics.nameOf(settings.identity().peerId());
+    return Metrics.peerTag(settings.identity().peerId());
   }
 }

@@ -2,12 +2,12 @@ package io.kaiku.node;
 
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.node.swarm.PeerNotes;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.PeerstoreActor;
+import io.kaiku.node.swarm.PeerstorePersistence;
 import io.kaiku.node.swarm.SwarmActor;
 import io.kaiku.swarm.peers.Peerstore;
 import java.time.Duration;
@@ -132,7 +132,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
                   try {
                     PeerHandle peer = new PeerHandle(settings, actor.getSystem(), actor.getSelf());
                     return new PeerSupervisor(actor, timers, peer, started);
-                  } catch (FileUnusable refused) {
+                  } catch (UnusableFileException refused) {
                     started.completeExceptionally(refused);
                     return Behaviors.stopped();
                   } catch (RuntimeException | Error impossible) {
@@ -154,7 +154,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     this.started = started;
     this.clock = peer.tools().clock();
     Peerstore peers = new Peerstore(peer.id(), config.swarm().peerstore());
-    PeerNotes notes = PeerNotes.read(peer.notesOf("peerstore"), peers);
+    PeerstorePersistence notes = PeerstorePersistence.read(peer.notesOf("peerstore"), peers);
     Supplier<Behavior<Peerbook.Update>> peerstore =
         () -> PeerstoreActor.create(peers, notes, clock, peer.hub.table());
     spawn(new Child<>("peerstore", peerstore, peer.peerstoreActor));

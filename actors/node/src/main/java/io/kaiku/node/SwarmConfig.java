@@ -163,7 +163,7 @@ public record SwarmConfig(
             peerstore.getInt("per-peer.max-address-bytes"),
             peerstore.getInt("per-peer.max-protocols"),
             peerstore.getInt("per-peer.max-text-length"),
-            NettyParser.bytes(swarm, KEY, "peerstore.per-peer.max-bytes")),
+            TransportConfigParser.bytes(swarm, KEY, "peerstore.per-peer.max-bytes")),
         new PeerstoreConfig.Ttls(
             peerstore.getDuration("ttl.unsigned"),
             peerstore.getDuration("ttl.claimed"),

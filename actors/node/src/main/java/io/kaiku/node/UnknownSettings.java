@@ -60,13 +60,13 @@ final class UnknownSettings {
               || TOPIC.matcher(key).matches();
       if (!read
           && (sections.contains(section(key))
-              || Spelling.meant(section(key), sections).isPresent())) {
+              || Spelling.closestMatch(section(key), sections).isPresent())) {
         throw new IllegalArgumentException(
             ROOT
                 + "."
                 + key
                 + " is not a setting; "
-                + Spelling.meant(key, known)
+                + Spelling.closestMatch(key, known)
                     .map(meant -> "did you mean " + ROOT + "." + meant + "?")
                     .orElse("reference.conf has them all"));
       }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.swarm.limits.RefusedException;
@@ -49,7 +49,7 @@ class MembershipFilesTest {
   })
   void errorsNameTheLine(String line, String problem) {
     assertThatThrownBy(() -> members("MEMBER\n" + line, ISO_8859_1))
-        .isInstanceOf(FileUnusable.class)
+        .isInstanceOf(UnusableFileException.class)
         .hasMessageContainingAll("line 2", problem);
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.error.FileUnusable;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.swarm.limits.RefusedException;
@@ -87,7 +87,7 @@ class MembershipTest {
       write("members", text);
       membership.look();
       membership.look();
-      assertThatThrownBy(membership::reload).isInstanceOf(FileUnusable.class);
+      assertThatThrownBy(membership::reload).isInstanceOf(UnusableFileException.class);
       membership.check(ALICE);
     }
     Files.delete(folder.resolve("members"));
@@ -113,7 +113,7 @@ class MembershipTest {
 
     assertThatThrownBy(
             () -> PeerConfig.parse(ConfigFactory.parseMap(Map.of("kaiku.node." + key, path))))
-        .isInstanceOf(FileUnusable.class)
+        .isInstanceOf(UnusableFileException.class)
         .hasMessageContaining("kaiku.node." + key)
         .hasMessageContaining(path)
         .hasMessageContaining(problem)

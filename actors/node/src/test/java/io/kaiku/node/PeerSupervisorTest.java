@@ -14,11 +14,11 @@ import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.node.testing.Chat;
+import io.kaiku.node.testing.ChatModule;
 import io.kaiku.node.testing.Eventually;
-import io.kaiku.node.testing.FramedEnd;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.TextStream;
 import io.kaiku.swarm.dial.DialFailure;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
@@ -48,8 +48,8 @@ class PeerSupervisorTest {
   private final Peers peers =
       new Peers("kaiku.node { identify-deadline = 50ms, restart.max-backoff = 1s }");
   private final Eventually eventually = new Eventually(peers.system);
-  private final Chat chatOfAlice = new Chat();
-  private final Chat chatOfBob = new Chat();
+  private final ChatModule chatOfAlice = new ChatModule();
+  private final ChatModule chatOfBob = new ChatModule();
 
   @AfterEach
   void stop() {
@@ -63,7 +63,7 @@ class PeerSupervisorTest {
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
     Peers.connect(alice, bob);
 
-    FramedEnd stream = open(alice, bob);
+    TextStream stream = open(alice, bob);
 
     stream.send("hello");
     assertThat(stream.next()).isEqualTo("hello");
@@ -82,7 +82,7 @@ class PeerSupervisorTest {
     eventually.holds(
         () -> {
           PeerState seen = alice.swarm().peer(bob.id()).orElseThrow();
-          assertThat(seen.protocols()).contains(Chat.ID);
+          assertThat(seen.protocols()).contains(ChatModule.ID);
         });
   }
 
@@ -135,7 +135,7 @@ class PeerSupervisorTest {
             (peerstore, nowMs) ->
                 peerstore.add(bob.id(), bob.self().listenAddresses(), Provenance.USER, nowMs));
 
-    FramedEnd stream = open(alice, bob);
+    TextStream stream = open(alice, bob);
 
     stream.send("hello");
     assertThat(stream.next()).isEqualTo("hello");
@@ -274,7 +274,7 @@ class PeerSupervisorTest {
     Peers.connect(alice, bob);
     expect(chatOfBob, "started", "up " + name(1), name(1) + ": hello");
     Connection way = bob.swarm().peers().getFirst().connections().getFirst();
-    alice.protocol(chatOfAlice).tell(new Chat.Say(bob.id(), "last words"));
+    alice.protocol(chatOfAlice).tell(new ChatModule.Say(bob.id(), "last words"));
 
     Peers.await(alice.stop().toCompletableFuture());
 
@@ -293,10 +293,10 @@ class PeerSupervisorTest {
   void everyActorMayBeKilledWhileConnectionsAndSubstreamsLiveOn(String victim) throws Throwable {
     PeerHandle alice = peers.start(Keys.of(1), chatOfAlice);
     PeerHandle bob = peers.start(Keys.of(2), chatOfBob);
-    PeerHandle carol = peers.start(Keys.of(3), new Chat());
+    PeerHandle carol = peers.start(Keys.of(3), new ChatModule());
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
     Peers.connect(alice, bob);
-    FramedEnd stream = open(alice, bob);
+    TextStream stream = open(alice, bob);
     stream.send("before");
     assertThat(stream.next()).isEqualTo("before");
     expect(chatOfAlice, "started", "up " + name(2), name(2) + ": hello");
@@ -325,7 +325,7 @@ class PeerSupervisorTest {
     expect(chatOfAlice, "started", "up " + name(2), name(2) + ": hello");
     expect(chatOfBob, "started", "up " + name(1), name(1) + ": hello");
 
-    alice.protocol(chatOfAlice).tell(new Chat.Crash());
+    alice.protocol(chatOfAlice).tell(new ChatModule.Crash());
 
     expect(chatOfAlice, "stopped", "started", "up " + name(2));
     expect(chatOfBob, "down " + name(1), "up " + name(1), name(1) + ": hello");
@@ -335,9 +335,9 @@ class PeerSupervisorTest {
   @Test
   void whatIsToldWhileAnActorIsStartedAgainWaitsForIt() {
     PeerHandle alice = peers.start(Keys.of(1), chatOfAlice);
-    alice.protocol(chatOfAlice).tell(new Chat.Crash());
+    alice.protocol(chatOfAlice).tell(new ChatModule.Crash());
     IntStream.range(0, 5_000)
-        .forEach(i -> alice.protocol(chatOfAlice).tell(new Chat.Ring(0, "ring " + i)));
+        .forEach(i -> alice.protocol(chatOfAlice).tell(new ChatModule.Ring(0, "ring " + i)));
 
     eventually.holds(
         () ->
@@ -350,8 +350,8 @@ class PeerSupervisorTest {
   void aProtocolThatAPeerMakesThrowDoesNotTakeOthersAlong() throws Throwable {
     PeerHandle alice = connectedPair();
     expect(chatOfBob, "started", "up " + name(1), name(1) + ": hello");
-    FramedEnd stream = open(alice, Keys.of(2).peerId());
-    alice.protocol(chatOfAlice).tell(new Chat.Say(Keys.of(2).peerId(), "crash"));
+    TextStream stream = open(alice, Keys.of(2).peerId());
+    alice.protocol(chatOfAlice).tell(new ChatModule.Say(Keys.of(2).peerId(), "crash"));
 
     expect(chatOfBob, "stopped", "started", "up " + name(1));
     stream.send("still there?");
@@ -397,17 +397,17 @@ class PeerSupervisorTest {
     return from.swarm().dial(Peers.address(to)).toCompletableFuture();
   }
 
-  private static FramedEnd open(PeerHandle from, PeerHandle to) {
+  private static TextStream open(PeerHandle from, PeerHandle to) {
     return open(from, to.id());
   }
 
-  private static FramedEnd open(PeerHandle from, PeerId to) {
-    return new FramedEnd(
+  private static TextStream open(PeerHandle from, PeerId to) {
+    return new TextStream(
         Peers.await(from.swarm().open(to, List.of("/echo/1.0.0")).toCompletableFuture()));
   }
 
   private static String answer(PeerHandle from, PeerHandle to) throws InterruptedException {
-    FramedEnd stream = open(from, to);
+    TextStream stream = open(from, to);
     stream.send("again");
     return stream.next();
   }
@@ -424,14 +424,14 @@ class PeerSupervisorTest {
   }
 
   private static String name(int key) {
-    return Chat.name(Keys.of(key).peerId());
+    return ChatModule.name(Keys.of(key).peerId());
   }
 
   /**
    * The next things that happen to a protocol; greetings may come at any time and are skipped
    * unless awaited.
    */
-  private static void expect(Chat chat, String... what) throws InterruptedException {
+  private static void expect(ChatModule chat, String... what) throws InterruptedException {
     for (String next : what) {
       String seen = chat.log.poll(20, TimeUnit.SECONDS);
       while (seen != null && !seen.equals(next) && seen.endsWith(": hello")) {

@@ -23,10 +23,10 @@ public final class Shard<B> {
    *
    * @param number of the letters of its sender
    */
-  public record Letter<B>(long atMicros, int from, long number, int to, B body)
-      implements Comparable<Letter<B>> {
+  public record Envelope<B>(long atMicros, int from, long number, int to, B body)
+      implements Comparable<Envelope<B>> {
     @Override
-    public int compareTo(Letter<B> other) {
+    public int compareTo(Envelope<B> other) {
       if (atMicros != other.atMicros) {
         return Long.compare(atMicros, other.atMicros);
       }
@@ -37,12 +37,12 @@ public final class Shard<B> {
   }
 
   private final long windowMicros;
-  private final Map<Long, List<Letter<B>>> windows = new HashMap<>();
+  private final Map<Long, List<Envelope<B>>> windows = new HashMap<>();
 
   /** What is left of this window for the peer whose turn it is. */
-  private final PriorityQueue<Letter<B>> turn = new PriorityQueue<>();
+  private final PriorityQueue<Envelope<B>> turn = new PriorityQueue<>();
 
-  private List<Letter<B>> sent = new ArrayList<>();
+  private List<Envelope<B>> sent = new ArrayList<>();
   private long window = -1;
 
   public Shard(long windowMicros) {
@@ -50,7 +50,7 @@ public final class Shard<B> {
   }
 
   /** Takes a letter of a peer of this shard. */
-  public void send(Letter<B> letter) {
+  public void send(Envelope<B> letter) {
     if (letter.to != letter.from) {
       sent.add(letter);
     } else if (letter.atMicros / windowMicros == window) {
@@ -61,7 +61,7 @@ public final class Shard<B> {
   }
 
   /** Takes a letter to a peer of this shard, for a window that has not begun. */
-  public void receive(Letter<B> letter) {
+  public void receive(Envelope<B> letter) {
     long due = letter.atMicros / windowMicros;
     if (due <= window) {
       throw new IllegalArgumentException("a letter is faster than a window: " + letter);
@@ -70,8 +70,8 @@ public final class Shard<B> {
   }
 
   /** Lets the next window pass, and returns the letters to other peers, for {@link #receive}. */
-  public List<Letter<B>> advance(Consumer<Letter<B>> reader) {
-    List<Letter<B>> due = Objects.requireNonNullElse(windows.remove(++window), List.of());
+  public List<Envelope<B>> advance(Consumer<Envelope<B>> reader) {
+    List<Envelope<B>> due = Objects.requireNonNullElse(windows.remove(++window), List.of());
     long[] byPeer = new long[due.size()];
     Arrays.setAll(byPeer, i -> (long) due.get(i).to << 32 | i);
     Arrays.sort(byPeer);
@@ -83,7 +83,7 @@ public final class Shard<B> {
         }
       }
     }
-    List<Letter<B>> posted = sent;
+    List<Envelope<B>> posted = sent;
     sent = new ArrayList<>(posted.size());
     return posted;
   }

@@ -8,7 +8,14 @@ public final class SimFailure extends AssertionError {
 
   SimFailure(long seed, long nowMs, long step, Throwable cause) {
     super(
-        "seed " + seed + ", at " + nowMs + " ms, step " + step + ": " + Seeds.tell(seed, cause),
+        "seed "
+            + seed
+            + ", at "
+            + nowMs
+            + " ms, step "
+            + step
+            + ": "
+            + SeedRunner.tell(seed, cause),
         cause);
   }
 }

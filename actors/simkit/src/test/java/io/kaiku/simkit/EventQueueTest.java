@@ -13,7 +13,7 @@ class EventQueueTest {
 
   @Test
   void ordersByTimeThenInsertionAcrossTurnsOfTheWheel() {
-    Seeds.each(20, EventQueueTest::agreesWithSorting);
+    SeedRunner.each(20, EventQueueTest::agreesWithSorting);
   }
 
   private static void agreesWithSorting(long seed) {

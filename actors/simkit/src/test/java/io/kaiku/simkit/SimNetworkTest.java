@@ -252,7 +252,7 @@ class SimNetworkTest {
 
   @Test
   void seedsNameTheOneThatFails() {
-    assertThatThrownBy(() -> Seeds.each(5, seed -> assertThat(seed).isLessThan(4)))
+    assertThatThrownBy(() -> SeedRunner.each(5, seed -> assertThat(seed).isLessThan(4)))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("seed 4");
   }

@@ -21,7 +21,7 @@ public interface MuxStream {
   Direction direction();
 
   /** Says who hears what happens to it, in place of whoever did. */
-  void attach(Receiver receiver);
+  void setReceiver(Receiver receiver);
 
   /** Whether {@link #write} may be called; when it may again, the receiver hears it. */
   boolean isWritable();
@@ -30,7 +30,7 @@ public interface MuxStream {
    * Queues bytes for the other side.
    *
    * @return {@link #isWritable}
-   * @throws IllegalStateException after {@link #finish}, or when it is not writable
+   * @throws IllegalStateException after {@link #closeWrite}, or when it is not writable
    */
   boolean write(Bytes data);
 
@@ -38,7 +38,7 @@ public interface MuxStream {
   int queuedBytes();
 
   /** Writes no more: the other side sees the end after what is queued. */
-  void finish();
+  void closeWrite();
 
   /** Ends both directions at once and says why; what is queued is dropped. */
   void reset(ErrorCode code);

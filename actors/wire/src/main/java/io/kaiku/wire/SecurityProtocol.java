@@ -25,7 +25,7 @@ public interface SecurityProtocol {
    * @param expected the only peer that will do; empty if any will
    * @param muxers ids of the muxers that we offer inside the handshake, in order of preference
    */
-  Handshake begin(Role role, Optional<PeerId> expected, List<String> muxers);
+  Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers);
 
   /** One security handshake as a byte machine; it belongs to one thread. */
   interface Handshake {
@@ -36,15 +36,15 @@ public interface SecurityProtocol {
      * Takes received bytes, cut anywhere, and appends the answer.
      *
      * <p>When the handshake ends, bytes after its last message are left in {@code in}: they are
-     * ciphertext for {@link Secured#channel}. Before that all of {@code in} is taken.
+     * ciphertext for {@link HandshakeResult#channel}. Before that all of {@code in} is taken.
      *
      * @return null until the handshake has succeeded
      * @throws WireException when it has failed; what was appended may still be sent, nothing more
      */
-    @Nullable Secured receive(ByteBuf in, List<Bytes> out) throws WireException;
+    @Nullable HandshakeResult receive(ByteBuf in, List<Bytes> out) throws WireException;
 
     /** Gives back what it holds outside of the heap; the last call, if it has not succeeded. */
-    default void abandon() {}
+    default void abort() {}
   }
 
   /**
@@ -55,7 +55,7 @@ public interface SecurityProtocol {
    * @param muxer the muxer that was agreed on inside the handshake, if one was
    * @param network the network that the other side says it belongs to; empty if it names none
    */
-  record Secured(
+  record HandshakeResult(
       PeerId remotePeer,
       PublicKey remoteKey,
       SecureChannel channel,

@@ -77,11 +77,11 @@ public sealed class WireException extends Exception {
   }
 
   /** The peer at the other end proved an identity, but not the one that was dialed. */
-  public static final class PeerIdMismatch extends WireException {
+  public static final class UnexpectedPeer extends WireException {
     private final PeerId expected;
     private final PeerId actual;
 
-    public PeerIdMismatch(PeerId expected, PeerId actual) {
+    public UnexpectedPeer(PeerId expected, PeerId actual) {
       super(
           Fault.PEER_ID_MISMATCH,
           "expected peer "

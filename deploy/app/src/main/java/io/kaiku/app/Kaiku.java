@@ -11,8 +11,8 @@ import io.kaiku.app.bench.WorkerCommand;
 import io.kaiku.app.bench.floor.FloorCommand;
 import io.kaiku.app.cli.ArgumentFiles;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Defaults;
-import io.kaiku.app.cli.Errors;
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.app.command.CompletionCommand;
 import io.kaiku.app.command.DhtCommand;
@@ -29,7 +29,7 @@ import io.kaiku.app.command.RelayCommand;
 import io.kaiku.app.command.StreamCommand;
 import io.kaiku.app.command.SubCommand;
 import io.kaiku.app.demo.DemoCommand;
-import io.kaiku.app.demo.MemberCommand;
+import io.kaiku.app.demo.DemoPeerCommand;
 import io.kaiku.app.sim.SimCommand;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -87,7 +87,7 @@ final class Kaiku {
     COMMANDS.put("bench", BenchCommand.class);
     COMMANDS.put("sim", SimCommand.class);
     COMMANDS.put("completion", CompletionCommand.class);
-    COMMANDS.put("demo-member", MemberCommand.class);
+    COMMANDS.put("demo-member", DemoPeerCommand.class);
     COMMANDS.put("bench-worker", WorkerCommand.class);
     COMMANDS.put("bench-floor", FloorCommand.class);
     COMMANDS.put("train", TrainCommand.class);
@@ -101,7 +101,7 @@ final class Kaiku {
     try {
       arguments = expand(typed);
     } catch (CommandException e) {
-      return Errors.report(e, parser(typed), typed);
+      return ErrorReporter.report(e, parser(typed), typed);
     }
     return commandLine(arguments).execute(arguments);
   }
@@ -117,7 +117,7 @@ final class Kaiku {
    */
   static CommandLine commandLine(String[] arguments) {
     var commandLine = parser(arguments);
-    var defaults = new Defaults(ProcessInput.environment(), Kaiku::isVariable);
+    var defaults = new OptionDefaults(ProcessInput.environment(), Kaiku::isVariable);
     defaults.install(commandLine);
     commandLine
         .registerConverter(String.class, ProcessInput::text)
@@ -126,7 +126,7 @@ final class Kaiku {
               defaults.logWarnings();
               return new CommandLine.RunLast().execute(parsed);
             });
-    Errors.handle(commandLine, arguments);
+    ErrorReporter.handle(commandLine, arguments);
     return commandLine;
   }
 
@@ -149,7 +149,7 @@ final class Kaiku {
     COMMANDS.forEach(commandLine::addSubcommand);
     return commands(commandLine)
         .flatMap(command -> command.getCommandSpec().options().stream())
-        .anyMatch(option -> Defaults.variable(option).equals(name));
+        .anyMatch(option -> OptionDefaults.variable(option).equals(name));
   }
 
   private static Stream<CommandLine> commands(CommandLine above) {

@@ -66,72 +66,76 @@ public final class Interop implements Callable<Integer> {
    * another, relays, NATs, the first four over TLS, WebSockets and QUIC}, and a mesh and a DHT of
    * us and all of them.
    */
-  static List<Case> cases(List<String> languages, int messages) {
-    var probes = new Probes(PeerProcess.LOCAL, "noise");
-    var gossip = new Gossip(messages, PeerProcess.LOCAL, "noise");
-    List<Case> cases = new ArrayList<>();
+  static List<InteropCase> cases(List<String> languages, int messages) {
+    var probes = new ConnectivityCases(PeerProcess.LOCAL, "noise");
+    var gossip = new GossipCases(messages, PeerProcess.LOCAL, "noise");
+    List<InteropCase> cases = new ArrayList<>();
     for (var peer : languages) {
       var we = "we-dial";
-      cases.add(new Case(peer, we, "ping", () -> probes.wePing(peer)));
-      cases.add(new Case(peer, we, "identify", () -> probes.weIdentify(peer)));
-      cases.add(new Case(peer, we, "echo", () -> probes.weEcho(peer)));
-      cases.add(new Case(peer, we, "gossip-signed", () -> gossip.weDial(peer, "sign")));
-      cases.add(new Case(peer, we, "gossip-unsigned", () -> gossip.weDial(peer, "nosign")));
-      cases.add(new Case(peer, we, "restart", () -> gossip.weDialAgain(peer)));
-      cases.add(new Case(peer, we, "members", () -> gossip.withList(peer)));
-      cases.add(new Case(peer, we, "dht", () -> Lookups.theyServe(peer)));
+      cases.add(new InteropCase(peer, we, "ping", () -> probes.wePing(peer)));
+      cases.add(new InteropCase(peer, we, "identify", () -> probes.weIdentify(peer)));
+      cases.add(new InteropCase(peer, we, "echo", () -> probes.weEcho(peer)));
+      cases.add(new InteropCase(peer, we, "gossip-signed", () -> gossip.weDial(peer, "sign")));
+      cases.add(new InteropCase(peer, we, "gossip-unsigned", () -> gossip.weDial(peer, "nosign")));
+      cases.add(new InteropCase(peer, we, "restart", () -> gossip.weDialAgain(peer)));
+      cases.add(new InteropCase(peer, we, "members", () -> gossip.withList(peer)));
+      cases.add(new InteropCase(peer, we, "dht", () -> DhtCases.theyServe(peer)));
       var they = "they-dial";
-      cases.add(new Case(peer, they, "ping", () -> probes.theyPing(peer)));
-      cases.add(new Case(peer, they, "identify", () -> probes.theyIdentify(peer)));
-      cases.add(new Case(peer, they, "echo", () -> probes.theyEcho(peer)));
-      cases.add(new Case(peer, they, "listen", () -> probes.theyEchoThroughListen(peer)));
-      cases.add(new Case(peer, they, "gossip-signed", () -> gossip.theyDial(peer, "sign")));
-      cases.add(new Case(peer, they, "gossip-unsigned", () -> gossip.theyDial(peer, "nosign")));
-      cases.add(new Case(peer, they, "restart", () -> gossip.theyDialAgain(peer)));
-      cases.add(new Case(peer, they, "dht", () -> Lookups.weServe(peer)));
+      cases.add(new InteropCase(peer, they, "ping", () -> probes.theyPing(peer)));
+      cases.add(new InteropCase(peer, they, "identify", () -> probes.theyIdentify(peer)));
+      cases.add(new InteropCase(peer, they, "echo", () -> probes.theyEcho(peer)));
+      cases.add(new InteropCase(peer, they, "listen", () -> probes.theyEchoThroughListen(peer)));
+      cases.add(new InteropCase(peer, they, "gossip-signed", () -> gossip.theyDial(peer, "sign")));
+      cases.add(
+          new InteropCase(peer, they, "gossip-unsigned", () -> gossip.theyDial(peer, "nosign")));
+      cases.add(new InteropCase(peer, they, "restart", () -> gossip.theyDialAgain(peer)));
+      cases.add(new InteropCase(peer, they, "dht", () -> DhtCases.weServe(peer)));
       if (peer.equals("go")) {
-        cases.addAll(IpfsRecords.cases());
+        cases.addAll(IpfsRecordCases.cases());
       }
-      cases.addAll(Versions.cases(peer, messages));
+      cases.addAll(GossipVersionCases.cases(peer, messages));
       cases.addAll(over("tls", PeerProcess.LOCAL, "tls", peer, messages));
       cases.addAll(over("ws", PeerProcess.LOCAL + "/ws", "noise", peer, messages));
       cases.addAll(over("quic", PeerProcess.LOCAL_QUIC, "tls", peer, messages));
-      cases.add(new Case(peer, we, "lan", () -> Meetings.onLan(peer)));
-      cases.add(new Case(peer, we, "relay", () -> Relays.theirs(peer)));
-      cases.add(new Case(peer, they, "relay", () -> Relays.ours(peer)));
+      cases.add(new InteropCase(peer, we, "lan", () -> DiscoveryCases.onLan(peer)));
+      cases.add(new InteropCase(peer, we, "relay", () -> RelayCases.theirs(peer)));
+      cases.add(new InteropCase(peer, they, "relay", () -> RelayCases.ours(peer)));
       if (!peer.equals("js")) {
-        cases.addAll(Nats.cases(peer));
+        cases.addAll(NatTraversalCases.cases(peer));
       }
       if (peer.equals("rust")) {
-        cases.add(new Case(peer, we, "rendezvous", () -> Meetings.atTheirPoint(peer)));
-        cases.add(new Case(peer, they, "rendezvous", () -> Meetings.atOurPoint(peer)));
+        cases.add(new InteropCase(peer, we, "rendezvous", () -> DiscoveryCases.atTheirPoint(peer)));
+        cases.add(new InteropCase(peer, they, "rendezvous", () -> DiscoveryCases.atOurPoint(peer)));
       } else {
-        cases.add(new Case(peer, they, "network-key", () -> gossip.withNetworkKey(peer)));
+        cases.add(new InteropCase(peer, they, "network-key", () -> gossip.withNetworkKey(peer)));
       }
     }
     if (languages.size() > 1) {
-      cases.add(new Case("all", "mesh", "gossip-signed", () -> gossip.mesh(languages, "sign")));
-      cases.add(new Case("all", "mesh", "gossip-unsigned", () -> gossip.mesh(languages, "nosign")));
-      cases.add(new Case("all", "mesh", "dht-mixed", () -> Lookups.mixed(languages)));
+      cases.add(
+          new InteropCase("all", "mesh", "gossip-signed", () -> gossip.mesh(languages, "sign")));
+      cases.add(
+          new InteropCase(
+              "all", "mesh", "gossip-unsigned", () -> gossip.mesh(languages, "nosign")));
+      cases.add(new InteropCase("all", "mesh", "dht-mixed", () -> DhtCases.mixed(languages)));
     }
     return cases;
   }
 
-  private static List<Case> over(
+  private static List<InteropCase> over(
       String transport, String where, String security, String peer, int messages) {
-    var probes = new Probes(where, security);
-    var gossip = new Gossip(messages, where, security);
+    var probes = new ConnectivityCases(where, security);
+    var gossip = new GossipCases(messages, where, security);
     var we = "we-dial";
     var they = "they-dial";
     return List.of(
-        new Case(peer, we, "ping-" + transport, () -> probes.wePing(peer)),
-        new Case(peer, we, "identify-" + transport, () -> probes.weIdentify(peer)),
-        new Case(peer, we, "echo-" + transport, () -> probes.weEcho(peer)),
-        new Case(peer, we, "gossip-" + transport, () -> gossip.weDial(peer, "sign")),
-        new Case(peer, they, "ping-" + transport, () -> probes.theyPing(peer)),
-        new Case(peer, they, "identify-" + transport, () -> probes.theyIdentify(peer)),
-        new Case(peer, they, "echo-" + transport, () -> probes.theyEcho(peer)),
-        new Case(peer, they, "gossip-" + transport, () -> gossip.theyDial(peer, "sign")));
+        new InteropCase(peer, we, "ping-" + transport, () -> probes.wePing(peer)),
+        new InteropCase(peer, we, "identify-" + transport, () -> probes.weIdentify(peer)),
+        new InteropCase(peer, we, "echo-" + transport, () -> probes.weEcho(peer)),
+        new InteropCase(peer, we, "gossip-" + transport, () -> gossip.weDial(peer, "sign")),
+        new InteropCase(peer, they, "ping-" + transport, () -> probes.theyPing(peer)),
+        new InteropCase(peer, they, "identify-" + transport, () -> probes.theyIdentify(peer)),
+        new InteropCase(peer, they, "echo-" + transport, () -> probes.theyEcho(peer)),
+        new InteropCase(peer, they, "gossip-" + transport, () -> gossip.theyDial(peer, "sign")));
   }
 
   /** The folder that holds the launcher, as {@code kaiku.deploy} says. */
@@ -144,7 +148,7 @@ public final class Interop implements Callable<Integer> {
     return deploy;
   }
 
-  private static String text(Case.Row row) {
+  private static String text(InteropCase.Row row) {
     return String.format(
         Locale.ROOT,
         "%-4s %-4s %-9s %-15s %6d ms  %s",

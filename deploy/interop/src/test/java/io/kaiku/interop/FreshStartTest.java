@@ -5,7 +5,7 @@ import static io.kaiku.interop.PeerProcess.join;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.node.PekkoSettings;
+import io.kaiku.node.config.PekkoSettings;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.wire.pnet.NetworkKey;

@@ -26,13 +26,13 @@ import picocli.CommandLine.Command;
     mixinStandardHelpOptions = true,
     scope = CommandLine.ScopeType.INHERIT,
     subcommands = {
-      Matrix.class,
-      Buses.DataCentres.class,
-      Buses.Faults.class,
-      Buses.Cable.class,
-      Routers.Stun.class,
-      Routers.Mapping.class,
-      Dialing.class
+      HolePunchMatrix.class,
+      EventBusCases.DataCentres.class,
+      EventBusCases.Faults.class,
+      EventBusCases.Cable.class,
+      ThirdPartyCases.Stun.class,
+      ThirdPartyCases.Mapping.class,
+      DialRankingCase.class
     })
 public final class Lab {
   private static final JsonMapper JSON = new JsonMapper();

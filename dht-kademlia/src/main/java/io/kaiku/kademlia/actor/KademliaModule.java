@@ -80,7 +80,7 @@ public final class KademliaModule
   }
 
   /** How many servers are known. */
-  public int servers() {
+  public int routingTableSize() {
     return known.size();
   }
 
@@ -124,7 +124,7 @@ public final class KademliaModule
           try {
             Message said = Message.decode(note.slice(Long.BYTES));
             if (said.type() == Message.Type.FIND_NODE) {
-              said.closer().forEach(server -> known.putIfAbsent(server.peer(), server));
+              said.closerPeers().forEach(server -> known.putIfAbsent(server.peer(), server));
             } else {
               kept.add(new Kademlia.Event.Kept(said, note.beLong(0)));
             }
@@ -149,7 +149,7 @@ public final class KademliaModule
     }
     Contact own = contact(context.localPeer(), context.self().advertisedAddresses());
     boolean isStored = !own.addresses().isEmpty() && storesPeerRecords();
-    return new Kademlia.Command.Own(own, isStored ? record(own, context) : Bytes.EMPTY);
+    return new Kademlia.Command.SetSelf(own, isStored ? record(own, context) : Bytes.EMPTY);
   }
 
   /** Says where we are; that which everybody gets does it, if this DHT is for all our addresses. */
@@ -165,7 +165,7 @@ public final class KademliaModule
   @Override
   protected void happened(Kademlia.Event event, Life<Kademlia.Command, Message> life) {
     switch (event) {
-      case Kademlia.Event.Begin(var goal, var seeds, long peers, var told) ->
+      case Kademlia.Event.StartLookup(var goal, var seeds, long peers, var told) ->
           begin(goal, seeds, peers, told, life);
       case Kademlia.Event.Included(PeerId peer) -> {
         var unused =
@@ -211,7 +211,7 @@ public final class KademliaModule
   }
 
   private static Message atServer(Contact server) {
-    return Message.ask(Message.Type.FIND_NODE, server.peer().bytes()).with(server);
+    return Message.request(Message.Type.FIND_NODE, server.peer().bytes()).with(server);
   }
 
   /** There is one value for a key, and as many notes of providers as there are providers. */
@@ -256,7 +256,7 @@ public final class KademliaModule
                 "lookup-" + lookups.incrementAndGet(),
                 () ->
                     MachineActor.child(
-                        Lookup.Begin.class,
+                        Lookup.Start.class,
                         context,
                         () ->
                             new Lookup(
@@ -273,7 +273,7 @@ public final class KademliaModule
                   var unused = told.test(new Lookup.Event.Aborted(cause));
                 });
     child.ifPresentOrElse(
-        lookup -> lookup.tell(new Lookup.Begin()),
+        lookup -> lookup.tell(new Lookup.Start()),
         () -> {
           context.tools().counters().count("dht.too_many_lookups");
           var cause = new IllegalStateException("too many lookups are running");
@@ -285,14 +285,14 @@ public final class KademliaModule
   private boolean happened(
       Lookup.Event event, ProtocolContext context, Predicate<Lookup.Event> told) {
     switch (event) {
-      case Lookup.Event.Heard(Contact contact) -> remember(contact, context);
+      case Lookup.Event.Discovered(Contact contact) -> remember(contact, context);
       case Lookup.Event.Found(Contact contact) -> remember(contact, context);
       case Lookup.Event.Provider(Contact contact) -> remember(contact, context);
       default -> {
         // only for who wants it
       }
     }
-    return told.test(event) && !(event instanceof Lookup.Event.Ended);
+    return told.test(event) && !(event instanceof Lookup.Event.Finished);
   }
 
   /** So that it can be dialed. */

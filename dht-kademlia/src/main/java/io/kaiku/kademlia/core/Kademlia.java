@@ -30,7 +30,7 @@ public final class Kademlia
   /** What the local peer wants. */
   public sealed interface Command {
     /** Find something; {@code told} hears how it goes, and says whether it is to go on. */
-    record Seek(Lookup.Goal goal, Predicate<Lookup.Event> told) implements Command {}
+    record Find(Lookup.Goal goal, Predicate<Lookup.Event> told) implements Command {}
 
     /** A peer that was {@link Event.Included} can be dialed here; if nowhere, it has to go. */
     record Located(Contact contact) implements Command {}
@@ -39,14 +39,14 @@ public final class Kademlia
     record Provide(Bytes key, Predicate<Lookup.Event> told) implements Command {}
 
     /** Do not say so again; others forget it in time. */
-    record Withdraw(Bytes key) implements Command {}
+    record StopProviding(Bytes key) implements Command {}
 
     /**
      * We can be dialed here now.
      *
      * @param record that says so, signed; empty: it is not to be stored with others
      */
-    record Own(Contact contact, Bytes record) implements Command {}
+    record SetSelf(Contact contact, Bytes record) implements Command {}
 
     /** Answer a question as {@link Event.Sought} was told. */
     record Answer(long exchange, Message answer) implements Command {}
@@ -58,7 +58,8 @@ public final class Kademlia
   /** What the local peer is told. */
   public sealed interface Event {
     /** Start a lookup that begins with these peers, in a network of about so many. */
-    record Begin(Lookup.Goal goal, List<Contact> seeds, long peers, Predicate<Lookup.Event> told)
+    record StartLookup(
+        Lookup.Goal goal, List<Contact> seeds, long peers, Predicate<Lookup.Event> told)
         implements Event {}
 
     /** A server answers and is in the table; it is named to others when it is known where it is. */
@@ -128,8 +129,8 @@ public final class Kademlia
   private final RandomGenerator random;
   private final Predicate<PeerId> isConnected;
   private final RoutingTable table;
-  private final Records records;
-  private final NetworkSize size;
+  private final RecordStore records;
+  private final NetworkSizeEstimator size;
 
   /** What we provide. */
   private final Map<Key, Provided> provided = new TreeMap<>();
@@ -159,7 +160,7 @@ public final class Kademlia
   private long probes;
   private long refreshMs;
   private boolean begun;
-  private Command.Own own;
+  private Command.SetSelf own;
   private boolean isOwnRecordTold = true;
 
   /**
@@ -184,11 +185,11 @@ public final class Kademlia
     this.isConnected = isConnected;
     this.random = random;
     this.table = new RoutingTable(key, bucketSize);
-    this.records = new Records(validators, maxKeys);
-    this.own = new Command.Own(new Contact(self, List.of()), Bytes.EMPTY);
+    this.records = new RecordStore(validators, maxKeys);
+    this.own = new Command.SetSelf(new Contact(self, List.of()), Bytes.EMPTY);
     this.swept = ZERO.distance(key);
     this.refreshMs = remembered.isEmpty() ? FIRST_REFRESH_MS : REFRESH_MS;
-    this.size = new NetworkSize(bucketSize);
+    this.size = new NetworkSizeEstimator(bucketSize);
     remembered.forEach(contact -> table.heard(contact, 0));
     if (remembered.size() > bucketSize) {
       size.learn(own.contact, table.nearest(key, bucketSize, null));
@@ -238,7 +239,7 @@ public final class Kademlia
       case In.Answered<Command, Message, Timer>(long question, var answer) -> {
         var contact = probed.remove(question);
         if (contact != null) {
-          size.learn(contact, answer.closer());
+          size.learn(contact, answer.closerPeers());
         }
         if (contact != null && table.heard(contact, nowMs)) {
           out.emit(
@@ -280,8 +281,8 @@ public final class Kademlia
 
   private void told(Command command, long nowMs, Outbox<Message, Timer, Event> out) {
     switch (command) {
-      case Command.Seek(var goal, var told) -> {
-        tellOwn(goal.question(), told, nowMs);
+      case Command.Find(var goal, var told) -> {
+        tellOwn(goal.request(), told, nowMs);
         seek(goal, told, out);
       }
       case Command.Located(var contact) -> {
@@ -294,15 +295,15 @@ public final class Kademlia
         }
       }
       case Command.Provide(var what, var told) -> provide(what, told, nowMs, out);
-      case Command.Withdraw(var what) -> {
+      case Command.StopProviding(var what) -> {
         provided.remove(Key.of(what));
         addressless.remove(Key.of(what));
       }
-      case Command.Own now -> {
+      case Command.SetSelf now -> {
         if (!now.contact.equals(own.contact)) {
           own = now;
           isOwnRecordTold = now.record.isEmpty();
-          provided.remove(Key.of(Validators.recordKey(self)));
+          provided.remove(Key.of(Validators.peerRecordKey(self)));
         }
       }
       case Command.Answer(long exchange, var answer) -> out.reply(exchange, answer);
@@ -326,8 +327,8 @@ public final class Kademlia
   private void seek(
       Lookup.Goal goal, Predicate<Lookup.Event> told, Outbox<Message, Timer, Event> out) {
     // More than are asked at first: all of the nearest may have been made up.
-    var seeds = table.nearest(Key.of(goal.question().key()), 3 * bucketSize, null);
-    out.emit(new Event.Begin(goal, seeds, size.peers(), told));
+    var seeds = table.nearest(Key.of(goal.request().key()), 3 * bucketSize, null);
+    out.emit(new Event.StartLookup(goal, seeds, size.peers(), told));
   }
 
   private void provide(
@@ -337,7 +338,7 @@ public final class Kademlia
 
   private Message provided(Bytes what, long nowMs) {
     provided.put(Key.of(what), new Provided(what, nowMs));
-    if (what.equals(Validators.recordKey(self))) {
+    if (what.equals(Validators.peerRecordKey(self))) {
       return Message.put(what, own.record);
     }
     if (own.contact.addresses().isEmpty()) {
@@ -363,7 +364,7 @@ public final class Kademlia
       while (!addressless.isEmpty() && first.commonPrefixLength(addressless.firstKey()) >= bits) {
         messages.add(provided(addressless.pollFirstEntry().getValue(), nowMs));
       }
-      seek(Lookup.Goal.tell(messages), Kademlia::ignore, out);
+      seek(Lookup.Goal.store(messages), Kademlia::ignore, out);
     }
   }
 
@@ -393,7 +394,7 @@ public final class Kademlia
     }
     for (var region : regions) {
       var messages = region.stream().map(what -> provided(what, nowMs)).toList();
-      seek(Lookup.Goal.tell(messages), Kademlia::ignore, out);
+      seek(Lookup.Goal.store(messages), Kademlia::ignore, out);
     }
     swept = end - Math.floor(end);
     sweptMs = nowMs;
@@ -421,7 +422,8 @@ public final class Kademlia
    */
   private void probe(Contact contact, Outbox<Message, Timer, Event> out) {
     probed.put(++probes, contact);
-    out.ask(contact.peer(), probes, Message.ask(Message.Type.FIND_NODE, contact.peer().bytes()));
+    out.ask(
+        contact.peer(), probes, Message.request(Message.Type.FIND_NODE, contact.peer().bytes()));
   }
 
   /**
@@ -430,22 +432,22 @@ public final class Kademlia
    */
   private void refresh(long nowMs, Outbox<Message, Timer, Event> out) {
     connected.forEach(peer -> consider(peer, out)); // it may not have been known where they are
-    seek(Lookup.Goal.nearest(self.bytes()), Kademlia::ignore, out);
+    seek(Lookup.Goal.closestPeers(self.bytes()), Kademlia::ignore, out);
     if (!isOwnRecordTold) {
       isOwnRecordTold = true;
-      provide(Validators.recordKey(self), Kademlia::ignore, nowMs, out);
+      provide(Validators.peerRecordKey(self), Kademlia::ignore, nowMs, out);
     }
     var buckets = table.view();
     int nearer = table.size();
     for (int shared = 0; nearer > bucketSize && shared <= MAX_REFRESHED_BITS; shared++) {
       int known = buckets.get(shared).size();
       if (known < bucketSize) {
-        seek(Lookup.Goal.nearest(sharing(shared)), Kademlia::ignore, out);
+        seek(Lookup.Goal.closestPeers(sharing(shared)), Kademlia::ignore, out);
       }
       nearer -= known;
     }
     var servers = table.silentFor(0, nowMs);
-    for (int i = 0; i < NetworkSize.MOST_GUESSES && !servers.isEmpty(); i++) {
+    for (int i = 0; i < NetworkSizeEstimator.MOST_GUESSES && !servers.isEmpty(); i++) {
       probe(servers.get(random.nextInt(servers.size())), out);
     }
     refreshMs = Math.min(REFRESH_MS, 10 * refreshMs);
@@ -476,7 +478,7 @@ public final class Kademlia
   private @Nullable PeerId soughtPeer(PeerId seeker, Message answer) {
     try {
       var peer = PeerId.fromBytes(answer.key());
-      boolean isThere = answer.closer().stream().anyMatch(near -> near.peer().equals(peer));
+      boolean isThere = answer.closerPeers().stream().anyMatch(near -> near.peer().equals(peer));
       return isThere || peer.equals(seeker) || !isConnected.test(peer) ? null : peer;
     } catch (MalformedException e) {
       return null; // what is sought is a point of the key space

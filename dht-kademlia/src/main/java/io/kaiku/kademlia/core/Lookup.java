@@ -26,47 +26,47 @@ import org.jspecify.annotations.Nullable;
  * <p>With several paths no peer is asked on two of them, so that hostile ones spoil only the paths
  * on which they are (S/Kademlia, 4.4).
  */
-public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup.Event> {
+public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup.Event> {
 
   /** Begins it. */
-  public record Begin() {}
+  public record Start() {}
 
   /**
    * What is sought.
    *
-   * @param question each peer is asked this
+   * @param request each peer is asked this
    * @param enough so many values or providers end the search; 0: it ends with the nearest
    * @param then what the nearest are told in the end, one after the other
    */
-  public record Goal(Message question, int enough, List<Message> then) {
+  public record Goal(Message request, int enough, List<Message> then) {
     public Goal {
       then = List.copyOf(then);
     }
 
     /** Finds the peers nearest to a key. */
-    public static Goal nearest(Bytes key) {
-      return new Goal(Message.ask(Message.Type.FIND_NODE, key), 0, List.of());
+    public static Goal closestPeers(Bytes key) {
+      return new Goal(Message.request(Message.Type.FIND_NODE, key), 0, List.of());
     }
 
     /** Finds a value, of which so many peers must have one. */
     public static Goal value(Bytes key, int quorum) {
-      return new Goal(Message.ask(Message.Type.GET_VALUE, key), quorum, List.of());
+      return new Goal(Message.request(Message.Type.GET_VALUE, key), quorum, List.of());
     }
 
     /** Finds so many providers. */
     public static Goal providers(Bytes key, int enough) {
-      return new Goal(Message.ask(Message.Type.GET_PROVIDERS, key), enough, List.of());
+      return new Goal(Message.request(Message.Type.GET_PROVIDERS, key), enough, List.of());
     }
 
     /** Finds the peers nearest to the key of a message, and tells it to them. */
-    public static Goal tell(Message message) {
-      return tell(List.of(message));
+    public static Goal store(Message message) {
+      return store(List.of(message));
     }
 
     /** The same with messages whose keys are so close together that their nearest are the same. */
-    static Goal tell(List<Message> messages) {
+    static Goal store(List<Message> messages) {
       var middle = messages.get(messages.size() / 2).key();
-      return new Goal(Message.ask(Message.Type.FIND_NODE, middle), 0, messages);
+      return new Goal(Message.request(Message.Type.FIND_NODE, middle), 0, messages);
     }
 
     /**
@@ -75,8 +75,8 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
      */
     static Goal announce(Message record) {
       return isAddressless(record)
-          ? tell(List.of(record, Message.ask(Message.Type.GET_PROVIDERS, record.key())))
-          : tell(record);
+          ? store(List.of(record, Message.request(Message.Type.GET_PROVIDERS, record.key())))
+          : store(record);
     }
 
     private static boolean isAddressless(Message record) {
@@ -87,13 +87,13 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
   /** How it goes. */
   public sealed interface Event {
     /** A peer that may be asked; before that it must be known where it is. */
-    record Heard(Contact contact) implements Event {}
+    record Discovered(Contact contact) implements Event {}
 
     /** A peer is being asked. */
-    record Asked(PeerId peer) implements Event {}
+    record Queried(PeerId peer) implements Event {}
 
     /** A peer has answered. */
-    record Answered(PeerId peer, Message answer) implements Event {}
+    record Responded(PeerId peer, Message response) implements Event {}
 
     /** A peer did not answer. */
     record Failed(PeerId peer, Reason why) implements Event {}
@@ -110,16 +110,18 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
     /**
      * It is over.
      *
-     * @param nearest who answered, the nearest first
-     * @param took how many of them took what they were told
+     * @param closest who answered, the nearest first
+     * @param stored how many of them took what they were told
      */
-    record Ended(List<Contact> nearest, int took) implements Event {
-      public Ended {
-        nearest = List.copyOf(nearest);
+    record Finished(List<Contact> closest, int stored) implements Event {
+      public Finished {
+        closest = List.copyOf(closest);
       }
     }
 
-    /** Reported by the runtime in place of {@link Ended}: the lookup crashed, or never started. */
+    /**
+     * Reported by the runtime in place of {@link Finished}: the lookup crashed, or never started.
+     */
     record Aborted(Throwable cause) implements Event {}
   }
 
@@ -258,7 +260,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
   private int took;
 
   /**
-   * A search that begins with {@link Begin}.
+   * A search that begins with {@link Start}.
    *
    * @param seeds the nearest peers that are known
    * @param peers how many there are in the network, about; 0 if that is not known
@@ -278,31 +280,31 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
     this.validators = validators;
     this.seeds = List.copyOf(seeds);
     this.isConnected = isConnected;
-    this.target = Key.of(goal.question.key());
+    this.target = Key.of(goal.request.key());
     this.crowded = peers == 0 ? 0 : config.k / 3.0 / peers;
     this.region = 24 * crowded;
     this.candidates = new TreeMap<>(target::compareDistances);
   }
 
   @Override
-  public void handle(In<Begin, Message, Long> in, long now, Outbox<Message, Long, Event> out) {
+  public void handle(In<Start, Message, Long> in, long now, Outbox<Message, Long, Event> out) {
     nowMs = now;
     switch (in) {
-      case In.Do<Begin, Message, Long> command -> begin(out);
-      case In.Answered<Begin, Message, Long>(long question, var answer) -> {
+      case In.Do<Start, Message, Long> command -> begin(out);
+      case In.Answered<Start, Message, Long>(long question, var answer) -> {
         var candidate = asked.remove(question);
         if (telling.remove(question) != null) {
           took += confirmsStorage(goal.then.get(told - 1), answer) ? 1 : 0;
           tell(out);
         } else if (searching && candidate != null) {
-          if (answer.type() == goal.question.type()) {
+          if (answer.type() == goal.request.type()) {
             answered(candidate, answer, out);
           } else {
             failed(candidate, NO_ANSWER, out);
           }
         }
       }
-      case In.Failed<Begin, Message, Long>(long question, var why) -> {
+      case In.Failed<Start, Message, Long>(long question, var why) -> {
         var candidate = asked.remove(question);
         var gone = telling.remove(question);
         if (gone != null) {
@@ -312,7 +314,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
           failed(candidate, why, out);
         }
       }
-      case In.Fired<Begin, Message, Long>(Long question) -> {
+      case In.Fired<Start, Message, Long>(Long question) -> {
         var candidate = asked.get(question);
         if (searching && candidate != null) {
           lookAfter(candidate, question, out);
@@ -343,9 +345,9 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
 
   /** Tells where the sought peer is, as often as somebody says so: the first one may be wrong. */
   private void tellFound(List<Contact> contacts, Outbox<Message, Long, Event> out) {
-    if (goal.question.type() == Message.Type.FIND_NODE) {
+    if (goal.request.type() == Message.Type.FIND_NODE) {
       contacts.stream()
-          .filter(contact -> contact.peer().bytes().equals(goal.question.key()))
+          .filter(contact -> contact.peer().bytes().equals(goal.request.key()))
           .forEach(contact -> out.emit(new Event.Found(contact)));
     }
   }
@@ -359,23 +361,23 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
     paceOf(from).learn(nowMs - from.askedMs);
     settle(from, State.ANSWERED);
     answers++;
-    out.emit(new Event.Answered(from.contact.peer(), answer));
-    answer.closer().stream()
+    out.emit(new Event.Responded(from.contact.peer(), answer));
+    answer.closerPeers().stream()
         .limit(2L * config.k)
-        .filter(new Diversity(24, MAX_ALIKE)::admits)
+        .filter(new DiversityFilter(24, MAX_ALIKE)::admits)
         .filter(contact -> hear(contact, from.path))
-        .forEach(contact -> out.emit(new Event.Heard(contact)));
-    tellFound(answer.closer(), out);
-    if (goal.question.type() == Message.Type.GET_PROVIDERS) {
+        .forEach(contact -> out.emit(new Event.Discovered(contact)));
+    tellFound(answer.closerPeers(), out);
+    if (goal.request.type() == Message.Type.GET_PROVIDERS) {
       for (var provider : answer.providers()) {
         if (providers.size() < goal.enough && providers.add(provider.peer())) {
           out.emit(new Event.Provider(provider));
         }
       }
     }
-    if (goal.question.type() == Message.Type.GET_VALUE
+    if (goal.request.type() == Message.Type.GET_VALUE
         && answer.value() != null
-        && answer.key().equals(goal.question.key())) {
+        && answer.key().equals(goal.request.key())) {
       from.value = answer.value();
       found(answer.value(), out);
     }
@@ -422,7 +424,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
   /** Others may have older values, or wrong ones. */
   private void found(Bytes value, Outbox<Message, Long, Event> out) {
     try {
-      var key = goal.question.key();
+      var key = goal.request.key();
       validators.check(key, value, nowMs);
       values++;
       if (best == null || validators.isBetter(key, value, best)) {
@@ -501,8 +503,8 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
     candidate.askedMs = nowMs;
     candidate.connected = isConnected.test(candidate.contact.peer());
     asked.put(++questions, candidate);
-    out.emit(new Event.Asked(candidate.contact.peer()));
-    out.ask(candidate.contact.peer(), questions, goal.question);
+    out.emit(new Event.Queried(candidate.contact.peer()));
+    out.ask(candidate.contact.peer(), questions, goal.request);
     out.after(LOOK_MS, questions);
   }
 
@@ -515,7 +517,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
       if (candidate.state == State.ANSWERED) {
         nearest.add(candidate.contact);
         if (best != null && !best.equals(candidate.value)) {
-          var better = Message.put(goal.question.key(), best);
+          var better = Message.put(goal.request.key(), best);
           out.ask(candidate.contact.peer(), ++questions, better);
         }
       }
@@ -536,7 +538,7 @@ public final class Lookup implements Machine<Lookup.Begin, Message, Long, Lookup
       told++;
     }
     if (telling.isEmpty()) {
-      out.emit(new Event.Ended(nearest, took));
+      out.emit(new Event.Finished(nearest, took));
     }
   }
 }

@@ -24,10 +24,14 @@ import org.jspecify.annotations.Nullable;
  * @param key what it is about
  * @param value to be stored, or found; null if there is none
  * @param providers who has what the key names, as far as the sender knows
- * @param closer peers that may know more
+ * @param closerPeers peers that may know more
  */
 public record Message(
-    Type type, Bytes key, @Nullable Bytes value, List<Contact> providers, List<Contact> closer) {
+    Type type,
+    Bytes key,
+    @Nullable Bytes value,
+    List<Contact> providers,
+    List<Contact> closerPeers) {
 
   /** What is asked; the position is the number on the wire. */
   public enum Type {
@@ -108,11 +112,11 @@ public record Message(
 
   public Message {
     providers = List.copyOf(providers);
-    closer = List.copyOf(closer);
+    closerPeers = List.copyOf(closerPeers);
   }
 
   /** A question without a value. */
-  public static Message ask(Type type, Bytes key) {
+  public static Message request(Type type, Bytes key) {
     return new Message(type, key, null, List.of(), List.of());
   }
 
@@ -128,7 +132,7 @@ public record Message(
 
   /** The same with one more peer that knows more, or is sought: the first one. */
   public Message with(Contact found) {
-    var all = new ArrayList<Contact>(closer);
+    var all = new ArrayList<Contact>(closerPeers);
     all.addFirst(found);
     return new Message(type, key, value, providers, all);
   }
@@ -138,7 +142,7 @@ public record Message(
    * such an entry as the final result of its search, and cache it.
    */
   public Message withoutAddresslessPeers() {
-    var dialable = closer.stream().filter(peer -> !peer.addresses().isEmpty()).toList();
+    var dialable = closerPeers.stream().filter(peer -> !peer.addresses().isEmpty()).toList();
     return new Message(type, key, value, providers, dialable);
   }
 
@@ -170,7 +174,7 @@ public record Message(
         message.addProviderPeers(peer);
       }
     }
-    for (var contact : closer) {
+    for (var contact : closerPeers) {
       var peer = encoded(contact);
       room -= size(peer);
       if (room >= 0) {

@@ -85,8 +85,8 @@ final class RoutingTable {
     if (entry == null) {
       return false;
     }
-    var before = Diversity.networks(entry.contact.addresses(), NETWORK_BITS);
-    for (var network : Diversity.networks(contact.addresses(), NETWORK_BITS)) {
+    var before = DiversityFilter.networks(entry.contact.addresses(), NETWORK_BITS);
+    for (var network : DiversityFilter.networks(contact.addresses(), NETWORK_BITS)) {
       if (!before.contains(network)
           && (alike(network, List.of(bucketOf(contact))) >= MAX_ALIKE_IN_BUCKET
               || alike(network, buckets) >= MAX_ALIKE)) {
@@ -164,7 +164,8 @@ final class RoutingTable {
     return among.stream()
         .flatMap(List::stream)
         .filter(
-            entry -> Diversity.networks(entry.contact.addresses(), NETWORK_BITS).contains(network))
+            entry ->
+                DiversityFilter.networks(entry.contact.addresses(), NETWORK_BITS).contains(network))
         .count();
   }
 }

@@ -41,7 +41,7 @@ public final class Validators {
         @Override
         public void check(Bytes key, Bytes value) throws MalformedException {
           var signed = SignedRecord.open(value);
-          if (!recordKey(signed.peer()).equals(key)) {
+          if (!peerRecordKey(signed.peer()).equals(key)) {
             throw new MalformedException("this is the record of " + signed.peer());
           }
         }
@@ -88,7 +88,7 @@ public final class Validators {
   }
 
   /** Under which a peer's own record is stored. */
-  public static Bytes recordKey(PeerId peer) {
+  public static Bytes peerRecordKey(PeerId peer) {
     return Bytes.utf8("/peer/").concat(peer.bytes());
   }
 

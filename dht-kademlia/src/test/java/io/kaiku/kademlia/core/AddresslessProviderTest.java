@@ -72,7 +72,7 @@ class AddresslessProviderTest {
     for (int number = 0; number < 100; number++) {
       provide("song " + number);
     }
-    handle(new In.Do<>(new Kademlia.Command.Withdraw(Bytes.utf8("song 0"))));
+    handle(new In.Do<>(new Kademlia.Command.StopProviding(Bytes.utf8("song 0"))));
     announcements = 0;
 
     become(REACHABLE);
@@ -100,14 +100,14 @@ class AddresslessProviderTest {
   }
 
   private void become(Contact own) {
-    handle(new In.Do<>(new Kademlia.Command.Own(own, Bytes.EMPTY)));
+    handle(new In.Do<>(new Kademlia.Command.SetSelf(own, Bytes.EMPTY)));
   }
 
   /** Returns the number of servers that the lookup reports to have stored the record. */
   private int provide(String key) {
     var events = new ArrayList<Lookup.Event>();
     handle(new In.Do<>(new Kademlia.Command.Provide(Bytes.utf8(key), events::add)));
-    return ((Lookup.Event.Ended) events.getLast()).took();
+    return ((Lookup.Event.Finished) events.getLast()).stored();
   }
 
   private void runFor(long durationMs) {
@@ -128,7 +128,8 @@ class AddresslessProviderTest {
           switch (effect) {
             case Out.After<Message, Kademlia.Timer, Kademlia.Event>(long delayMs, var timer) ->
                 timers.add(new Due(nowMs + delayMs, timer));
-            case Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(Kademlia.Event.Begin begin) ->
+            case Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(
+                    Kademlia.Event.StartLookup begin) ->
                 lookUp(begin.goal(), begin.told());
             default -> {}
           }
@@ -139,7 +140,7 @@ class AddresslessProviderTest {
     var config = new Lookup.Config(20, 10, 1);
     var lookup = new Lookup(SELF, goal, config, VALIDATORS, List.of(SERVER), 0, peer -> true);
     var out = new Outbox<Message, Long, Lookup.Event>();
-    lookup.handle(new In.Do<>(new Lookup.Begin()), nowMs, out);
+    lookup.handle(new In.Do<>(new Lookup.Start()), nowMs, out);
     out.drain(
         effect -> {
           switch (effect) {

@@ -46,7 +46,7 @@ class ForeignResponsesTest {
 
     var message = Message.decode(ProtoBytes.encode(response.build()));
 
-    assertThat(message.closer()).hasSize(1);
+    assertThat(message.closerPeers()).hasSize(1);
     assertThat(message.providers()).hasSize(256);
     assertThat(message.providers().getFirst().peer()).isEqualTo(SimPeer.numbered(1));
   }
@@ -58,7 +58,7 @@ class ForeignResponsesTest {
       response.addCloserPeers(peer(number, 800));
     }
 
-    assertThat(Message.decode(ProtoBytes.encode(response.build())).closer())
+    assertThat(Message.decode(ProtoBytes.encode(response.build())).closerPeers())
         .hasSize(20)
         .allSatisfy(contact -> assertThat(contact.addresses()).hasSize(64));
   }
@@ -78,7 +78,7 @@ class ForeignResponsesTest {
 
       var message = Message.decodeResponse(whole.slice(0, Message.MAX_RESPONSE_BYTES));
 
-      assertThat(message.closer()).hasSize(1);
+      assertThat(message.closerPeers()).hasSize(1);
       assertThat(message.providers()).hasSize(256);
     }
   }
@@ -92,7 +92,7 @@ class ForeignResponsesTest {
             .addCloserPeers(peer(1, 1).addAddrs(oversized))
             .addCloserPeers(peer(2, 1).setId(oversized));
 
-    assertThat(Message.decode(ProtoBytes.encode(response.build())).closer())
+    assertThat(Message.decode(ProtoBytes.encode(response.build())).closerPeers())
         .containsExactly(new Contact(SimPeer.numbered(1), List.of(address(1))));
   }
 
@@ -131,7 +131,7 @@ class ForeignResponsesTest {
             peer -> true);
     var out = new Outbox<Message, Long, Lookup.Event>();
     var events = new ArrayList<Lookup.Event>();
-    lookup.handle(new In.Do<>(new Lookup.Begin()), 0, out);
+    lookup.handle(new In.Do<>(new Lookup.Start()), 0, out);
     out.drain(
         effect -> {
           switch (effect) {
@@ -141,7 +141,7 @@ class ForeignResponsesTest {
             default -> {}
           }
         });
-    assertThat(events.getLast()).isInstanceOf(Lookup.Event.Ended.class);
+    assertThat(events.getLast()).isInstanceOf(Lookup.Event.Finished.class);
     return events;
   }
 }

@@ -79,7 +79,7 @@ class IpnsValidatorTest {
 
   @Test
   void anExpiredRecordIsNeitherServedNorStoredNorPreferred() throws MalformedException {
-    var records = new Records(validators, 10);
+    var records = new RecordStore(validators, 10);
     Bytes shortLived = record(2, IN_AN_HOUR);
     Bytes older = record(1, TOMORROW);
     long expiryMs = NOW_MS + 3_600_000;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.Latency;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.SimNetwork;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
@@ -39,14 +39,14 @@ class KademliaSimTest {
       SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network,
       SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> peer,
       Kademlia.Event event) {
-    if (event instanceof Kademlia.Event.Begin(var goal, var seeds, long peers, var told)) {
+    if (event instanceof Kademlia.Event.StartLookup(var goal, var seeds, long peers, var told)) {
       var config = new Lookup.Config(K, 10, 1);
       network
           .child(
               peer,
               new Lookup(peer.id(), goal, config, VALIDATORS, seeds, peers, id -> false),
               told)
-          .accept(new Lookup.Begin());
+          .accept(new Lookup.Start());
     }
   }
 
@@ -60,24 +60,24 @@ class KademliaSimTest {
     return network.runForMs(120_000);
   }
 
-  private Lookup.Event.Ended seek(
+  private Lookup.Event.Finished seek(
       SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network,
       int from,
       Lookup.Goal goal) {
     heard.clear();
-    network.command(network.peer(from), new Kademlia.Command.Seek(goal, heard::add));
+    network.command(network.peer(from), new Kademlia.Command.Find(goal, heard::add));
     assertThat(network.runUntil(() -> !heard.isEmpty() && isEnded(heard.getLast()), 60_000))
         .isTrue();
-    return (Lookup.Event.Ended) heard.getLast();
+    return (Lookup.Event.Finished) heard.getLast();
   }
 
   private static boolean isEnded(Lookup.Event event) {
-    return event instanceof Lookup.Event.Ended;
+    return event instanceof Lookup.Event.Finished;
   }
 
   @Test
   void everyLookupEndsAtTheNearestOfAllPeers() {
-    Seeds.each(
+    SeedRunner.each(
         2,
         seed -> {
           var network = grown(seed);
@@ -88,7 +88,7 @@ class KademliaSimTest {
             var target = Key.of(Bytes.wrap(sought));
             int from = random.nextInt(PEERS);
 
-            var ended = seek(network, from, Lookup.Goal.nearest(Bytes.wrap(sought)));
+            var ended = seek(network, from, Lookup.Goal.closestPeers(Bytes.wrap(sought)));
 
             var nearest =
                 network.peers().stream()
@@ -97,7 +97,7 @@ class KademliaSimTest {
                     .sorted((one, other) -> target.compareDistances(Key.of(one), Key.of(other)))
                     .limit(K)
                     .toList();
-            assertThat(ended.nearest().stream().map(Contact::peer))
+            assertThat(ended.closest().stream().map(Contact::peer))
                 .containsExactlyElementsOf(nearest);
           }
         });
@@ -107,14 +107,14 @@ class KademliaSimTest {
   void findsPeersValuesAndProviders() {
     var network = grown(7);
     var sought = network.peer(3).id();
-    seek(network, 240, Lookup.Goal.nearest(sought.bytes()));
+    seek(network, 240, Lookup.Goal.closestPeers(sought.bytes()));
     assertThat(heard)
         .anyMatch(
             event -> event instanceof Lookup.Event.Found(var who) && who.peer().equals(sought));
 
     var key = Bytes.utf8("/text/greeting");
-    var told = seek(network, 1, Lookup.Goal.tell(Message.put(key, Bytes.utf8("good morning"))));
-    assertThat(told.took()).isEqualTo(K);
+    var told = seek(network, 1, Lookup.Goal.store(Message.put(key, Bytes.utf8("good morning"))));
+    assertThat(told.stored()).isEqualTo(K);
     seek(network, 2, Lookup.Goal.value(key, 3));
     assertThat(heard).contains(new Lookup.Event.Value(Bytes.utf8("good morning")));
 
@@ -145,7 +145,7 @@ class KademliaSimTest {
     for (int i = 0; i < 30; i++) {
       int from = 1 + 3 * random.nextInt(PEERS / 3 - 1);
       int to = 2 + 3 * random.nextInt(PEERS / 3 - 1);
-      seek(network, from, Lookup.Goal.nearest(network.peer(to).id().bytes()));
+      seek(network, from, Lookup.Goal.closestPeers(network.peer(to).id().bytes()));
       assertThat(heard).anyMatch(Lookup.Event.Found.class::isInstance);
     }
   }

@@ -46,11 +46,11 @@ class LookupTest {
   private Lookup lookup(Lookup.Goal goal, Lookup.Config config, List<Contact> seeds, long peers) {
     var lookup =
         new Lookup(SimPeer.numbered(0), goal, config, VALIDATORS, seeds, peers, peer -> false);
-    tell(lookup, new In.Do<>(new Lookup.Begin()));
+    tell(lookup, new In.Do<>(new Lookup.Start()));
     return lookup;
   }
 
-  private void tell(Lookup lookup, In<Lookup.Begin, Message, Long> in) {
+  private void tell(Lookup lookup, In<Lookup.Start, Message, Long> in) {
     lookup.handle(in, nowMs, out);
     out.drain(
         effect -> {
@@ -69,12 +69,12 @@ class LookupTest {
   }
 
   private long heard() {
-    return events.stream().filter(Lookup.Event.Heard.class::isInstance).count();
+    return events.stream().filter(Lookup.Event.Discovered.class::isInstance).count();
   }
 
   @Test
   void takesFewPeersFromOneAnswerAndNeitherItselfNorOthersTwice() {
-    var lookup = lookup(Lookup.Goal.nearest(KEY), 20, 10, 1, 1);
+    var lookup = lookup(Lookup.Goal.closestPeers(KEY), 20, 10, 1, 1);
     var many = new ArrayList<Contact>();
     many.add(contact(0));
     many.add(contact(1));
@@ -89,7 +89,7 @@ class LookupTest {
 
   @Test
   void takesThreePeersOfOnePublicNetworkFromAnAnswer() {
-    var lookup = lookup(Lookup.Goal.nearest(KEY), 20, 10, 1, 1);
+    var lookup = lookup(Lookup.Goal.closestPeers(KEY), 20, 10, 1, 1);
     var sybils =
         IntStream.range(2, 30)
             .mapToObj(number -> contact(number, "/ip4/8.8.8." + number + "/tcp/1"))
@@ -102,19 +102,19 @@ class LookupTest {
 
   @Test
   void waitsForALateServerWhileNoneHasResponded() {
-    var lookup = lookup(Lookup.Goal.nearest(KEY), 3, 3, 1, 1);
+    var lookup = lookup(Lookup.Goal.closestPeers(KEY), 3, 3, 1, 1);
     nowMs = Lookup.LATE_MS;
     tell(lookup, new In.Fired<>(asked.get(SimPeer.numbered(1)).exchange()));
-    assertThat(events).noneMatch(Lookup.Event.Ended.class::isInstance);
+    assertThat(events).noneMatch(Lookup.Event.Finished.class::isInstance);
 
     answers(lookup, 1, null, List.of());
 
-    assertThat(events.getLast()).isEqualTo(new Lookup.Event.Ended(List.of(contact(1)), 0));
+    assertThat(events.getLast()).isEqualTo(new Lookup.Event.Finished(List.of(contact(1)), 0));
   }
 
   @Test
   void waitsForNobodyWhoIsLateOrGone() {
-    var lookup = lookup(Lookup.Goal.nearest(KEY), 3, 3, 1, 1, 2, 3);
+    var lookup = lookup(Lookup.Goal.closestPeers(KEY), 3, 3, 1, 1, 2, 3);
     nowMs = Lookup.LATE_MS;
     tell(lookup, new In.Fired<>(asked.get(SimPeer.numbered(1)).exchange()));
     tell(lookup, new In.Failed<>(asked.get(SimPeer.numbered(2)).exchange(), GONE));
@@ -122,24 +122,24 @@ class LookupTest {
 
     assertThat(events.getLast())
         .isInstanceOfSatisfying(
-            Lookup.Event.Ended.class,
-            ended -> assertThat(ended.nearest()).containsExactly(contact(3)));
+            Lookup.Event.Finished.class,
+            ended -> assertThat(ended.closest()).containsExactly(contact(3)));
   }
 
   @Test
   void waitsForNobodyWhoTakesMuchLongerThanTheOthers() {
-    var lookup = lookup(Lookup.Goal.nearest(KEY), 3, 3, 1, 1, 2, 3);
+    var lookup = lookup(Lookup.Goal.closestPeers(KEY), 3, 3, 1, 1, 2, 3);
     nowMs = 400;
     answers(lookup, 2, null, List.of());
     answers(lookup, 3, null, List.of());
     var silent =
-        new In.Fired<Lookup.Begin, Message, Long>(asked.get(SimPeer.numbered(1)).exchange());
+        new In.Fired<Lookup.Start, Message, Long>(asked.get(SimPeer.numbered(1)).exchange());
     nowMs = 800; // 400 and three times a deviation of 150
     tell(lookup, silent);
-    assertThat(events.getLast()).isNotInstanceOf(Lookup.Event.Ended.class);
+    assertThat(events.getLast()).isNotInstanceOf(Lookup.Event.Finished.class);
     nowMs = 850;
     tell(lookup, silent);
-    assertThat(events.getLast()).isInstanceOf(Lookup.Event.Ended.class);
+    assertThat(events.getLast()).isInstanceOf(Lookup.Event.Finished.class);
   }
 
   /** A peer whose distance from the sought key is so many 256ths of the key space. */
@@ -154,13 +154,13 @@ class LookupTest {
     var seeds = List.of(at(1, 0), at(2, 1), at(3, 2), at(4, 20), at(5, 40), at(6, 100));
     var config = new Lookup.Config(3, 6, 1);
 
-    lookup(Lookup.Goal.nearest(KEY), config, seeds, 0);
+    lookup(Lookup.Goal.closestPeers(KEY), config, seeds, 0);
     assertThat(asked).as("nobody knows how many there can be").hasSize(3);
     asked.clear();
-    lookup(Lookup.Goal.nearest(KEY), config, seeds, 256);
+    lookup(Lookup.Goal.closestPeers(KEY), config, seeds, 256);
     assertThat(asked).as("three among 256 are nothing unusual").hasSize(3);
     asked.clear();
-    lookup(Lookup.Goal.nearest(KEY), config, seeds, 64);
+    lookup(Lookup.Goal.closestPeers(KEY), config, seeds, 64);
     assertThat(asked).as("where 24 are to be expected").hasSize(5);
   }
 
@@ -177,7 +177,7 @@ class LookupTest {
             new Lookup.Event.Value(Bytes.utf8("long")),
             new Lookup.Event.Value(Bytes.utf8("longer")))
         .last()
-        .isInstanceOf(Lookup.Event.Ended.class);
+        .isInstanceOf(Lookup.Event.Finished.class);
     assertThat(asked.keySet())
         .containsExactlyInAnyOrder(SimPeer.numbered(1), SimPeer.numbered(3), SimPeer.numbered(4));
     assertThat(asked.values())
@@ -188,7 +188,7 @@ class LookupTest {
   void tellsOneMessageAfterTheOtherToThoseThatListen() {
     var first = Message.provide(KEY, contact(0, "/ip4/192.0.2.1/tcp/1"));
     var second = Message.provide(Bytes.utf8("/text/b"), contact(0, "/ip4/192.0.2.1/tcp/1"));
-    var lookup = lookup(Lookup.Goal.tell(List.of(first, second)), 2, 2, 1, 1, 2);
+    var lookup = lookup(Lookup.Goal.store(List.of(first, second)), 2, 2, 1, 1, 2);
     answers(lookup, 1, null, List.of());
     answers(lookup, 2, null, List.of());
     assertThat(asked.values()).hasSize(2).allMatch(ask -> ask.question().equals(first));
@@ -199,12 +199,12 @@ class LookupTest {
     answers(lookup, 2, null, List.of());
 
     assertThat(events.getLast())
-        .isEqualTo(new Lookup.Event.Ended(List.of(contact(1), contact(2)), 2));
+        .isEqualTo(new Lookup.Event.Finished(List.of(contact(1), contact(2)), 2));
   }
 
   @Test
   void noPeerIsAskedOnTwoPaths() {
-    var lookup = lookup(Lookup.Goal.nearest(KEY), 20, 2, 2, 1, 2);
+    var lookup = lookup(Lookup.Goal.closestPeers(KEY), 20, 2, 2, 1, 2);
     answers(lookup, 1, null, List.of(contact(3), contact(4)));
     answers(lookup, 2, null, List.of(contact(3), contact(4)));
 

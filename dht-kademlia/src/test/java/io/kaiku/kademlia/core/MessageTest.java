@@ -39,7 +39,7 @@ class MessageTest {
 
   @Test
   void aQuestionIsAsOthersWriteIt() {
-    assertThat(Message.ask(Message.Type.FIND_NODE, Bytes.utf8("k")).encoded(NOW).hex())
+    assertThat(Message.request(Message.Type.FIND_NODE, Bytes.utf8("k")).encoded(NOW).hex())
         .isEqualTo("080412016b");
     assertThat(Message.put(Bytes.utf8("k"), Bytes.utf8("v")).encoded(NOW).hex())
         .isEqualTo("080012016b1a1c0a016b1201762a14" + Bytes.utf8(NOW.toString()).hex());
@@ -71,7 +71,8 @@ class MessageTest {
             Bytes.fromHex(
                 "080442" + hex(contact.length() / 2) + contact + "4204" + wrong + "12016b"));
 
-    assertThat(message.closer()).containsExactly(new Contact(SimPeer.numbered(1), List.of(good)));
+    assertThat(message.closerPeers())
+        .containsExactly(new Contact(SimPeer.numbered(1), List.of(good)));
   }
 
   private static String hex(int number) {

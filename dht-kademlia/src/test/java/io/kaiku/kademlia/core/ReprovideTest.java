@@ -38,7 +38,8 @@ class ReprovideTest {
             kademlia.handle(new In.Answered<>(ask.exchange(), Message.NONE), nowMs, out);
           } else if (effect
                   instanceof
-                  Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(Kademlia.Event.Begin begin)
+                  Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(
+                      Kademlia.Event.StartLookup begin)
               && !begin.goal().then().isEmpty()) {
             lookups++;
             messages += begin.goal().then().size();

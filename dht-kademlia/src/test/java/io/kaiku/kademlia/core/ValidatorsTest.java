@@ -51,14 +51,14 @@ class ValidatorsTest {
   @Test
   void aPeerSaysItselfWhereItIsAndItsLatestWordCounts() throws MalformedException {
     var one = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
-    var name = Validators.recordKey(one.peerId());
+    var name = Validators.peerRecordKey(one.peerId());
     var old = new PeerRecord(one.peerId(), 1, List.of()).seal(one).encoded();
     var latest = new PeerRecord(one.peerId(), 2, List.of()).seal(one).encoded();
 
     validators.check(name, old);
     assertThat(validators.prefers(name, latest, old)).isTrue();
     assertThat(validators.prefers(name, old, latest)).isFalse();
-    var other = Validators.recordKey(SimPeer.numbered(1));
+    var other = Validators.peerRecordKey(SimPeer.numbered(1));
     assertThatThrownBy(() -> validators.check(other, old))
         .hasMessageContaining("this is the record of " + one.peerId());
     byte[] forged = latest.toArray();

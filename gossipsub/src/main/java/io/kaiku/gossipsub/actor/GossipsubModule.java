@@ -2,7 +2,7 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubCommand;
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -38,7 +38,7 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
   record Move() implements Request {}
 
   /** A verdict on a message of one incarnation. */
-  record Judged(long incarnation, long ticket, Verdict verdict) implements Request {}
+  record Judged(long incarnation, long ticket, ValidationResult verdict) implements Request {}
 
   /** A command of a user that no later router needs. */
   record Pass(GossipsubCommand command, Runnable taken) implements Request {}

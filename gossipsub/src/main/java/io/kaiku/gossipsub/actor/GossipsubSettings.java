@@ -33,7 +33,7 @@ import java.util.Locale;
  * @param maxConcurrentVerdicts how many messages of one topic its validator judges at a time
  * @param direct the addresses of direct peers
  * @param closed whether only members can connect
- * @param topic what {@link #profile} falls back on
+ * @param topic what {@link #applyOverrides} falls back on
  */
 public record GossipsubSettings(
     GossipsubConfig router,
@@ -157,7 +157,7 @@ public record GossipsubSettings(
         direct.stream().allMatch(address -> address.peerId().isPresent()),
         "direct takes addresses that end in /p2p/…, not " + direct);
     Config topic = config.getConfig("topic");
-    TopicConfig defaults = profile(TopicConfig.signed(), topic, topic);
+    TopicConfig defaults = applyOverrides(TopicConfig.signed(), topic, topic);
     int configuredRpcBytes = bytes(config, "limits.max-rpc-bytes");
     boolean rpcGrows = configuredRpcBytes == STANDARD_RPC_BYTES;
     int maxRpcBytes =
@@ -202,18 +202,18 @@ public record GossipsubSettings(
    *
    * @throws IllegalArgumentException if they cannot work
    */
-  public TopicConfig profile(TopicConfig rules, Config said) {
+  public TopicConfig applyOverrides(TopicConfig rules, Config said) {
     for (var setting : said.entrySet()) {
       require(
           topic.hasPath(setting.getKey()),
           "topic has no " + setting.getKey() + ": see reference.conf");
     }
-    TopicConfig changed = profile(rules, said, topic);
+    TopicConfig changed = applyOverrides(rules, said, topic);
     requireFit(changed, closed);
     return changed;
   }
 
-  private static TopicConfig profile(TopicConfig given, Config said, Config defaults) {
+  private static TopicConfig applyOverrides(TopicConfig given, Config said, Config defaults) {
     TopicConfig rules = given;
     if (said.hasPath("signature-policy")) {
       String policy = said.getString("signature-policy");
@@ -274,8 +274,8 @@ public record GossipsubSettings(
         score.getDuration("opportunistic-period").toMillis());
   }
 
-  private static ScoreParams.Topic weights(Config score) {
-    return new ScoreParams.Topic(
+  private static ScoreParams.TopicScoreParams weights(Config score) {
+    return new ScoreParams.TopicScoreParams(
         score.getDouble("weight"),
         term(score, "time-in-mesh"),
         term(score, "first-deliveries"),

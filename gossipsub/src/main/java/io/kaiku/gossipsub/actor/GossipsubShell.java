@@ -1,22 +1,22 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.gossipsub.actor.DeliveryPipeline.Credit;
 import io.kaiku.gossipsub.actor.GossipsubModule.Begin;
 import io.kaiku.gossipsub.actor.GossipsubModule.Farewell;
 import io.kaiku.gossipsub.actor.GossipsubModule.Judged;
 import io.kaiku.gossipsub.actor.GossipsubModule.Move;
 import io.kaiku.gossipsub.actor.GossipsubModule.Wake;
-import io.kaiku.gossipsub.actor.Judging.Credit;
 import io.kaiku.gossipsub.actor.TopicTable.Wanted;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubCommand.Company;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
-import io.kaiku.gossipsub.core.Links;
+import io.kaiku.gossipsub.core.LinkStatus;
 import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Rpc;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -78,7 +78,7 @@ final class GossipsubShell
   private final TopicConfig defaults;
   private final ScoreParams scoring;
   private final RouterMetrics metrics;
-  private final Sieve sieve;
+  private final DuplicateFilter sieve;
   private final PubSub locals;
   private final Tools tools;
   private final ActorRef<GossipsubModule.Request> self;
@@ -89,9 +89,9 @@ final class GossipsubShell
   private final Gossipsub router;
 
   private final LinkCarrier<Rpc> carrier;
-  private final Judging judging;
-  private final ExchangedPeers exchanged;
-  private final MeshWorth worth;
+  private final DeliveryPipeline judging;
+  private final PeerExchangeDialer exchanged;
+  private final MeshTagger worth;
   private final Map<String, Wanted> told = new HashMap<>();
 
   /** For each topic that had subscribers when closing began: the messages dropped since then. */
@@ -140,7 +140,7 @@ final class GossipsubShell
     Executor cpu = actor.getExecutionContext();
     this.scoring = settings.router().score();
     this.metrics = new RouterMetrics(context.localPeer(), tools, locals.duplicates);
-    this.sieve = new Sieve(metrics::sifted);
+    this.sieve = new DuplicateFilter(metrics::sifted);
     this.carrier =
         new LinkCarrier<>(
             LinkConfig.of(Gossipsub.PROTOCOLS, settings.maxRpcBytes()),
@@ -153,25 +153,25 @@ final class GossipsubShell
             new SplittableRandom(tools.random().nextLong()),
             locals.seen);
     if (locals.seen == null) {
-      ReplayNotes.read(tools.notes(), router.replays());
+      HighWaterMarkStore.read(tools.notes(), router.replays());
       locals.seen = router.seen();
     }
     this.judging =
-        new Judging(
+        new DeliveryPipeline(
             settings,
             locals,
             tools,
             cpu,
             new Children(actor, settings.router().limits().peer().maxTopics()),
             (verdict, ticket) -> self.tell(new Judged(incarnation, ticket, verdict)));
-    this.exchanged = new ExchangedPeers(context, cpu);
-    this.worth = new MeshWorth(context.swarm()::value);
+    this.exchanged = new PeerExchangeDialer(context, cpu);
+    this.worth = new MeshTagger(context.swarm()::value);
     this.movedAtMs = tools.clock().nowMs() - GATHER_MS;
     locals.routerView = this::stateOf;
     self.tell(new Begin());
   }
 
-  private record LiveLinks(LinkCarrier<Rpc> carrier, Swarm swarm) implements Links {
+  private record LiveLinks(LinkCarrier<Rpc> carrier, Swarm swarm) implements LinkStatus {
     @Override
     public long roundTripMs(PeerId peer) {
       return carrier.roundTripMs(peer);
@@ -241,7 +241,7 @@ final class GossipsubShell
       }
       case Judged(long number, long ticket, var verdict) -> {
         if (number == incarnation) {
-          driver.command(new GossipsubCommand.Judge(ticket, verdict));
+          driver.command(new GossipsubCommand.CompleteValidation(ticket, verdict));
         }
       }
       case GossipsubModule.Pass(var command, Runnable taken) -> {
@@ -277,9 +277,9 @@ final class GossipsubShell
           locals.publications.reached(id, dataCentre);
         }
       }
-      case GossipsubEvent.Unwanted(PeerId by, Bytes id) -> carrier.cancel(by, id);
+      case GossipsubEvent.IDontWantReceived(PeerId by, Bytes id) -> carrier.cancel(by, id);
       case GossipsubEvent.PartReceived(PeerId from, var part) -> locals.partReceived(from, part);
-      case GossipsubEvent.PublishRefused(long token, var topic, String remedy) ->
+      case GossipsubEvent.PublishRejected(long token, var topic, String remedy) ->
           locals.publications.refused(token, remedy);
       case GossipsubEvent.TopicChanged(String topic, int peers, int meshPeers) -> {
         show(topic);
@@ -287,7 +287,7 @@ final class GossipsubShell
       }
       case GossipsubEvent.PeersExchanged(PeerId from, var topic, var peers) ->
           exchanged.named(from, peers);
-      case GossipsubEvent.Refused refused -> metrics.refused(refused);
+      case GossipsubEvent.Dropped refused -> metrics.refused(refused);
     }
   }
 
@@ -313,7 +313,7 @@ final class GossipsubShell
             hold(peer);
           }
         }
-        for (Subscription one : received.message().subscriptions()) {
+        for (SubOpts one : received.message().subscriptions()) {
           if (watched.contains(one.topic())) {
             show(one.topic());
           }
@@ -328,7 +328,7 @@ final class GossipsubShell
     metrics.scored(locals.scores, scoring.thresholds());
     if (nowMs - savedAtMs >= SAVE_MS) {
       savedAtMs = nowMs;
-      ReplayNotes.write(tools.notes(), router.replays());
+      HighWaterMarkStore.write(tools.notes(), router.replays());
     }
   }
 
@@ -594,7 +594,7 @@ final class GossipsubShell
       driver.command(next);
     }
     leaveTopics();
-    ReplayNotes.write(tools.notes(), router.replays());
+    HighWaterMarkStore.write(tools.notes(), router.replays());
     carrier.flush(flushed);
   }
 }

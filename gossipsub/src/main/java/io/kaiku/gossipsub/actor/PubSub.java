@@ -1,11 +1,10 @@
 package io.kaiku.gossipsub.actor;
 
-import io.kaiku.gossipsub.actor.publish.Publications;
-import io.kaiku.gossipsub.actor.publish.Published;
 import io.kaiku.gossipsub.core.GossipsubCommand;
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.SeenMessages;
 import io.kaiku.gossipsub.core.TopicConfig;
@@ -57,7 +56,7 @@ public final class PubSub {
    * The topic in which peers may tell of themselves: it is none of those that users have, and takes
    * the place of none.
    */
-  public static final String OVERLAY = "kaiku.overlay";
+  public static final String OVERLAY_TOPIC = "kaiku.overlay";
 
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
@@ -71,8 +70,8 @@ public final class PubSub {
   private final Tools tools;
   final Executor executor;
   final TopicTable topics;
-  final Publications publications;
-  final Beyond beyond;
+  final PublishQueue publications;
+  final DataCentreAcks beyond;
   final LongAdder duplicates = new LongAdder();
 
   /** What the application thinks of peers, and what the router did at its last heartbeat. */
@@ -127,28 +126,28 @@ public final class PubSub {
    * "Extended Validators"); signatures are verified before.
    */
   @FunctionalInterface
-  public interface Validator {
+  public interface TopicValidator {
     /**
      * Judges one message; run on a thread of its own, so it may block. Several are judged at a time
      * ({@code kaiku.gossipsub.validation.max-concurrent}), and the messages of each author are
-     * delivered in arrival order. A failure counts as {@link Verdict#IGNORE}; a verdict that takes
-     * more than 30 s comes too late.
+     * delivered in arrival order. A failure counts as {@link ValidationResult#IGNORE}; a verdict
+     * that takes more than 30 s comes too late.
      */
-    CompletionStage<Verdict> judge(GossipsubEvent.Validate message);
+    CompletionStage<ValidationResult> validate(GossipsubEvent.Validate message);
   }
 
   /**
    * Sees every message but those of topics that name their subscribers, in the actor of the router:
    * it must be quick, and not throw.
    */
-  public interface Witness {
+  public interface Tracer {
     /**
      * Whether whoever gets the next message of ours in a topic is asked to note its way; called by
      * who publishes.
      *
      * @param wished whether its publisher wishes it
      */
-    boolean traces(String topic, boolean wished);
+    boolean shouldTrace(String topic, boolean wished);
 
     /**
      * A message has come, or was published.
@@ -156,25 +155,25 @@ public final class PubSub {
      * @param own whether this peer published it
      * @param missed how many messages our subscribers lost by it
      */
-    void saw(GossipsubEvent.Delivered message, boolean own, long missed);
+    void onDelivered(GossipsubEvent.Delivered message, boolean own, long missed);
   }
 
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
     this.author = MessageAuthor.of(identity, tools.clock().nowMs() * NANOS_PER_MILLI);
-    this.beyond = new Beyond(tools.clock()::nowMs, settings.minAckTimeoutMs());
+    this.beyond = new DataCentreAcks(tools.clock()::nowMs, settings.minAckTimeoutMs());
     this.settings = settings;
     this.tools = tools;
     this.executor = executor;
     this.topics = new TopicTable(settings, executor, this::wake);
     this.publications =
-        new Publications(
+        new PublishQueue(
             settings.maxWaiting(), settings.maxWaitingBytes(), tools, executor, this::wake);
   }
 
   /**
    * Sets the rules of a topic, which all its peers must agree on; without it {@code
    * kaiku.gossipsub.topic} holds. Best done before it is joined: it counts for messages that come
-   * from now on. {@link TopicConfig#validated} follows from {@link #validate}.
+   * from now on. {@link TopicConfig#validated} follows from {@link #registerValidator}.
    *
    * @throws IllegalArgumentException if messages may be larger than what the peer reads
    */
@@ -205,7 +204,7 @@ public final class PubSub {
   }
 
   /** The rules that hold for a topic. */
-  public TopicConfig rules(String topic) {
+  public TopicConfig topicConfig(String topic) {
     return Objects.requireNonNullElse(topics.wanted(topic).config(), defaults());
   }
 
@@ -220,7 +219,7 @@ public final class PubSub {
   }
 
   /** Adds to the score of a peer, connected or not, until it is rated anew (P5). */
-  public synchronized void rate(PeerId peer, double score) {
+  public synchronized void setAppScore(PeerId peer, double score) {
     if (!Double.isFinite(score)) {
       throw new IllegalArgumentException("a score is a finite number, not " + score);
     }
@@ -232,7 +231,7 @@ public final class PubSub {
   }
 
   /** Says how to find the other data centres of the network, and whether each is connected. */
-  public void dataCentres(Supplier<Map<String, Boolean>> known) {
+  public void setDataCentres(Supplier<Map<String, Boolean>> known) {
     beyond.known = known;
   }
 
@@ -242,7 +241,7 @@ public final class PubSub {
    * @param taker called in the actor of the router: it must neither block nor throw
    */
   public Registration exchangeParts(String topic, BiConsumer<PeerId, Extension.Partial> taker) {
-    configure(topic, rules(topic).withPartial(true));
+    configure(topic, topicConfig(topic).withPartial(true));
     if (partTakers.putIfAbsent(topic, taker) != null) {
       throw new IllegalStateException("its parts are taken already: close that exchange first");
     }
@@ -250,7 +249,7 @@ public final class PubSub {
     return () -> {
       if (partTakers.remove(topic, taker)) {
         joined.close();
-        configure(topic, rules(topic).withPartial(false));
+        configure(topic, topicConfig(topic).withPartial(false));
       }
     };
   }
@@ -276,7 +275,7 @@ public final class PubSub {
    *
    * @throws IllegalStateException if it has one
    */
-  public Registration validate(String topic, Validator validator) {
+  public Registration registerValidator(String topic, TopicValidator validator) {
     return topics.validate(checkName(topic), validator);
   }
 
@@ -296,19 +295,19 @@ public final class PubSub {
    * @param maxBlockMs for how long the caller may be blocked while {@code kaiku.gossipsub.publish}
    *     has no room for more; negative: it is not, and the message waits for its turn
    * @return who has it, as soon as every peer has confirmed it that does not lag behind; fails with
-   *     {@link io.kaiku.gossipsub.actor.publish.PublishException}
+   *     {@link io.kaiku.gossipsub.actor.PublishException}
    */
-  public CompletionStage<Published> publish(String topic, Bytes data, long maxBlockMs) {
+  public CompletionStage<PublishResult> publish(String topic, Bytes data, long maxBlockMs) {
     return publications.publish(write(topic, data, false), maxBlockMs);
   }
 
   /** {@link #publish} that does not block, of messages that the router is handed together. */
-  public List<CompletionStage<Published>> publishAll(String topic, List<Bytes> all) {
+  public List<CompletionStage<PublishResult>> publishAll(String topic, List<Bytes> all) {
     return publications.publishAll(all.stream().map(data -> write(topic, data, false)).toList());
   }
 
-  /** {@link #publish} that does not block, of a message that the {@link Witness} is to trace. */
-  public CompletionStage<Published> publishTraced(String topic, Bytes data) {
+  /** {@link #publish} that does not block, of a message that the {@link Tracer} is to trace. */
+  public CompletionStage<PublishResult> publishTraced(String topic, Bytes data) {
     return publications.publish(write(topic, data, true), -1);
   }
 
@@ -333,15 +332,15 @@ public final class PubSub {
   }
 
   /** Sets who sees every message; there is one at most. */
-  public void witness(Witness witness) {
+  public void setTracer(Tracer witness) {
     topics.witness = witness;
   }
 
   /**
-   * The topics that we take part in, but for {@link #OVERLAY} and those that name their
+   * The topics that we take part in, but for {@link #OVERLAY_TOPIC} and those that name their
    * subscribers.
    */
-  public List<String> joined() {
+  public List<String> joinedTopics() {
     return topics.joined();
   }
 
@@ -466,8 +465,8 @@ public final class PubSub {
 
   /** Who publishes signs, beside the router. */
   private GossipMessage write(String topic, Bytes data, boolean wished) {
-    return author.write(
-        checkName(topic), data, rules(topic).policy(), topics.traces(topic, wished));
+    return author.create(
+        checkName(topic), data, topicConfig(topic).policy(), topics.traces(topic, wished));
   }
 
   private void wake() {

@@ -2,7 +2,7 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubEvent;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.ScoreParams;
@@ -12,8 +12,8 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Observer;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.metrics.Metrics;
-import io.kaiku.node.metrics.Rarely;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -34,10 +34,10 @@ import org.slf4j.LoggerFactory;
 final class RouterMetrics
     implements Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
-  private static final Map<Refusal, String> REFUSED = new EnumMap<>(Refusal.class);
+  private static final Map<DropReason, String> REFUSED = new EnumMap<>(DropReason.class);
 
   static {
-    for (Refusal why : Refusal.values()) {
+    for (DropReason why : DropReason.values()) {
       REFUSED.put(why, "refused." + why.name().toLowerCase(Locale.ROOT));
     }
   }
@@ -48,7 +48,7 @@ final class RouterMetrics
   private final Tools tools;
   private final Map<String, String> tags;
   private final List<Counters> all = new ArrayList<>();
-  private final Rarely unclaimedLog = new Rarely();
+  private final LogThrottle unclaimedLog = new LogThrottle();
   private final Counters received;
   private final Counters delivered;
   private final Counters published;
@@ -66,7 +66,7 @@ final class RouterMetrics
   RouterMetrics(PeerId self, Tools tools, LongAdder allDuplicates) {
     this.self = self;
     this.tools = tools;
-    this.tags = Map.of("peer", Metrics.nameOf(self));
+    this.tags = Map.of("peer", Metrics.peerTag(self));
     this.received = by("topic", "message.received");
     this.delivered = by("topic", "message.delivered");
     this.published = by("topic", "message.published");
@@ -128,11 +128,11 @@ final class RouterMetrics
 
   /** Records a local message that was dropped because no remote peer subscribed to its topic. */
   void unclaimed(String topic) {
-    if (topic.equals(PubSub.OVERLAY)) {
+    if (topic.equals(PubSub.OVERLAY_TOPIC)) {
       return;
     }
     tools.counters().count("publish.unclaimed");
-    long count = unclaimedLog.pass(1, tools.clock().nowMs());
+    long count = unclaimedLog.record(1, tools.clock().nowMs());
     if (count > 0) {
       LOG.info(
           "{} published events reached no remote peer because none subscribed in time; latest"
@@ -154,10 +154,10 @@ final class RouterMetrics
     }
   }
 
-  void refused(GossipsubEvent.Refused event) {
+  void refused(GossipsubEvent.Dropped event) {
     String topic = event.topic();
-    tools.counters().count(REFUSED.getOrDefault(event.why(), "refused"), event.count());
-    switch (event.why()) {
+    tools.counters().count(REFUSED.getOrDefault(event.reason(), "refused"), event.count());
+    switch (event.reason()) {
       case DUPLICATE -> duplicates.count(topic);
       case IGNORED -> received.count(topic);
       case POLICY, NO_PUBLISHER, TOO_LARGE, NO_ID, REPLAYED -> {
@@ -172,14 +172,14 @@ final class RouterMetrics
       case EARLY_GRAFT -> earlyGrafts.count(topic);
       case BROKEN_PROMISE -> penalties.count("broken_promise");
       case QUEUE_FULL, THROTTLED, GRAYLISTED, CHURN, IHAVE_FLOOD, IWANT_FLOOD, IDONTWANT_FLOOD ->
-          throttled.count(event.why().name().toLowerCase(Locale.ROOT));
+          throttled.count(event.reason().name().toLowerCase(Locale.ROOT));
       case NOT_JOINED, OUR_OWN, VERDICT_LATE, TOPIC_NAME, TOPIC_LIMIT, UNKNOWN_PEER -> {}
     }
     warn(event);
   }
 
-  private void warn(GossipsubEvent.Refused event) {
-    switch (event.why()) {
+  private void warn(GossipsubEvent.Dropped event) {
+    switch (event.reason()) {
       case TOPIC_LIMIT ->
           tools
               .log()

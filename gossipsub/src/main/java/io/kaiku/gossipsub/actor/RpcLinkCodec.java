@@ -16,9 +16,9 @@ final class RpcLinkCodec implements LinkCodec<Rpc> {
   private final RpcCodec codec;
 
   private final String dataCentre;
-  private final Sieve sieve;
+  private final DuplicateFilter sieve;
 
-  RpcLinkCodec(int maxRpcBytes, String dataCentre, Sieve sieve) {
+  RpcLinkCodec(int maxRpcBytes, String dataCentre, DuplicateFilter sieve) {
     this.dataCentre = dataCentre;
     this.sieve = sieve;
     this.codec = new RpcCodec(maxRpcBytes);
@@ -28,7 +28,7 @@ final class RpcLinkCodec implements LinkCodec<Rpc> {
   public @Nullable Rpc decode(PeerId from, String protocol, Bytes message)
       throws MalformedException {
     Rpc rpc = codec.decode(message);
-    GossipMessage only = rpc.onlyMessage();
+    GossipMessage only = rpc.singleMessage();
     return only != null && sieve.holdsBack(only) ? null : rpc;
   }
 

@@ -1,8 +1,8 @@
 package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.actor.PubSub.Sink;
-import io.kaiku.gossipsub.actor.PubSub.Validator;
-import io.kaiku.gossipsub.actor.PubSub.Witness;
+import io.kaiku.gossipsub.actor.PubSub.TopicValidator;
+import io.kaiku.gossipsub.actor.PubSub.Tracer;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.node.metrics.Counters;
@@ -34,18 +34,18 @@ final class TopicTable {
   /** What the fields around a topic's name take where it is announced, at most. */
   private static final int ANNOUNCED_BYTES = 10;
 
-  private static final Witness NOBODY =
-      new Witness() {
+  private static final Tracer NOBODY =
+      new Tracer() {
         @Override
-        public boolean traces(String topic, boolean wished) {
+        public boolean shouldTrace(String topic, boolean wished) {
           return false;
         }
 
         @Override
-        public void saw(Delivered message, boolean own, long missed) {}
+        public void onDelivered(Delivered message, boolean own, long missed) {}
       };
 
-  volatile Witness witness = NOBODY;
+  volatile Tracer witness = NOBODY;
 
   private final GossipsubSettings settings;
   private final TopicConfig defaults;
@@ -66,7 +66,7 @@ final class TopicTable {
 
     final List<Watcher> watchers = new ArrayList<>(1);
     @Nullable TopicConfig config;
-    @Nullable Validator validator;
+    @Nullable TopicValidator validator;
     int joins;
     TopicState state;
 
@@ -147,12 +147,12 @@ final class TopicTable {
     }
   }
 
-  synchronized @Nullable Validator validator(String topic) {
+  synchronized @Nullable TopicValidator validator(String topic) {
     Entry entry = entries.get(topic);
     return entry == null ? null : entry.validator;
   }
 
-  synchronized Registration validate(String topic, Validator validator) {
+  synchronized Registration validate(String topic, TopicValidator validator) {
     Entry entry = entry(topic);
     if (entry.validator != null) {
       throw new IllegalStateException(
@@ -207,7 +207,7 @@ final class TopicTable {
       counters.count("subscriber.missed", missed);
     }
     if (entry == null || entry.isOpen()) {
-      witness.saw(delivered, own, missed);
+      witness.onDelivered(delivered, own, missed);
     }
   }
 
@@ -221,7 +221,7 @@ final class TopicTable {
 
   /** Returns whether the application subscribes to a topic. */
   boolean hasSubscribers(String topic) {
-    return !topic.equals(PubSub.OVERLAY) && !sinksOf(topic).isEmpty();
+    return !topic.equals(PubSub.OVERLAY_TOPIC) && !sinksOf(topic).isEmpty();
   }
 
   private synchronized List<Sink> sinksOf(String topic) {
@@ -235,7 +235,7 @@ final class TopicTable {
     synchronized (this) {
       entry = entries.get(topic);
     }
-    return (entry == null || entry.isOpen()) && witness.traces(topic, wished);
+    return (entry == null || entry.isOpen()) && witness.shouldTrace(topic, wished);
   }
 
   /** Those that we joined, and that are no secret. */
@@ -243,7 +243,7 @@ final class TopicTable {
     return entries.values().stream()
         .filter(entry -> entry.state.joined() && entry.isOpen())
         .map(entry -> entry.state.topic())
-        .filter(topic -> !topic.equals(PubSub.OVERLAY))
+        .filter(topic -> !topic.equals(PubSub.OVERLAY_TOPIC))
         .toList();
   }
 
@@ -334,7 +334,7 @@ final class TopicTable {
   }
 
   private static int slots(String topic) {
-    return topic.equals(PubSub.OVERLAY) ? 0 : 1;
+    return topic.equals(PubSub.OVERLAY_TOPIC) ? 0 : 1;
   }
 
   private static int announcedBytes(String topic) {

@@ -1,9 +1,9 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.Mesh.Member;
-import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Extension.Push;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
@@ -27,9 +27,10 @@ import org.jspecify.annotations.Nullable;
  * The gossipsub router of one peer, v1.0 to v1.3: hands each thing that happens to the part that
  * knows what to do.
  *
- * <p>{@link Subscriptions} knows who takes part in a topic, {@link Mesh} and {@link Feeds} choose
- * among them by {@link Scores}. A message comes through {@link Intake} or {@link Publisher} and
- * leaves by {@link Routes}. {@link Gossip} and {@link Repair} bring what that has missed.
+ * <p>{@link SubscriptionHandler} knows who takes part in a topic, {@link Mesh} and {@link
+ * ChokeManager} choose among them by {@link PeerScorer}. A message comes through {@link
+ * MessageHandler} or {@link Publisher} and leaves by {@link MessageForwarder}. {@link
+ * GossipEmitter} and {@link IWantScheduler} bring what that has missed.
  */
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
@@ -46,21 +47,21 @@ public final class Gossipsub
           "/meshsub/1.1.0",
           "/meshsub/1.0.0");
 
-  final Context context;
+  final RouterContext context;
   final Mesh mesh;
-  final Repair repair;
-  private final Partials partials;
-  private final Gossip gossip;
-  private final Feeds feeds;
-  private final Routes routes;
-  private final Subscriptions subscriptions;
+  final IWantScheduler repair;
+  private final PartialMessages partials;
+  private final GossipEmitter gossip;
+  private final ChokeManager feeds;
+  private final MessageForwarder routes;
+  private final SubscriptionHandler subscriptions;
   private final Publisher publisher;
-  private final Intake intake;
+  private final MessageHandler intake;
   private boolean beating;
   private long improvedMs;
 
   /** A router without peers and topics. */
-  public Gossipsub(PeerId self, GossipsubConfig config, Links links, RandomGenerator random) {
+  public Gossipsub(PeerId self, GossipsubConfig config, LinkStatus links, RandomGenerator random) {
     this(self, config, links, random, null);
   }
 
@@ -72,19 +73,19 @@ public final class Gossipsub
   public Gossipsub(
       PeerId self,
       GossipsubConfig config,
-      Links links,
+      LinkStatus links,
       RandomGenerator random,
       @Nullable SeenMessages seen) {
-    this.context = new Context(self, config, links, random, seen);
-    this.partials = new Partials(context);
-    this.gossip = new Gossip(context, partials);
-    this.repair = new Repair(context);
+    this.context = new RouterContext(self, config, links, random, seen);
+    this.partials = new PartialMessages(context);
+    this.gossip = new GossipEmitter(context, partials);
+    this.repair = new IWantScheduler(context);
     this.mesh = new Mesh(context, gossip);
-    this.feeds = new Feeds(context, mesh);
-    this.routes = new Routes(context, gossip, partials);
-    this.subscriptions = new Subscriptions(context, mesh, partials);
+    this.feeds = new ChokeManager(context, mesh);
+    this.routes = new MessageForwarder(context, gossip, partials);
+    this.subscriptions = new SubscriptionHandler(context, mesh, partials);
     this.publisher = new Publisher(context, routes);
-    this.intake = new Intake(context, repair, routes, feeds);
+    this.intake = new MessageHandler(context, repair, routes, feeds);
   }
 
   /** What must be the first RPC on each substream of a protocol (v1.3), so its carrier sends it. */
@@ -93,7 +94,7 @@ public final class Gossipsub
     var hello = new Extension.Hello(true, !ours, ours ? dataCentre : null);
     return versionOf(protocol) < 3
         ? Optional.empty()
-        : Optional.of(Rpc.extended(Priority.CONTROL, List.of(hello)));
+        : Optional.of(Rpc.ofExtensions(Priority.CONTROL, List.of(hello)));
   }
 
   /** The x of a protocol id that ends in 1.x.0. */
@@ -147,13 +148,13 @@ public final class Gossipsub
             ? context.otherTopics.of(
                 topic, context.peers.all(context.topics.configOf(topic).access()::maySubscribe))
             : local.peers;
-    return PeerTable.ids(context.peers.of(numbers, peer -> true));
+    return NeighbourTable.ids(context.peers.of(numbers, peer -> true));
   }
 
   /** Those of them to whom a message of ours would be pushed now. */
   public List<PeerId> firstHopOf(String topic) {
     LocalTopic local = context.topics.get(topic);
-    return local == null ? peersOf(topic) : PeerTable.ids(routes.firstHop(local));
+    return local == null ? peersOf(topic) : NeighbourTable.ids(routes.firstHop(local));
   }
 
   /** Those of them that exchange partial messages with us. */
@@ -161,7 +162,7 @@ public final class Gossipsub
     LocalTopic local = context.topics.get(topic);
     return local == null || !local.config.partial()
         ? List.of()
-        : PeerTable.ids(
+        : NeighbourTable.ids(
             context.peers.of(local.peers, peer -> partials.exchangesParts(local, peer)));
   }
 
@@ -170,7 +171,7 @@ public final class Gossipsub
    * from another, and the bridges that its publisher has left to us.
    */
   public List<PeerId> dependentsOf(PeerId sender, Rpc rpc) {
-    GossipMessage message = rpc.onlyMessage();
+    GossipMessage message = rpc.singleMessage();
     if (message == null || context.config.dataCentre().isEmpty()) {
       return List.of();
     }
@@ -180,10 +181,10 @@ public final class Gossipsub
       return List.of();
     }
     if (from.remote) {
-      return PeerTable.ids(context.peers.of(topic.peers, peer -> !peer.remote));
+      return NeighbourTable.ids(context.peers.of(topic.peers, peer -> !peer.remote));
     }
     return rpc.served().beginsWith(from.mark)
-        ? PeerTable.ids(routes.onward(topic, rpc.served()))
+        ? NeighbourTable.ids(routes.onward(topic, rpc.served()))
         : List.of();
   }
 
@@ -205,7 +206,7 @@ public final class Gossipsub
   }
 
   /** Returns the high-water marks, which should outlive the process. */
-  public Replays replays() {
+  public HighWaterMarks replays() {
     return context.seen.replays;
   }
 
@@ -216,7 +217,8 @@ public final class Gossipsub
 
   private void asked(GossipsubCommand command) {
     switch (command) {
-      case GossipsubCommand.Judge(var ticket, var verdict) -> intake.judged(ticket, verdict);
+      case GossipsubCommand.CompleteValidation(var ticket, var verdict) ->
+          intake.judged(ticket, verdict);
       case GossipsubCommand.Publish publish -> publisher.publish(publish, context.nowMs);
       case GossipsubCommand.Resend resend -> publisher.resend(resend, context.nowMs);
       case GossipsubCommand.Expect(var company) -> publisher.expect(company, context.nowMs);
@@ -245,7 +247,7 @@ public final class Gossipsub
   private void received(PeerId sender, Rpc rpc) {
     Neighbour from = context.peers.get(sender);
     if (from == null) {
-      context.refuse(sender, Refusal.UNKNOWN_PEER, 1, "");
+      context.refuse(sender, DropReason.UNKNOWN_PEER, 1, "");
       return;
     }
     for (Extension extension : rpc.extensions()) {
@@ -258,7 +260,7 @@ public final class Gossipsub
       subscriptions.changes(from, rpc);
     }
     if (!from.reaches(context.thresholds.graylist())) {
-      context.refuse(sender, Refusal.GRAYLISTED, 1, "");
+      context.refuse(sender, DropReason.GRAYLISTED, 1, "");
       return;
     }
     for (GossipMessage message : rpc.messages()) {
@@ -286,7 +288,8 @@ public final class Gossipsub
       peer.remote = !ours.isEmpty() && !theirs.isEmpty() && !ours.equals(theirs);
     }
     if (hello.test()) {
-      context.outflow.send(peer.id, Rpc.extended(Priority.CONTROL, List.of(new Extension.Probe())));
+      context.outflow.send(
+          peer.id, Rpc.ofExtensions(Priority.CONTROL, List.of(new Extension.Probe())));
     }
   }
 
@@ -309,7 +312,7 @@ public final class Gossipsub
 
   private void up(PeerId peer, PeerLink link) {
     down(peer);
-    Scores.Account account = context.scores.open(peer, link.address(), context.nowMs);
+    PeerScorer.Account account = context.scores.open(peer, link.address(), context.nowMs);
     subscriptions.up(
         context.peers.up(peer, link, context.config.direct().contains(peer), account),
         link.protocol());

@@ -34,8 +34,8 @@ public sealed interface GossipsubCommand {
 
   /**
    * Publishes to a topic, joined or not: it is delivered here if we joined, and sent to the peers
-   * of the topic. {@link GossipsubEvent.Published} or {@link GossipsubEvent.PublishRefused} answers
-   * it; where no peer is there yet, when one comes or {@link Expect} says that none does.
+   * of the topic. {@link GossipsubEvent.Published} or {@link GossipsubEvent.PublishRejected}
+   * answers it; where no peer is there yet, when one comes or {@link Expect} says that none does.
    *
    * @param token handed back in the answer
    * @param again whether a former router has delivered it here already
@@ -66,7 +66,7 @@ public sealed interface GossipsubCommand {
    *
    * @param ticket that of the event; one that is not waiting any more is ignored
    */
-  record Judge(long ticket, Verdict verdict) implements GossipsubCommand {}
+  record CompleteValidation(long ticket, ValidationResult verdict) implements GossipsubCommand {}
 
   /** What the application thinks of a peer, P5; it holds until it is set to zero. */
   record Rate(PeerId peer, double score) implements GossipsubCommand {}
@@ -78,7 +78,7 @@ public sealed interface GossipsubCommand {
   record Greet(PeerId peer) implements GossipsubCommand {}
 
   /** What becomes of a message (gossipsub v1.1, "Extended Validators"). */
-  enum Verdict {
+  enum ValidationResult {
     /** It is delivered and forwarded. */
     ACCEPT,
     /** It is dropped, and whoever sent it should have known. */

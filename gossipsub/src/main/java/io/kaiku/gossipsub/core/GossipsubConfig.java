@@ -25,7 +25,7 @@ public record GossipsubConfig(
     List<PeerId> direct) {
 
   /** The same for a peer of this data centre. */
-  public GossipsubConfig in(String label) {
+  public GossipsubConfig withDataCentre(String label) {
     return new GossipsubConfig(mesh, gossip, timing, limits, topicDefaults, score, label, direct);
   }
 

@@ -10,9 +10,10 @@ import java.util.List;
 /** What the router tells its local user. */
 public sealed interface GossipsubEvent {
   /**
-   * A message waits for its verdict, which comes back as {@link GossipsubCommand.Judge}; until then
-   * it is neither delivered nor forwarded. Verdicts may come in any order; one that takes more than
-   * 30 s comes too late. Where the application validates, acceptances take effect in arrival order.
+   * A message waits for its verdict, which comes back as {@link
+   * GossipsubCommand.CompleteValidation}; until then it is neither delivered nor forwarded.
+   * Verdicts may come in any order; one that takes more than 30 s comes too late. Where the
+   * application validates, acceptances take effect in arrival order.
    *
    * @param from the peer that sent it first, not its author
    * @param verifySignature whether signature and author are still to be checked, which is done by
@@ -55,7 +56,7 @@ public sealed interface GossipsubEvent {
   record Unclaimed(String topic) implements GossipsubEvent {}
 
   /** A message cannot be published; {@code remedy} says why and what to do. */
-  record PublishRefused(long token, String topic, String remedy) implements GossipsubEvent {}
+  record PublishRejected(long token, String topic, String reason) implements GossipsubEvent {}
 
   /**
    * The peers of a topic that we joined or published to have changed.
@@ -74,7 +75,7 @@ public sealed interface GossipsubEvent {
       implements GossipsubEvent {}
 
   /** A peer has a message: what is queued of it for that peer need not be written. */
-  record Unwanted(PeerId by, Bytes id) implements GossipsubEvent {}
+  record IDontWantReceived(PeerId by, Bytes id) implements GossipsubEvent {}
 
   /** A message of ours has entered a data centre through others. */
   record Reached(String topic, Bytes id, String dataCentre) implements GossipsubEvent {}
@@ -83,10 +84,11 @@ public sealed interface GossipsubEvent {
   record PartReceived(PeerId from, Extension.Partial part) implements GossipsubEvent {}
 
   /** Something of a peer was not taken; {@code topic} is empty unless it is one of ours. */
-  record Refused(PeerId from, Refusal why, int count, String topic) implements GossipsubEvent {}
+  record Dropped(PeerId from, DropReason reason, int count, String topic)
+      implements GossipsubEvent {}
 
   /** Why something of a peer was not taken. */
-  enum Refusal {
+  enum DropReason {
     /** A message that we had. */
     DUPLICATE,
     /** A message of a topic that we have not joined. */

@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 /** The topics that we use: those that the local user joined or published to of late. */
 final class LocalTopics {
   private final GossipsubConfig config;
-  private final PeerTable peers;
-  private final OtherTopics others;
+  private final NeighbourTable peers;
+  private final RemoteTopics others;
   private final SeenMessages seen;
   private final Map<String, TopicConfig> configured = new LinkedHashMap<>();
   private final Map<String, LocalTopic> topics = new LinkedHashMap<>();
@@ -36,17 +36,18 @@ final class LocalTopics {
     final List<Neighbour> fanout = new ArrayList<>(0);
 
     /**
-     * One for each other data centre, and whether they are to be chosen anew; of {@link Routes}.
+     * One for each other data centre, and whether they are to be chosen anew; of {@link
+     * MessageForwarder}.
      */
-    List<Routes.Bridge> bridges = List.of();
+    List<MessageForwarder.Bridge> bridges = List.of();
 
     boolean bridgesStale = true;
 
     /** Null until a message of ours has reached a data centre through others. */
-    @Nullable Deputies deputies;
+    @Nullable BridgeDelegates deputies;
 
     /** Null until a message has come. */
-    Feeds.@Nullable Traffic traffic;
+    ChokeManager.@Nullable Traffic traffic;
 
     /** Messages of ours that nobody was there for, the oldest first; kept by {@link Publisher}. */
     final Deque<Publisher.Unheard> unheard = new ArrayDeque<>(0);
@@ -80,7 +81,8 @@ final class LocalTopics {
     }
   }
 
-  LocalTopics(GossipsubConfig config, PeerTable peers, OtherTopics others, SeenMessages seen) {
+  LocalTopics(
+      GossipsubConfig config, NeighbourTable peers, RemoteTopics others, SeenMessages seen) {
     this.seen = seen;
     this.config = config;
     this.peers = peers;
@@ -186,7 +188,7 @@ final class LocalTopics {
   }
 
   /** Tells of the topics of which not the same is true as was told last. */
-  void tellChanges(Outflow outflow) {
+  void tellChanges(RpcBatcher outflow) {
     for (LocalTopic topic : changed) {
       int count = topic.peers.cardinality();
       boolean meshChanged = !topic.mesh.equals(topic.toldMesh);

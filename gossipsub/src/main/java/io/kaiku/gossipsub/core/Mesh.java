@@ -1,8 +1,8 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
-import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension.Push;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
@@ -38,8 +38,8 @@ final class Mesh {
   private static final int MAX_RECORD_BYTES = 900;
 
   final Backoffs backoffs;
-  private final Context context;
-  private final Gossip gossip;
+  private final RouterContext context;
+  private final GossipEmitter gossip;
   private final GossipsubConfig.MeshParams params;
 
   /** A peer in the mesh of a topic. */
@@ -49,7 +49,7 @@ final class Mesh {
     /** Whether we have grafted it, not it us. */
     final boolean invited;
 
-    /** What it wants pushed, and what we do; the rest belongs to {@link Feeds}. */
+    /** What it wants pushed, and what we do; the rest belongs to {@link ChokeManager}. */
     Push wants = Push.USUAL;
 
     Push gives = Push.USUAL;
@@ -71,7 +71,7 @@ final class Mesh {
     }
   }
 
-  Mesh(Context context, Gossip gossip) {
+  Mesh(RouterContext context, GossipEmitter gossip) {
     this.context = context;
     this.gossip = gossip;
     this.params = context.config.mesh();
@@ -134,7 +134,7 @@ final class Mesh {
     context.topics.touch(topic);
     Backoffs.Backoff running = backoffs.running(topic.name, from.id, context.nowMs);
     if (running != null) {
-      context.refuse(from.id, Refusal.EARLY_GRAFT, 1, topic.name);
+      context.refuse(from.id, DropReason.EARLY_GRAFT, 1, topic.name);
       blame(from, running);
     }
     if (running != null || from.direct || from.score() < 0) {

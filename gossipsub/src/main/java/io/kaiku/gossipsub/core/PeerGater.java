@@ -1,7 +1,7 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
-import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import java.util.LinkedHashMap;
 import java.util.Objects;
 
@@ -23,7 +23,7 @@ final class PeerGater {
 
   private static final double SOURCE_DECAY = 0.9987;
 
-  private final Context context;
+  private final RouterContext context;
 
   /** Those that have sent something bad. */
   private final LinkedHashMap<Object, Source> sources = new LinkedHashMap<>();
@@ -37,7 +37,7 @@ final class PeerGater {
     double bad;
   }
 
-  PeerGater(Context context) {
+  PeerGater(RouterContext context) {
     this.context = context;
   }
 
@@ -54,12 +54,12 @@ final class PeerGater {
     lostMs = context.nowMs;
   }
 
-  void judged(Neighbour peer, Verdict verdict) {
+  void judged(Neighbour peer, ValidationResult verdict) {
     judged++;
     Source known = sources.get(keyOf(peer));
-    if (verdict != Verdict.ACCEPT) {
+    if (verdict != ValidationResult.ACCEPT) {
       sources.computeIfAbsent(keyOf(peer), first -> new Source()).bad +=
-          verdict == Verdict.IGNORE ? 1 : REJECT_WEIGHT;
+          verdict == ValidationResult.IGNORE ? 1 : REJECT_WEIGHT;
       if (sources.size() > MAX_SOURCES) {
         sources.pollFirstEntry();
       }

@@ -2,7 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.Company;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
-import io.kaiku.gossipsub.core.PeerTable.Neighbour;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
@@ -19,8 +19,8 @@ final class Publisher {
   /** How long the first publish to a topic waits for its first peer if others are connected. */
   private static final long FIRST_PEER_MS = 1_000;
 
-  private final Context context;
-  private final Routes routes;
+  private final RouterContext context;
+  private final MessageForwarder routes;
 
   /** Topics with messages that nobody has heard. */
   private final Set<LocalTopic> waiting = new LinkedHashSet<>();
@@ -42,7 +42,7 @@ final class Publisher {
     }
   }
 
-  Publisher(Context context, Routes routes) {
+  Publisher(RouterContext context, MessageForwarder routes) {
     this.context = context;
     this.routes = routes;
   }
@@ -170,7 +170,7 @@ final class Publisher {
     context.outflow.emit(
         oldest.answered
             ? new GossipsubEvent.Unclaimed(topic.name)
-            : new GossipsubEvent.PublishRefused(
+            : new GossipsubEvent.PublishRejected(
                 oldest.token,
                 topic.name,
                 "the buffer for messages that wait for a first subscriber is full: wait until the"
@@ -188,7 +188,7 @@ final class Publisher {
 
   private void send(LocalTopic topic, Unheard message, List<Neighbour> targets) {
     routes.publish(topic, message.entry, targets);
-    answer(topic, message, PeerTable.ids(targets));
+    answer(topic, message, NeighbourTable.ids(targets));
   }
 
   private void answer(LocalTopic topic, Unheard message, List<PeerId> peers) {
@@ -201,6 +201,6 @@ final class Publisher {
 
   private void refuse(GossipsubCommand.Publish command, String remedy) {
     context.outflow.emit(
-        new GossipsubEvent.PublishRefused(command.token(), command.message().topic(), remedy));
+        new GossipsubEvent.PublishRejected(command.token(), command.message().topic(), remedy));
   }
 }

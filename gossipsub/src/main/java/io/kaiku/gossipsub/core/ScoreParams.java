@@ -19,7 +19,7 @@ import java.util.List;
  */
 public record ScoreParams(
     Thresholds thresholds,
-    Topic topic,
+    TopicScoreParams topic,
     double topicCap,
     Term colocation,
     List<IpPrefix> allowed,
@@ -88,7 +88,7 @@ public record ScoreParams(
    * @param activationMs how long a peer is in the mesh before P3 counts
    * @param windowMs how long after the first copy another still counts for P3
    */
-  public record Topic(
+  public record TopicScoreParams(
       double weight,
       Term timeInMesh,
       Term firstDeliveries,
@@ -98,7 +98,7 @@ public record ScoreParams(
       long windowMs,
       Term meshFailures,
       Term invalid) {
-    public Topic {
+    public TopicScoreParams {
       require(
           weight >= 0 && timeInMesh.weight >= 0 && firstDeliveries.weight >= 0,
           "weights >= 0 for a topic, time in mesh and first deliveries",

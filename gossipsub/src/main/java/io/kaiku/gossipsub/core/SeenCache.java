@@ -17,7 +17,7 @@ final class SeenCache {
   private final long sliceMs;
   private final int maxIds;
   private final long salt;
-  private final Fingerprints all = new Fingerprints();
+  private final FingerprintSet all = new FingerprintSet();
   private final ArrayDeque<Slice> slices = new ArrayDeque<>(2);
 
   /** Ids that were added at about the same time, and are dropped together. */
@@ -48,12 +48,12 @@ final class SeenCache {
   }
 
   boolean contains(Bytes id) {
-    return all.contains(Fingerprints.of(id, salt));
+    return all.contains(FingerprintSet.of(id, salt));
   }
 
   /** Remembers an id; false if it was known. */
   boolean add(Bytes id, long nowMs) {
-    long hash = Fingerprints.of(id, salt);
+    long hash = FingerprintSet.of(id, salt);
     if (all.contains(hash)) {
       return false;
     }

@@ -6,11 +6,11 @@ import java.util.function.Predicate;
 
 /**
  * The duplicate suppression state of a peer: a {@link SeenCache} per topic and the high-water marks
- * of {@link Replays}. A restarted router takes it over, so that it does not deliver a message
- * again. Only one router may use it at a time.
+ * of {@link HighWaterMarks}. A restarted router takes it over, so that it does not deliver a
+ * message again. Only one router may use it at a time.
  */
 public final class SeenMessages {
-  final Replays replays = new Replays();
+  final HighWaterMarks replays = new HighWaterMarks();
 
   private final GossipsubConfig config;
   private final long salt;

@@ -25,7 +25,7 @@ public record TopicConfig(
     int maxDataBytes,
     TopicAccess access,
     int maxPending,
-    ScoreParams.@Nullable Topic score,
+    ScoreParams.@Nullable TopicScoreParams score,
     boolean partial) {
   /** What leaves room for the other fields in an RPC of 1 MiB, which go and jvm-libp2p read. */
   public static final int DEFAULT_MAX_DATA_BYTES = 1024 * 1024 - 4096;
@@ -98,7 +98,7 @@ public record TopicConfig(
         policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }
 
-  public TopicConfig withScore(ScoreParams.Topic score) {
+  public TopicConfig withScore(ScoreParams.TopicScoreParams score) {
     return new TopicConfig(
         policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }

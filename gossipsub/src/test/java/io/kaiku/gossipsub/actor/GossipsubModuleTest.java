@@ -1,15 +1,14 @@
 package io.kaiku.gossipsub.actor;
 
-import static io.kaiku.gossipsub.actor.GossipPeers.await;
+import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.gossipsub.actor.GossipPeers.Gossiper;
-import io.kaiku.gossipsub.actor.publish.PublishException;
-import io.kaiku.gossipsub.actor.publish.Published;
+import io.kaiku.gossipsub.actor.GossipsubCluster.Gossiper;
 import io.kaiku.gossipsub.core.Gossipsub;
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.protocol.Registration;
@@ -29,20 +28,20 @@ import org.junit.jupiter.api.Test;
 class GossipsubModuleTest {
   private static final long PATIENT = 20_000;
 
-  private final GossipPeers peers = new GossipPeers();
+  private final GossipsubCluster peers = new GossipsubCluster();
 
   @AfterEach
   void stop() {
     peers.close();
   }
 
-  private static Collector subscribe(Gossiper peer, String topic) {
-    Collector collector = Collector.ofOthers();
+  private static CollectingSink subscribe(Gossiper peer, String topic) {
+    CollectingSink collector = CollectingSink.ofOthers();
     peer.pubSub().join(topic, collector);
     return collector;
   }
 
-  private static Published publish(Gossiper peer, String topic, String text) {
+  private static PublishResult publish(Gossiper peer, String topic, String text) {
     return await(peer.pubSub().publish(topic, Bytes.utf8(text), PATIENT));
   }
 
@@ -51,25 +50,25 @@ class GossipsubModuleTest {
   }
 
   /** Of one author these are its PeerId and its numbers. */
-  private static List<Bytes> ids(Collector collector) {
+  private static List<Bytes> ids(CollectingSink collector) {
     return collector.messages().stream().map(Delivered::id).toList();
   }
 
   private Gossiper[] connectedPair() {
     Gossiper alice = peers.start(1);
     Gossiper bob = peers.start(2);
-    GossipPeers.connect(alice.handle(), bob.handle());
+    GossipsubCluster.connect(alice.handle(), bob.handle());
     return new Gossiper[] {alice, bob};
   }
 
   @Test
   void messagesReachEverySubscriberOfEveryPeer() {
     Gossiper[] pair = connectedPair();
-    Collector one = subscribe(pair[1], "t");
-    Collector two = subscribe(pair[1], "t");
-    Collector own = Collector.ofAll();
+    CollectingSink one = subscribe(pair[1], "t");
+    CollectingSink two = subscribe(pair[1], "t");
+    CollectingSink own = CollectingSink.ofAll();
     pair[0].pubSub().join("t", own);
-    Collector other = subscribe(pair[0], "t");
+    CollectingSink other = subscribe(pair[0], "t");
 
     assertThat(awaitMesh(pair[0], "t", 1))
         .isEqualTo(
@@ -79,9 +78,9 @@ class GossipsubModuleTest {
                 List.of(pair[1].handle().id()),
                 List.of(pair[1].handle().id()),
                 List.of()));
-    Published published = publish(pair[0], "t", "hello");
+    PublishResult published = publish(pair[0], "t", "hello");
 
-    assertThat(published.received()).containsExactly(pair[1].handle().id());
+    assertThat(published.acknowledged()).containsExactly(pair[1].handle().id());
     assertThat(published.sent()).isEmpty();
     peers.eventually(() -> assertThat(two.texts()).containsExactly("hello"));
     peers.eventually(() -> assertThat(one.texts()).containsExactly("hello"));
@@ -99,18 +98,18 @@ class GossipsubModuleTest {
     Gossiper alice = peers.start(1);
     alice.pubSub().expectPeers(true);
     Gossiper bob = peers.start(2);
-    List<CompletableFuture<Published>> early = new ArrayList<>();
+    List<CompletableFuture<PublishResult>> early = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       early.add(
           alice.pubSub().publish("t", Bytes.utf8("early " + i), PATIENT).toCompletableFuture());
     }
-    Collector collector = subscribe(bob, "t");
+    CollectingSink collector = subscribe(bob, "t");
     assertThat(early).noneMatch(CompletableFuture::isDone);
 
-    GossipPeers.connect(bob.handle(), alice.handle());
+    GossipsubCluster.connect(bob.handle(), alice.handle());
 
     for (var answer : early) {
-      assertThat(await(answer).received()).containsExactly(bob.handle().id());
+      assertThat(await(answer).acknowledged()).containsExactly(bob.handle().id());
     }
     peers.eventually(() -> assertThat(collector.texts()).hasSize(20));
     assertThat(collector.texts()).first().isEqualTo("early 0");
@@ -130,17 +129,17 @@ class GossipsubModuleTest {
 
     Gossiper carol = peers.start(3);
     subscribe(carol, "t");
-    GossipPeers.connect(carol.handle(), pair[0].handle());
-    assertThat(await(answer).received()).containsExactly(carol.handle().id());
+    GossipsubCluster.connect(carol.handle(), pair[0].handle());
+    assertThat(await(answer).acknowledged()).containsExactly(carol.handle().id());
   }
 
   @Test
   void whoIsAloneHearsItselfAndPublishesWithoutWaiting() {
     Gossiper alone = peers.start(1);
-    Collector own = Collector.ofAll();
+    CollectingSink own = CollectingSink.ofAll();
     alone.pubSub().join("t", own);
-    Published published = publish(alone, "t", "x");
-    assertThat(published.received()).isEmpty();
+    PublishResult published = publish(alone, "t", "x");
+    assertThat(published.acknowledged()).isEmpty();
     assertThat(published.sent()).isEmpty();
     peers.eventually(() -> assertThat(own.texts()).containsExactly("x"));
     assertThatThrownBy(() -> await(alone.pubSub().ready("u", 1, 1)))
@@ -151,9 +150,9 @@ class GossipsubModuleTest {
   @Test
   void whoEndsInOrderSendsWhatWaits() {
     Gossiper[] pair = connectedPair();
-    Collector atAlice = Collector.ofAll();
+    CollectingSink atAlice = CollectingSink.ofAll();
     pair[0].pubSub().join("t", atAlice);
-    Collector atBob = subscribe(pair[1], "t");
+    CollectingSink atBob = subscribe(pair[1], "t");
     awaitMesh(pair[0], "t", 1);
     for (int i = 0; i < 100; i++) {
       var unused = pair[0].pubSub().publish("t", Bytes.utf8("m" + i), PATIENT);
@@ -164,14 +163,14 @@ class GossipsubModuleTest {
     peers.eventually(() -> assertThat(atBob.texts()).hasSize(100));
     peers.eventually(() -> assertThat(atAlice.isComplete()).isTrue());
     assertThat(atAlice.texts()).hasSize(100);
-    assertThat(publish(pair[0], "t", "an answer").received()).hasSize(1);
+    assertThat(publish(pair[0], "t", "an answer").acknowledged()).hasSize(1);
   }
 
   @Test
   void aRouterThatIsKilledGoesOnWhereItEnded() {
     Gossiper[] pair = connectedPair();
-    Collector atAlice = subscribe(pair[0], "t");
-    Collector atBob = subscribe(pair[1], "t");
+    CollectingSink atAlice = subscribe(pair[0], "t");
+    CollectingSink atBob = subscribe(pair[1], "t");
     int messages = 0;
     for (Object poison : List.of(Kill.getInstance(), PoisonPill.getInstance())) {
       awaitMesh(pair[0], "t", 1);
@@ -182,7 +181,7 @@ class GossipsubModuleTest {
       int expected = messages;
       peers.eventually(() -> assertThat(Set.copyOf(atAlice.texts())).hasSize(expected));
       peers.eventually(() -> assertThat(Set.copyOf(atBob.texts())).hasSize(expected));
-      var during = new ArrayList<CompletableFuture<Published>>();
+      var during = new ArrayList<CompletableFuture<PublishResult>>();
       peers.tellRouter(pair[0].handle(), poison);
       for (int i = 0; i < 20; i++) {
         during.add(
@@ -192,7 +191,7 @@ class GossipsubModuleTest {
                 .toCompletableFuture());
       }
       for (var answer : during) {
-        assertThat(await(answer).received()).isEmpty();
+        assertThat(await(answer).acknowledged()).isEmpty();
       }
     }
     awaitMesh(pair[0], "t", 1);
@@ -213,7 +212,7 @@ class GossipsubModuleTest {
     Gossiper alice = peers.start(1, "timing.heartbeat = 1s");
     Gossiper bob = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> alice.pubSub().join(topic, null));
-    GossipPeers.connect(bob.handle(), alice.handle());
+    GossipsubCluster.connect(bob.handle(), alice.handle());
     topics.forEach(topic -> bob.pubSub().join(topic, null));
     knowOneAnother(alice, bob, topics);
 
@@ -237,9 +236,9 @@ class GossipsubModuleTest {
     peers.eventually(() -> assertThat(alice.pubSub().state("many/9999").peers()).isEmpty());
     Gossiper again = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> again.pubSub().join(topic, null));
-    GossipPeers.connect(alice.handle(), again.handle());
+    GossipsubCluster.connect(alice.handle(), again.handle());
     knowOneAnother(alice, again, topics);
-    Collector last = subscribe(again, "many/9999");
+    CollectingSink last = subscribe(again, "many/9999");
     publish(alice, "many/9999", "still here");
     peers.eventually(() -> assertThat(last.texts()).containsExactly("still here"));
   }
@@ -262,7 +261,7 @@ class GossipsubModuleTest {
     Registration first = few.join("a", null);
     few.join("b", null);
     few.configure("rules alone take no slot", TopicConfig.unsigned());
-    Collector collector = Collector.ofOthers();
+    CollectingSink collector = CollectingSink.ofOthers();
     few.join("c", collector);
     few.join("a", null);
     assertThatThrownBy(() -> few.join("d", null))
@@ -286,8 +285,8 @@ class GossipsubModuleTest {
     for (Gossiper peer : pair) {
       peer.pubSub().configure("plain", TopicConfig.unsigned());
     }
-    Collector atBob = subscribe(pair[1], "plain");
-    Collector strict = subscribe(pair[1], "signed");
+    CollectingSink atBob = subscribe(pair[1], "plain");
+    CollectingSink strict = subscribe(pair[1], "signed");
     publish(pair[0], "plain", "unsigned");
     publish(pair[0], "signed", "signed");
     peers.eventually(() -> assertThat(atBob.texts()).containsExactly("unsigned"));
@@ -299,8 +298,8 @@ class GossipsubModuleTest {
   void peersThatDisagreeOnSignaturesDoNotHearOneAnother() {
     Gossiper[] pair = connectedPair();
     pair[0].pubSub().configure("t", TopicConfig.unsigned());
-    Collector atBob = subscribe(pair[1], "t");
-    Collector control = subscribe(pair[1], "u");
+    CollectingSink atBob = subscribe(pair[1], "t");
+    CollectingSink control = subscribe(pair[1], "u");
     publish(pair[0], "t", "unsigned");
     publish(pair[0], "u", "after it");
     peers.eventually(() -> assertThat(control.texts()).containsExactly("after it"));
@@ -311,11 +310,11 @@ class GossipsubModuleTest {
   void validatorsDecideWhatIsDelivered() {
     Gossiper[] pair = connectedPair();
     Set<String> judged = ConcurrentHashMap.newKeySet();
-    CompletableFuture<Verdict> late = new CompletableFuture<>();
+    CompletableFuture<ValidationResult> late = new CompletableFuture<>();
     var registration =
         pair[1]
             .pubSub()
-            .validate(
+            .registerValidator(
                 "t",
                 asked -> {
                   String text = asked.message().data().utf8();
@@ -323,19 +322,19 @@ class GossipsubModuleTest {
                   return switch (text) {
                     case "late" -> late;
                     case "throw" -> throw new IllegalStateException("on purpose");
-                    default -> CompletableFuture.completedStage(Verdict.valueOf(text));
+                    default -> CompletableFuture.completedStage(ValidationResult.valueOf(text));
                   };
                 });
-    Collector atBob = subscribe(pair[1], "t");
+    CollectingSink atBob = subscribe(pair[1], "t");
     for (String text : List.of("late", "REJECT", "IGNORE", "throw", "ACCEPT")) {
       publish(pair[0], "t", text);
     }
     peers.eventually(() -> assertThat(judged).hasSize(5));
     assertThat(atBob.texts()).isEmpty();
-    late.complete(Verdict.ACCEPT);
+    late.complete(ValidationResult.ACCEPT);
     peers.eventually(() -> assertThat(atBob.texts()).containsExactly("late", "ACCEPT"));
 
-    assertThatThrownBy(() -> pair[1].pubSub().validate("t", message -> late))
+    assertThatThrownBy(() -> pair[1].pubSub().registerValidator("t", message -> late))
         .isInstanceOf(IllegalStateException.class);
     registration.close();
     peers.eventually(
@@ -348,25 +347,25 @@ class GossipsubModuleTest {
   @Test
   void whoLeavesIsNotSentToAnyMore() {
     Gossiper[] pair = connectedPair();
-    Collector collector = Collector.ofOthers();
+    CollectingSink collector = CollectingSink.ofOthers();
     Registration subscription = pair[1].pubSub().join("t", collector);
     publish(pair[0], "t", "before");
     peers.eventually(() -> assertThat(collector.texts()).containsExactly("before"));
     subscription.close();
     peers.eventually(
-        () -> assertThat(publish(pair[0], "t", "x")).matches(one -> one.received().isEmpty()));
+        () -> assertThat(publish(pair[0], "t", "x")).matches(one -> one.acknowledged().isEmpty()));
   }
 
   @Test
   void aPeerThatStopsSaysGoodbyeAndCompletesItsSubscribers() {
     Gossiper[] pair = connectedPair();
-    Collector atAlice = subscribe(pair[0], "t");
-    Collector atBob = subscribe(pair[1], "t");
+    CollectingSink atAlice = subscribe(pair[0], "t");
+    CollectingSink atBob = subscribe(pair[1], "t");
     awaitMesh(pair[0], "t", 1);
     var last = pair[0].pubSub().publish("t", Bytes.utf8("goodbye"), PATIENT).toCompletableFuture();
     var crowd = pair[0].pubSub().ready("t", 7, 20_000);
     await(pair[0].handle().stop());
-    assertThat(await(last).received()).containsExactly(pair[1].handle().id());
+    assertThat(await(last).acknowledged()).containsExactly(pair[1].handle().id());
     peers.eventually(() -> assertThat(atBob.texts()).containsExactly("goodbye"));
     peers.eventually(() -> assertThat(atAlice.isComplete()).isTrue());
     peers.eventually(() -> assertThat(pair[1].pubSub().state("t").peers()).isEmpty());
@@ -375,7 +374,7 @@ class GossipsubModuleTest {
     assertThatThrownBy(() -> await(crowd)).hasCauseInstanceOf(CancellationException.class);
     assertThatThrownBy(() -> awaitMesh(pair[0], "t", 1))
         .hasCauseInstanceOf(CancellationException.class);
-    Collector tooLate = subscribe(pair[0], "t");
+    CollectingSink tooLate = subscribe(pair[0], "t");
     peers.eventually(() -> assertThat(tooLate.isComplete()).isTrue());
   }
 
@@ -388,8 +387,8 @@ class GossipsubModuleTest {
     awaitMesh(pair[0], "t", 1);
     await(pair[1].handle().stop());
     Gossiper again = peers.start(2);
-    Collector atAgain = subscribe(again, "t");
-    GossipPeers.connect(again.handle(), pair[0].handle());
+    CollectingSink atAgain = subscribe(again, "t");
+    GossipsubCluster.connect(again.handle(), pair[0].handle());
     awaitMesh(again, "t", 1);
     publish(pair[0], "t", "after whatever was said of the mesh");
     peers.eventually(() -> assertThat(atAgain.texts()).hasSize(1));
@@ -418,7 +417,7 @@ class GossipsubModuleTest {
     assertThatThrownBy(() -> pubSub.configure("t", TopicConfig.signed().withMaxDataBytes(2 << 20)))
         .hasMessageContaining("max-rpc-bytes");
     assertThatThrownBy(() -> await(pubSub.publish("t", Bytes.wrap(new byte[1_050_000]), PATIENT)))
-        .hasCauseInstanceOf(PublishException.Refused.class)
+        .hasCauseInstanceOf(PublishException.Rejected.class)
         .hasMessageContaining("max-data-bytes");
   }
 }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.core.GossipsubConfig;
-import io.kaiku.gossipsub.core.Specs;
+import io.kaiku.gossipsub.core.SpecDefaults;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import java.util.List;
@@ -23,7 +23,7 @@ class GossipsubSettingsTest {
 
   @Test
   void theReferenceIsWhatTheSpecsPropose() {
-    assertThat(with().router()).isEqualTo(Specs.CONFIG);
+    assertThat(with().router()).isEqualTo(SpecDefaults.CONFIG);
     assertThat(with().maxRpcBytes()).isEqualTo(1024 * 1024);
     assertThat(GossipsubSettings.load()).isEqualTo(with());
   }

@@ -1,13 +1,13 @@
 package io.kaiku.gossipsub.actor;
 
-import static io.kaiku.gossipsub.actor.GossipPeers.await;
+import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.gossipsub.actor.GossipPeers.Gossiper;
-import io.kaiku.gossipsub.actor.publish.Published;
+import io.kaiku.gossipsub.actor.GossipsubCluster.Gossiper;
 import io.kaiku.gossipsub.core.Gossipsub;
+import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Rpc;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
@@ -24,7 +24,7 @@ class SlowPeerTest {
   private static final int MESSAGES = 120;
   private static final int PAYLOAD = 60_000;
 
-  private final GossipPeers peers = new GossipPeers();
+  private final GossipsubCluster peers = new GossipsubCluster();
   private final CompletableFuture<Substream> unread = new CompletableFuture<>();
 
   @AfterEach
@@ -38,11 +38,11 @@ class SlowPeerTest {
     Gossiper bob = peers.start(2);
     PeerHandle mallory = peers.startPlain(3);
     mallory.swarm().handle(Gossipsub.PROTOCOLS, unread::complete);
-    Collector atBob = Collector.ofOthers();
+    CollectingSink atBob = CollectingSink.ofOthers();
     bob.pubSub().join("t", atBob);
     alice.pubSub().join("t", null);
-    GossipPeers.connect(bob.handle(), alice.handle());
-    GossipPeers.connect(mallory, alice.handle());
+    GossipsubCluster.connect(bob.handle(), alice.handle());
+    GossipsubCluster.connect(mallory, alice.handle());
     subscribeOnly(mallory, alice.handle().id());
     await(unread);
     peers.eventually(
@@ -50,7 +50,7 @@ class SlowPeerTest {
             assertThat(alice.pubSub().state("t").peers())
                 .containsExactlyInAnyOrder(bob.handle().id(), mallory.id()));
 
-    List<Published> answers = new ArrayList<>();
+    List<PublishResult> answers = new ArrayList<>();
     for (int i = 0; i < MESSAGES; i++) {
       int expected = i + 1;
       answers.add(await(alice.pubSub().publish("t", Bytes.wrap(new byte[PAYLOAD]), 0)));
@@ -59,7 +59,7 @@ class SlowPeerTest {
 
     assertThat(answers)
         .allSatisfy(
-            published -> assertThat(published.received()).containsExactly(bob.handle().id()));
+            published -> assertThat(published.acknowledged()).containsExactly(bob.handle().id()));
     assertThat(answers.getLast().sent()).containsExactly(mallory.id());
     assertThat(alice.handle().swarm().peer(mallory.id())).isPresent();
   }
@@ -69,8 +69,7 @@ class SlowPeerTest {
     substream.outbound().onSubscribe(new Unlimited());
     substream
         .outbound()
-        .onNext(
-            Rpc.control(List.of(new Subscription("t", true)), List.of("t"), List.of()).framed());
+        .onNext(Rpc.control(List.of(new SubOpts("t", true)), List.of("t"), List.of()).framed());
   }
 
   private static final class Unlimited implements Flow.Subscription {

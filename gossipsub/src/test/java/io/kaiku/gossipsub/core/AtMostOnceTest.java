@@ -4,7 +4,7 @@ import static io.kaiku.gossipsub.core.TestRouter.carrying;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -31,8 +31,11 @@ class AtMostOnceTest {
     boolean traced = (seqno & 0x3ff) == 0x3ff; // otherwise the author would skip this number
     GossipMessage message =
         new MessageAuthor(peer(author).bytes(), Bytes.EMPTY, signed -> Bytes.EMPTY, seqno)
-            .write("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, traced);
-    return !router.judges(1, carrying(message), Verdict.ACCEPT).events(Delivered.class).isEmpty();
+            .create("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, traced);
+    return !router
+        .judges(1, carrying(message), ValidationResult.ACCEPT)
+        .events(Delivered.class)
+        .isEmpty();
   }
 
   private long deliveries(long first, int count) {
@@ -101,7 +104,7 @@ class AtMostOnceTest {
 
   @Test
   void neitherStoresNorRestoresMarksOfCounters() {
-    router.gossipsub.replays().restore(new Replays.Mark("t", peer(9).bytes(), 500));
+    router.gossipsub.replays().restore(new HighWaterMarks.Mark("t", peer(9).bytes(), 500));
 
     assertThat(delivers(9, 1)).isTrue();
     assertThat(router.gossipsub.replays().marks()).isEmpty();
@@ -125,6 +128,6 @@ class AtMostOnceTest {
       }
       router.beats(random.nextInt(100) < seed ? 7 : 0);
     }
-    assertThat(Footprint.of(router.gossipsub).seen()).isLessThanOrEqualTo(100);
+    assertThat(RouterFootprint.of(router.gossipsub).seen()).isLessThanOrEqualTo(100);
   }
 }

@@ -13,7 +13,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.simkit.Latency;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.SimNetwork;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
@@ -51,7 +51,7 @@ class BrokenPathsSimTest {
   }
 
   private static void cutOnePath(int nodes, int layouts) {
-    Seeds.each(
+    SeedRunner.each(
         layouts,
         seed -> {
           var world = new Places(seed, nodes);
@@ -66,7 +66,7 @@ class BrokenPathsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {2, 3, 6})
   void eventsGoRoundANodeThatStandsStill(int nodes) {
-    Seeds.each(
+    SeedRunner.each(
         PLACES.size() * nodes,
         seed -> {
           var world = new Places(seed, nodes);
@@ -79,7 +79,7 @@ class BrokenPathsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {2, 3, 6})
   void eventsEnterEachDataCentreOnceThoughThePublisherKnowsNobodyThere(int nodes) {
-    Seeds.each(
+    SeedRunner.each(
         LAYOUTS,
         seed -> {
           var world = new Places(seed, nodes);
@@ -117,7 +117,7 @@ class BrokenPathsSimTest {
           .latency(Latency.uniform(1, 20))
           .told(this::told)
           .add(PLACES.size() * (1 + nodes));
-      author = GossipWorld.author(ids.getFirst());
+      author = GossipsubNetwork.author(ids.getFirst());
       for (int one = 1; one < ids.size(); one++) {
         var peer = net.peer(one);
         net.command(peer, new GossipsubCommand.Subscribe(List.of("t")));
@@ -141,7 +141,7 @@ class BrokenPathsSimTest {
       crossings = 0;
       took = new LongSummaryStatistics();
       for (long ms = 0; ms < durationMs; ms += everyMs) {
-        var message = author.write("t", payload, SignaturePolicy.STRICT_SIGN, false);
+        var message = author.create("t", payload, SignaturePolicy.STRICT_SIGN, false);
         publishedMs.put(message.id(MessageIdFunction.ORIGIN), net.nowMs());
         net.command(net.peer(0), new GossipsubCommand.Publish(ms, message, false));
         net.runForMs(everyMs);
@@ -163,7 +163,7 @@ class BrokenPathsSimTest {
       var settings =
           GossipsubSettings.parse(
               ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"), labelOf(self), false);
-      var router = new Gossipsub(id, settings.router(), new TestLinks(), random);
+      var router = new Gossipsub(id, settings.router(), new TestLinkStatus(), random);
       return (in, nowMs, out) -> {
         if (in instanceof In.PeerUp(var peer, var link)) {
           out.send(peer, Gossipsub.hello(PROTOCOL, labelOf(self)).orElseThrow());
@@ -186,7 +186,9 @@ class BrokenPathsSimTest {
         SimPeer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> peer, GossipsubEvent event) {
       if (event instanceof GossipsubEvent.Validate validate) {
         net.command(
-            peer, new GossipsubCommand.Judge(validate.ticket(), GossipsubCommand.Verdict.ACCEPT));
+            peer,
+            new GossipsubCommand.CompleteValidation(
+                validate.ticket(), GossipsubCommand.ValidationResult.ACCEPT));
       } else if (event instanceof GossipsubEvent.Delivered delivered) {
         took.accept(net.nowMs() - publishedMs.get(delivered.id()));
       }

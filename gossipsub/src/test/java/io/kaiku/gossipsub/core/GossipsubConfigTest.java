@@ -49,7 +49,7 @@ class GossipsubConfigTest {
   }
 
   private static Limits pending(int messages, long bytes) {
-    return new Limits(Specs.PEER, messages, bytes, 64L << 20, 200_000, 32L << 20);
+    return new Limits(SpecDefaults.PEER, messages, bytes, 64L << 20, 200_000, 32L << 20);
   }
 
   private static Arguments wrong(String rule, ThrowingCallable construction) {

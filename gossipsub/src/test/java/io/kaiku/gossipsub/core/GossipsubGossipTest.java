@@ -11,9 +11,9 @@ import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static io.kaiku.gossipsub.core.TestRouter.unsub;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.GossipsubEvent.PeersExchanged;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -28,7 +28,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class GossipsubGossipTest {
-  private static final GossipsubConfig UNSIGNED = Specs.with(Specs.LIMITS, TopicConfig.unsigned());
+  private static final GossipsubConfig UNSIGNED =
+      SpecDefaults.with(SpecDefaults.LIMITS, TopicConfig.unsigned());
   private final TestRouter router = new TestRouter(UNSIGNED);
 
   private Bytes publish(String data) {
@@ -101,7 +102,7 @@ class GossipsubGossipTest {
       assertThat(router.sentTo(i)).hasSize(i <= 2 ? 1 : 0);
     }
     router.beats(3);
-    assertThat(router.refused(Refusal.BROKEN_PROMISE)).isEqualTo(2);
+    assertThat(router.refused(DropReason.BROKEN_PROMISE)).isEqualTo(2);
     router.receives(3, ihave("t", ids(1)));
     assertThat(router.sentTo(3)).hasSize(1);
   }
@@ -112,7 +113,7 @@ class GossipsubGossipTest {
     GossipMessage message = GossipMessage.unsigned("t", Bytes.utf8("x"));
     Bytes id = MessageIdFunction.CONTENT.idOf(message);
     router.receives(1, ihave("t", List.of(id))).receives(3, carrying(message)).beats(4);
-    assertThat(router.refused(Refusal.BROKEN_PROMISE)).isZero();
+    assertThat(router.refused(DropReason.BROKEN_PROMISE)).isZero();
     router.receives(2, ihave("t", List.of(id)));
     assertThat(router.addressees()).isEmpty();
   }
@@ -125,7 +126,7 @@ class GossipsubGossipTest {
     for (int i = 0; i < 20; i++) {
       router.receives(1, ihave("t", all.subList(i, i + 1)));
       assertThat(router.sentTo(1)).hasSize(i < 10 ? 1 : 0);
-      assertThat(router.refused(Refusal.IHAVE_FLOOD)).isEqualTo(i < 10 ? 0 : 1);
+      assertThat(router.refused(DropReason.IHAVE_FLOOD)).isEqualTo(i < 10 ? 0 : 1);
     }
     router.beats().receives(1, ihave("t", all.subList(15, 16)));
     assertThat(router.sentTo(1)).hasSize(1);
@@ -137,7 +138,7 @@ class GossipsubGossipTest {
     router.joins("t").withPeers("t", 1, 1);
     router.receives(1, ihave("t", ids(7_000)));
     assertThat(control(router.sentTo(1)).iwant()).hasSize(5_000);
-    assertThat(router.refused(Refusal.IHAVE_FLOOD)).isEqualTo(2_000);
+    assertThat(router.refused(DropReason.IHAVE_FLOOD)).isEqualTo(2_000);
     router.receives(1, ihave("t", List.of(Bytes.utf8("one more"))));
     assertThat(router.addressees()).isEmpty();
   }
@@ -181,7 +182,7 @@ class GossipsubGossipTest {
     for (int i = 0; i < 100; i++) {
       router.receives(1, iwant(unknown));
       assertThat(router.addressees()).isEmpty();
-      refused += router.refused(Refusal.IWANT_FLOOD);
+      refused += router.refused(DropReason.IWANT_FLOOD);
     }
     assertThat(refused).isEqualTo(1_000_000 - 5_000);
   }
@@ -244,7 +245,7 @@ class GossipsubGossipTest {
     for (int i = 0; i < 100_000; i += 100) {
       var topics = IntStream.range(i, i + 100).mapToObj(n -> "topic " + n).toArray(String[]::new);
       router.receives(1, sub(topics));
-      refused += router.refused(Refusal.TOPIC_LIMIT);
+      refused += router.refused(DropReason.TOPIC_LIMIT);
     }
     assertThat(refused).isEqualTo(90_000);
     assertThat(router.gossipsub.peersOf("topic 9999")).hasSize(1);
@@ -252,15 +253,15 @@ class GossipsubGossipTest {
     router.receives(1, sub("t"));
     assertThat(router.gossipsub.peersOf("t")).hasSize(1);
     router.receives(1, sub("x".repeat(513), ""));
-    assertThat(router.refused(Refusal.TOPIC_NAME)).isEqualTo(2);
+    assertThat(router.refused(DropReason.TOPIC_NAME)).isEqualTo(2);
     int ignored = 0;
     for (int i = 0; i < 1_000; i++) {
       router.receives(1, i % 2 == 0 ? unsub("t") : sub("t"));
-      ignored += router.refused(Refusal.CHURN);
+      ignored += router.refused(DropReason.CHURN);
     }
     assertThat(ignored).isEqualTo(601);
     router.down(1);
     assertThat(router.gossipsub.peersOf("topic 0")).isEmpty();
-    assertThat(Footprint.of(router.gossipsub).otherTopicsBytes()).isZero();
+    assertThat(RouterFootprint.of(router.gossipsub).otherTopicsBytes()).isZero();
   }
 }

@@ -11,12 +11,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.gossipsub.core.GossipsubCommand.Subscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.GossipsubEvent.TopicChanged;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class GossipsubMeshTest {
-  private final TestRouter router = new TestRouter(Specs.CONFIG);
+  private final TestRouter router = new TestRouter(SpecDefaults.CONFIG);
 
   @Test
   void theFirstRpcNamesEverySubscription() {
@@ -59,7 +59,7 @@ class GossipsubMeshTest {
     assertThat(router.addressees()).hasSize(20).doesNotHaveDuplicates();
     for (int i = 1; i <= 20; i++) {
       Rpc rpc = router.sentTo(i).getFirst();
-      assertThat(rpc.subscriptions()).containsExactly(new Subscription("t", true));
+      assertThat(rpc.subscriptions()).containsExactly(new SubOpts("t", true));
       assertThat(rpc.control().graft().isEmpty())
           .isNotEqualTo(router.gossipsub.meshOf("t").contains(peer(i)));
     }
@@ -79,7 +79,7 @@ class GossipsubMeshTest {
     assertThat(router.addressees()).hasSize(8).doesNotHaveDuplicates();
     for (int i = 1; i <= 8; i++) {
       Rpc rpc = router.sentTo(i).getFirst();
-      assertThat(rpc.subscriptions()).containsExactly(new Subscription("t", false));
+      assertThat(rpc.subscriptions()).containsExactly(new SubOpts("t", false));
       assertThat(rpc.control().prune())
           .isEqualTo(mesh.contains(peer(i)) ? List.of(new Prune("t", 10, List.of())) : List.of());
     }
@@ -178,12 +178,12 @@ class GossipsubMeshTest {
   void aGraftDuringBackOffIsPrunedAndExtendsTheBackOff() {
     router.joins("t").up(1).receives(1, graft("t")).receives(1, prune("t", 60));
     router.beats(50).receives(1, graft("t"));
-    assertThat(router.refused(Refusal.EARLY_GRAFT)).isEqualTo(1);
+    assertThat(router.refused(DropReason.EARLY_GRAFT)).isEqualTo(1);
     assertThat(control(router.sentTo(1)).prune()).containsExactly(new Prune("t", 60, List.of()));
     router.beats(59).receives(1, graft("t"));
-    assertThat(router.refused(Refusal.EARLY_GRAFT)).isEqualTo(1);
+    assertThat(router.refused(DropReason.EARLY_GRAFT)).isEqualTo(1);
     router.beats(60).receives(1, graft("t"));
-    assertThat(router.refused(Refusal.EARLY_GRAFT)).isZero();
+    assertThat(router.refused(DropReason.EARLY_GRAFT)).isZero();
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
   }
 
@@ -196,7 +196,7 @@ class GossipsubMeshTest {
     for (int i = 0; i < 1_000; i++) {
       router.receives(1, graft("t"));
       answers += router.sentTo(1).size();
-      refused += router.refused(Refusal.GRAYLISTED);
+      refused += router.refused(DropReason.GRAYLISTED);
     }
     assertThat(answers).isLessThanOrEqualTo(12);
     assertThat(answers + refused).isGreaterThanOrEqualTo(999);
@@ -233,7 +233,7 @@ class GossipsubMeshTest {
     router.down(1).up(1).receives(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
     router.receives(1, graft("t"));
-    assertThat(router.refused(Refusal.EARLY_GRAFT)).isEqualTo(1);
+    assertThat(router.refused(DropReason.EARLY_GRAFT)).isEqualTo(1);
   }
 
   @Test
@@ -294,10 +294,7 @@ class GossipsubMeshTest {
   }
 
   private static List<String> namesIn(List<Rpc> rpcs) {
-    return rpcs.stream()
-        .flatMap(rpc -> rpc.subscriptions().stream())
-        .map(Subscription::topic)
-        .toList();
+    return rpcs.stream().flatMap(rpc -> rpc.subscriptions().stream()).map(SubOpts::topic).toList();
   }
 
   @Test
@@ -315,7 +312,7 @@ class GossipsubMeshTest {
         .allSatisfy(
             name -> assertThat(router.gossipsub.meshOf(name)).containsExactly(peer(1), peer(2)));
     router.does(new Unsubscribe(names)).beats(70);
-    assertThat(Footprint.of(router.gossipsub).topics()).isZero();
+    assertThat(RouterFootprint.of(router.gossipsub).topics()).isZero();
     assertThat(names)
         .allSatisfy(
             name -> assertThat(router.gossipsub.peersOf(name)).containsExactly(peer(1), peer(2)));
@@ -333,7 +330,8 @@ class GossipsubMeshTest {
 
   @Test
   void aBootstrapperCarriesNoMesh() {
-    var bootstrapper = new TestRouter(Specs.with(new MeshParams(0, 0, 0, 0, 0), Specs.GOSSIP));
+    var bootstrapper =
+        new TestRouter(SpecDefaults.with(new MeshParams(0, 0, 0, 0, 0), SpecDefaults.GOSSIP));
     bootstrapper.joins("t").withPeers("t", 1, 5).receives(1, graft("t"));
     assertThat(control(bootstrapper.sentTo(1)).prune()).hasSize(1);
     bootstrapper.beats();
@@ -343,7 +341,7 @@ class GossipsubMeshTest {
   @Test
   void thePeersOfBadScoreAreInNoMesh() {
 
-    var scored = new TestRouter(Specs.CONFIG);
+    var scored = new TestRouter(SpecDefaults.CONFIG);
     scored.rates(2, -0.5);
     scored.joins("t").withPeers("t", 1, 4).receives(2, graft("t"));
     assertThat(scored.gossipsub.meshOf("t")).containsExactly(peer(1), peer(3), peer(4));
@@ -354,14 +352,14 @@ class GossipsubMeshTest {
 
     scored.rates(3, -3_000);
     scored.receives(3, sub("u"));
-    assertThat(scored.refused(Refusal.GRAYLISTED)).isEqualTo(1);
+    assertThat(scored.refused(DropReason.GRAYLISTED)).isEqualTo(1);
     assertThat(scored.gossipsub.peersOf("u")).as("it may recover").hasSize(1);
   }
 
   @Test
   void theBestStayWhenAMeshIsThinned() {
 
-    var scored = new TestRouter(Specs.CONFIG);
+    var scored = new TestRouter(SpecDefaults.CONFIG);
     scored.joins("t");
     for (int i = 1; i <= 12; i++) {
       scored.up(i).receives(i, graft("t"));

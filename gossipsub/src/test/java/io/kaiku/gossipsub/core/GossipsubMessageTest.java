@@ -8,14 +8,14 @@ import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.Company;
+import io.kaiku.gossipsub.core.GossipsubCommand.CompleteValidation;
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
-import io.kaiku.gossipsub.core.GossipsubCommand.Judge;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
-import io.kaiku.gossipsub.core.GossipsubEvent.PublishRefused;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
+import io.kaiku.gossipsub.core.GossipsubEvent.PublishRejected;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
@@ -32,8 +32,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 class GossipsubMessageTest {
   private static final Bytes DATA = Bytes.utf8("data");
-  private final TestRouter router = new TestRouter(Specs.CONFIG);
-  private final TestRouter meshOnly = new TestRouter(Specs.MESH_ONLY);
+  private final TestRouter router = new TestRouter(SpecDefaults.CONFIG);
+  private final TestRouter meshOnly = new TestRouter(SpecDefaults.MESH_ONLY);
 
   private Validate offered(int from, GossipMessage message) {
     router.receives(from, carrying(message));
@@ -41,8 +41,8 @@ class GossipsubMessageTest {
     return router.events(Validate.class).getFirst();
   }
 
-  private TestRouter judged(Validate validate, Verdict verdict) {
-    return router.does(new Judge(validate.ticket(), verdict));
+  private TestRouter judged(Validate validate, ValidationResult verdict) {
+    return router.does(new CompleteValidation(validate.ticket(), verdict));
   }
 
   @Test
@@ -55,7 +55,7 @@ class GossipsubMessageTest {
     assertThat(validate.id()).isEqualTo(MessageIdFunction.ORIGIN.idOf(message));
     assertThat(router.addressees()).isEmpty();
 
-    judged(validate, Verdict.ACCEPT);
+    judged(validate, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class))
         .containsExactly(new Delivered(validate.id(), message, peer(1)));
     assertThat(router.addressees()).containsExactly(peer(2), peer(3), peer(4));
@@ -82,8 +82,8 @@ class GossipsubMessageTest {
     GossipMessage message = signedBy(3, "t", "hi");
     Validate validate = offered(1, message);
     router.receives(2, carrying(message));
-    assertThat(router.refused(Refusal.DUPLICATE)).isEqualTo(1);
-    judged(validate, Verdict.ACCEPT);
+    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
+    judged(validate, ValidationResult.ACCEPT);
     assertThat(router.addressees()).containsExactly(peer(4));
   }
 
@@ -91,29 +91,31 @@ class GossipsubMessageTest {
   void aDuplicateIsRecognisedBeforeItsSignatureIsChecked() {
     router.joins("t").withPeers("t", 1, 2);
     GossipMessage message = signedBy(9, "t", "hi");
-    judged(offered(1, message), Verdict.ACCEPT).receives(2, carrying(message));
+    judged(offered(1, message), ValidationResult.ACCEPT).receives(2, carrying(message));
     assertThat(router.events(Validate.class)).isEmpty();
-    assertThat(router.refused(Refusal.DUPLICATE)).isEqualTo(1);
+    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
     router.beats(130).receives(2, carrying(message));
     assertThat(router.events(Validate.class)).isEmpty();
     router.beats(10).receives(2, carrying(message));
-    assertThat(router.refused(Refusal.REPLAYED)).as("GS11").isEqualTo(1);
+    assertThat(router.refused(DropReason.REPLAYED)).as("GS11").isEqualTo(1);
   }
 
   @ParameterizedTest
   @EnumSource(
-      value = Verdict.class,
+      value = ValidationResult.class,
       names = {"REJECT", "IGNORE"})
-  void aMessageThatIsNotAcceptedIsNeitherDeliveredNorJudgedAgain(Verdict verdict) {
+  void aMessageThatIsNotAcceptedIsNeitherDeliveredNorJudgedAgain(ValidationResult verdict) {
     router.joins("t").withPeers("t", 1, 3);
     GossipMessage message = signedBy(9, "t", "hi");
     judged(offered(1, message), verdict);
     assertThat(router.events(Delivered.class)).isEmpty();
     assertThat(router.addressees()).isEmpty();
-    assertThat(router.refused(verdict == Verdict.REJECT ? Refusal.REJECTED : Refusal.IGNORED))
+    assertThat(
+            router.refused(
+                verdict == ValidationResult.REJECT ? DropReason.REJECTED : DropReason.IGNORED))
         .isEqualTo(1);
     router.receives(2, carrying(message));
-    assertThat(router.refused(Refusal.DUPLICATE)).isEqualTo(1);
+    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
@@ -124,17 +126,17 @@ class GossipsubMessageTest {
     Validate first = offered(1, forged);
     Validate second = offered(2, genuine);
     assertThat(second.id()).isEqualTo(first.id());
-    judged(first, Verdict.FORGED);
-    assertThat(router.refused(Refusal.FORGED)).isEqualTo(1);
-    judged(second, Verdict.ACCEPT);
+    judged(first, ValidationResult.FORGED);
+    assertThat(router.refused(DropReason.FORGED)).isEqualTo(1);
+    judged(second, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class))
         .extracting(Delivered::message)
         .containsExactly(genuine);
 
     Validate again = offered(1, signedBy(8, "t", "forged"));
-    judged(again, Verdict.FORGED);
+    judged(again, ValidationResult.FORGED);
     Validate later = offered(2, signedBy(8, "t", "genuine"));
-    judged(later, Verdict.ACCEPT);
+    judged(later, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class)).hasSize(1);
   }
 
@@ -143,19 +145,22 @@ class GossipsubMessageTest {
     router.joins("t").withPeers("t", 1, 2);
     Validate first = offered(1, signedBy(9, "t", "one"));
     Validate second = offered(2, signedBy(9, "t", "two"));
-    judged(first, Verdict.ACCEPT);
-    judged(second, Verdict.ACCEPT);
+    judged(first, ValidationResult.ACCEPT);
+    judged(second, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class)).isEmpty();
-    assertThat(router.refused(Refusal.DUPLICATE)).isEqualTo(1);
+    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
   void aVerdictThatNobodyWaitsForSaysNothing() {
-    router.joins("t").withPeers("t", 1, 1).does(new Judge(77, Verdict.ACCEPT));
+    router
+        .joins("t")
+        .withPeers("t", 1, 1)
+        .does(new CompleteValidation(77, ValidationResult.ACCEPT));
     assertThat(router.effects).isEmpty();
     Validate validate = offered(1, signedBy(9, "t", "hi"));
     router.does(new Unsubscribe(List.of("t")));
-    judged(validate, Verdict.ACCEPT);
+    judged(validate, ValidationResult.ACCEPT);
     assertThat(router.effects).isEmpty();
   }
 
@@ -164,44 +169,45 @@ class GossipsubMessageTest {
     router.joins("t").withPeers("t", 1, 2);
     Validate validate = offered(1, signedBy(9, "t", "hi"));
     router.beats(29);
-    assertThat(router.refused(Refusal.VERDICT_LATE)).isZero();
+    assertThat(router.refused(DropReason.VERDICT_LATE)).isZero();
     router.beats(1);
-    assertThat(router.refused(Refusal.VERDICT_LATE)).isEqualTo(1);
-    judged(validate, Verdict.ACCEPT);
+    assertThat(router.refused(DropReason.VERDICT_LATE)).isEqualTo(1);
+    judged(validate, ValidationResult.ACCEPT);
     assertThat(router.effects).isEmpty();
     offered(2, signedBy(9, "t", "hi"));
   }
 
   @Test
   void whatFindsNoPlaceToWaitIsCounted() {
-    var limits = new GossipsubConfig.Limits(Specs.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
-    var small = new TestRouter(Specs.with(limits, TopicConfig.signed()));
+    var limits =
+        new GossipsubConfig.Limits(SpecDefaults.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
+    var small = new TestRouter(SpecDefaults.with(limits, TopicConfig.signed()));
     small.joins("t").withPeers("t", 1, 1);
     small.receives(1, carrying(signedBy(8, "t", "a")));
     small.receives(1, carrying(signedBy(9, "t", "b")));
-    assertThat(small.refused(Refusal.QUEUE_FULL)).isEqualTo(1);
+    assertThat(small.refused(DropReason.QUEUE_FULL)).isEqualTo(1);
     assertThat(small.events(Validate.class)).isEmpty();
   }
 
   static Stream<Arguments> refused() {
     GossipMessage own =
-        GossipWorld.author(TestRouter.SELF)
-            .write("t", DATA, io.kaiku.gossipsub.core.rpc.SignaturePolicy.STRICT_SIGN, false);
+        GossipsubNetwork.author(TestRouter.SELF)
+            .create("t", DATA, io.kaiku.gossipsub.core.rpc.SignaturePolicy.STRICT_SIGN, false);
     return Stream.of(
-        Arguments.of(signedBy(9, "other", "a"), Refusal.NOT_JOINED),
-        Arguments.of(GossipMessage.unsigned("t", DATA), Refusal.POLICY),
-        Arguments.of(GossipMessage.unsigned("", DATA), Refusal.NOT_JOINED),
-        Arguments.of(own, Refusal.OUR_OWN),
-        Arguments.of(signedBy(9, "t", "x".repeat(101)), Refusal.TOO_LARGE),
-        Arguments.of(signedBy(9, "unsigned", "a"), Refusal.POLICY),
-        Arguments.of(signedBy(9, "no id", "a"), Refusal.NO_ID),
-        Arguments.of(signedBy(9, "long id", "a"), Refusal.NO_ID),
-        Arguments.of(signedBy(9, "bad function", "a"), Refusal.NO_ID));
+        Arguments.of(signedBy(9, "other", "a"), DropReason.NOT_JOINED),
+        Arguments.of(GossipMessage.unsigned("t", DATA), DropReason.POLICY),
+        Arguments.of(GossipMessage.unsigned("", DATA), DropReason.NOT_JOINED),
+        Arguments.of(own, DropReason.OUR_OWN),
+        Arguments.of(signedBy(9, "t", "x".repeat(101)), DropReason.TOO_LARGE),
+        Arguments.of(signedBy(9, "unsigned", "a"), DropReason.POLICY),
+        Arguments.of(signedBy(9, "no id", "a"), DropReason.NO_ID),
+        Arguments.of(signedBy(9, "long id", "a"), DropReason.NO_ID),
+        Arguments.of(signedBy(9, "bad function", "a"), DropReason.NO_ID));
   }
 
   @ParameterizedTest
   @MethodSource("refused")
-  void whatATopicDoesNotCarryIsRefusedWithoutAVerdict(GossipMessage message, Refusal why) {
+  void whatATopicDoesNotCarryIsRefusedWithoutAVerdict(GossipMessage message, DropReason why) {
     router.does(new Configure("t", TopicConfig.signed().withMaxDataBytes(100)));
     router.does(new Configure("unsigned", TopicConfig.unsigned()));
     identifiedBy("no id", unused -> Bytes.EMPTY);
@@ -232,7 +238,7 @@ class GossipsubMessageTest {
     assertThat(router.events(Delivered.class)).hasSize(1);
     assertThat(router.addressees()).containsExactly(peer(2), peer(3));
     router.receives(2, carrying(GossipMessage.unsigned("t", DATA)));
-    assertThat(router.refused(Refusal.DUPLICATE)).isEqualTo(1);
+    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
@@ -268,7 +274,7 @@ class GossipsubMessageTest {
     assertThat(message.data()).isEqualTo(DATA);
     assertThat(MessageIdFunction.ORIGIN.idOf(message)).isEqualTo(published.id());
     router.receives(3, carrying(message));
-    assertThat(router.refused(Refusal.OUR_OWN)).isEqualTo(1);
+    assertThat(router.refused(DropReason.OUR_OWN)).isEqualTo(1);
   }
 
   @Test
@@ -390,8 +396,8 @@ class GossipsubMessageTest {
     small.publishes(6, "t", large);
 
     assertThat(small.events(Published.class)).isEmpty();
-    assertThat(small.events(PublishRefused.class))
-        .extracting(PublishRefused::token)
+    assertThat(small.events(PublishRejected.class))
+        .extracting(PublishRejected::token)
         .containsExactly(5L);
   }
 
@@ -400,22 +406,22 @@ class GossipsubMessageTest {
     router.does(new Configure("t", TopicConfig.unsigned().withMaxDataBytes(10)));
     router.joins("t").withPeers("t", 1, 1);
     router.publishes(1, "t", Bytes.wrap(new byte[11]));
-    assertThat(router.events(PublishRefused.class).getFirst().remedy())
+    assertThat(router.events(PublishRejected.class).getFirst().reason())
         .contains("11 bytes")
         .contains("max-data-bytes");
     router.publishes(3, "t", DATA);
     assertThat(router.events(Published.class)).hasSize(1);
     router.publishes(4, "t", DATA);
-    assertThat(router.events(PublishRefused.class).getFirst().remedy()).contains("same id");
+    assertThat(router.events(PublishRejected.class).getFirst().reason()).contains("same id");
     identifiedBy("no id", unused -> Bytes.EMPTY);
     router.withPeers("no id", 2, 2).publishes(5, "no id", DATA);
-    assertThat(router.events(PublishRefused.class).getFirst().remedy()).contains("id function");
+    assertThat(router.events(PublishRejected.class).getFirst().reason()).contains("id function");
   }
 
   @Test
   void anRpcOfAPeerThatIsNotConnectedIsNotRead() {
     router.joins("t").receives(1, graft("t"));
-    assertThat(router.refused(Refusal.UNKNOWN_PEER)).isEqualTo(1);
+    assertThat(router.refused(DropReason.UNKNOWN_PEER)).isEqualTo(1);
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
   }
 }

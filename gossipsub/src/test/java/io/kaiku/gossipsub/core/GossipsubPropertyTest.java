@@ -3,11 +3,11 @@ package io.kaiku.gossipsub.core;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.gossipsub.core.GossipsubCommand.CompleteValidation;
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
-import io.kaiku.gossipsub.core.GossipsubCommand.Judge;
 import io.kaiku.gossipsub.core.GossipsubCommand.Subscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
-import io.kaiku.gossipsub.core.GossipsubCommand.Verdict;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
 import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
@@ -17,12 +17,12 @@ import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -37,7 +37,8 @@ class GossipsubPropertyTest {
   private static final int TOPICS = 12;
   private static final Limits LIMITS =
       new Limits(new PerPeer(5, 64, 3, 40, 3), 8, 65_536, 65_536, 100, 999);
-  private static final GossipsubConfig CONFIG = Specs.with(LIMITS, TopicConfig.signed()).in("dc 0");
+  private static final GossipsubConfig CONFIG =
+      SpecDefaults.with(LIMITS, TopicConfig.signed()).withDataCentre("dc 0");
 
   private static final class Chaos {
     final SplittableRandom random;
@@ -94,9 +95,9 @@ class GossipsubPropertyTest {
     }
 
     private void judge() {
-      Verdict[] verdicts = Verdict.values();
+      ValidationResult[] verdicts = ValidationResult.values();
       long ticket = Math.max(0, lastTicket - random.nextInt(10));
-      router.does(new Judge(ticket, verdicts[random.nextInt(verdicts.length)]));
+      router.does(new CompleteValidation(ticket, verdicts[random.nextInt(verdicts.length)]));
     }
 
     private void beat() {
@@ -122,12 +123,12 @@ class GossipsubPropertyTest {
 
     private Rpc rpc() {
       return switch (random.nextInt(9)) {
-        case 4 -> Rpc.declining(some(100, i -> id()));
+        case 4 -> Rpc.idontwant(some(100, i -> id()));
         case 5 ->
             Gossipsub.hello(Gossipsub.PROTOCOLS.getFirst(), "dc " + random.nextInt(3))
                 .orElseThrow();
         case 6 ->
-            Rpc.extended(
+            Rpc.ofExtensions(
                 Rpc.Priority.CONTROL,
                 List.of(
                     new Extension.Feed(
@@ -135,19 +136,19 @@ class GossipsubPropertyTest {
                     new Extension.Reached(id(), "dc 1"),
                     new Extension.Partial(topic(), id(), id(), id())));
         case 7 ->
-            Rpc.carrying(
+            Rpc.ofMessage(
                 message(),
                 id(),
                 Rpc.Priority.FORWARD,
                 Extension.Served.NOBODY.and(some(10, i -> random.nextInt(PEERS))));
         case 0 ->
             Rpc.control(
-                some(10, i -> new Subscription(topic(), random.nextBoolean())),
+                some(10, i -> new SubOpts(topic(), random.nextBoolean())),
                 some(5, i -> topic()),
                 some(5, i -> new Prune(topic(), random.nextLong(), some(40, n -> info()))));
         case 1 -> Rpc.gossip(some(5, i -> new IHave(topic(), some(100, n -> id()))), List.of());
         case 2 -> Rpc.gossip(List.of(), some(100, i -> id()));
-        default -> Rpc.answering(some(6, i -> message()));
+        default -> Rpc.ofMessages(some(6, i -> message()));
       };
     }
 
@@ -192,7 +193,7 @@ class GossipsubPropertyTest {
         assertThat(router.gossipsub.meshOf(topic)).hasSizeLessThanOrEqualTo(PEERS);
         assertThat(joined.contains(topic) || router.gossipsub.meshOf(topic).isEmpty()).isTrue();
       }
-      Footprint footprint = Footprint.of(router.gossipsub);
+      RouterFootprint footprint = RouterFootprint.of(router.gossipsub);
       assertThat(footprint.peers()).isEqualTo(up.size());
       assertThat(footprint.topics()).isLessThanOrEqualTo(TOPICS + 2);
       assertThat(footprint.otherTopicsBytes()).isLessThanOrEqualTo(64L * up.size());
@@ -200,7 +201,7 @@ class GossipsubPropertyTest {
       assertThat(footprint.pending()).isLessThanOrEqualTo(8);
       assertThat(footprint.pendingBytes()).isLessThanOrEqualTo(65_536);
       assertThat(footprint.cachedBytes()).isLessThanOrEqualTo(65_536);
-      assertThat(footprint.promises()).isLessThanOrEqualTo(Repair.MAX_MESSAGES);
+      assertThat(footprint.promises()).isLessThanOrEqualTo(IWantScheduler.MAX_MESSAGES);
       assertThat(footprint.backoffs()).isLessThanOrEqualTo(Backoffs.MAX_ENTRIES);
     }
 
@@ -215,14 +216,14 @@ class GossipsubPropertyTest {
       }
       router.nowMs += 3_600_000;
       router.beats().beats();
-      assertThat(Footprint.of(router.gossipsub))
-          .isEqualTo(new Footprint(0, joined.size(), 0, 0, 0, 0, 0, 0, 0, 0));
+      assertThat(RouterFootprint.of(router.gossipsub))
+          .isEqualTo(new RouterFootprint(0, joined.size(), 0, 0, 0, 0, 0, 0, 0, 0));
     }
   }
 
   @Test
   void nothingThrowsAndEverythingStaysBounded() {
-    Seeds.each(
+    SeedRunner.each(
         30,
         seed -> {
           var chaos = new Chaos(seed);

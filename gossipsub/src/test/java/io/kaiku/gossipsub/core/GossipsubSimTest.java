@@ -1,12 +1,12 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.GossipWorld.TOPIC;
+import static io.kaiku.gossipsub.core.GossipsubNetwork.TOPIC;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.simkit.Latency;
 import io.kaiku.simkit.Loss;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.Topology;
 import org.junit.jupiter.api.Test;
 
@@ -14,9 +14,9 @@ class GossipsubSimTest {
   private static final int PEERS = 1_000;
   private static final int DEGREE = 20;
 
-  private static final GossipsubConfig MESH_ONLY = Specs.MESH_ONLY;
+  private static final GossipsubConfig MESH_ONLY = SpecDefaults.MESH_ONLY;
 
-  private static void publishFromEverywhere(GossipWorld world, int messages) {
+  private static void publishFromEverywhere(GossipsubNetwork world, int messages) {
     for (int i = 0; i < messages; i++) {
       world.publish(i * 37 % PEERS);
       world.net.runForMs(200);
@@ -25,10 +25,10 @@ class GossipsubSimTest {
 
   @Test
   void withoutLossEveryMessageReachesEveryPeerThroughTheMesh() {
-    Seeds.each(
+    SeedRunner.each(
         1,
         seed -> {
-          var world = GossipWorld.settled(seed, MESH_ONLY, PEERS, DEGREE);
+          var world = GossipsubNetwork.settled(seed, MESH_ONLY, PEERS, DEGREE);
           world.assertMeshes();
           publishFromEverywhere(world, 20);
           world.net.runForMs(1_000);
@@ -44,10 +44,10 @@ class GossipsubSimTest {
 
   @Test
   void gossipRepairsWhatIsLost() {
-    Seeds.each(
+    SeedRunner.each(
         2,
         seed -> {
-          var world = GossipWorld.settled(seed, MESH_ONLY, PEERS, DEGREE);
+          var world = GossipsubNetwork.settled(seed, MESH_ONLY, PEERS, DEGREE);
           world.net.loss(Loss.<Rpc>rate(0.01));
           publishFromEverywhere(world, 20);
           world.net.runForMs(5_000);
@@ -58,8 +58,9 @@ class GossipsubSimTest {
 
   @Test
   void aThinMeshThatLosesATenthIsRepairedToo() {
-    var config = Specs.with(new GossipsubConfig.MeshParams(2, 2, 3, 1, 0), MESH_ONLY.gossip());
-    var world = GossipWorld.settled(7, config, 300, DEGREE);
+    var config =
+        SpecDefaults.with(new GossipsubConfig.MeshParams(2, 2, 3, 1, 0), MESH_ONLY.gossip());
+    var world = GossipsubNetwork.settled(7, config, 300, DEGREE);
     world.net.loss(Loss.<Rpc>rate(0.1).only(rpc -> rpc.priority() == Rpc.Priority.FORWARD));
     for (int i = 0; i < 20; i++) {
       world.publish(i);
@@ -72,7 +73,7 @@ class GossipsubSimTest {
 
   @Test
   void theMeshHealsWhenATenthIsKilledAndTakesThemBack() {
-    var world = GossipWorld.settled(3, Specs.CONFIG, PEERS, DEGREE);
+    var world = GossipsubNetwork.settled(3, SpecDefaults.CONFIG, PEERS, DEGREE);
     for (int i = 0; i < PEERS / 10; i++) {
       world.net.kill(world.net.peer(i * 10));
     }
@@ -100,7 +101,7 @@ class GossipsubSimTest {
 
   @Test
   void routersThatAreRestartedBehindTheirLinksAreBack() {
-    var world = GossipWorld.settled(6, MESH_ONLY, 200, DEGREE);
+    var world = GossipsubNetwork.settled(6, MESH_ONLY, 200, DEGREE);
     for (int i = 0; i < 20; i++) {
       world.net.relaunch(world.net.peer(i * 10));
       world.subscribe(world.net.peer(i * 10));
@@ -120,7 +121,7 @@ class GossipsubSimTest {
 
   @Test
   void halvesThatWerePartedBecomeOneMeshAgain() {
-    var world = GossipWorld.settled(4, Specs.CONFIG, 200, DEGREE);
+    var world = GossipsubNetwork.settled(4, SpecDefaults.CONFIG, 200, DEGREE);
     world.net.partition(peer -> peer.index() < 100);
     world.net.runForMs(5_000);
     world.publish(0);
@@ -139,10 +140,10 @@ class GossipsubSimTest {
 
   @Test
   void theFirstMessageAfterASubscriptionArrives() {
-    Seeds.each(
+    SeedRunner.each(
         20,
         seed -> {
-          var world = new GossipWorld(seed, MESH_ONLY);
+          var world = new GossipsubNetwork(seed, MESH_ONLY);
           world.net.latency(Latency.uniform(10, 120)).add(30).wire(Topology.randomRegular(6));
           world.net.peers().forEach(world::subscribe);
           boolean heard =
@@ -156,8 +157,8 @@ class GossipsubSimTest {
 
   @Test
   void publishersThatHaveNotJoinedReachThoseWhoHave() {
-    for (GossipsubConfig config : new GossipsubConfig[] {MESH_ONLY, Specs.CONFIG}) {
-      var world = new GossipWorld(5, config);
+    for (GossipsubConfig config : new GossipsubConfig[] {MESH_ONLY, SpecDefaults.CONFIG}) {
+      var world = new GossipsubNetwork(5, config);
       world.net.latency(Latency.uniform(10, 120)).add(50).wire(Topology.randomRegular(10));
       world.net.peers().stream().skip(1).forEach(world::subscribe);
       world.net.runForMs(5_000);
@@ -173,7 +174,7 @@ class GossipsubSimTest {
   }
 
   private static long traceOf(long seed) {
-    var world = GossipWorld.settled(seed, Specs.CONFIG, 100, 10);
+    var world = GossipsubNetwork.settled(seed, SpecDefaults.CONFIG, 100, 10);
     world.net.loss(Loss.<Rpc>rate(0.05));
     for (int i = 0; i < 10; i++) {
       world.publish(i);

@@ -3,7 +3,7 @@ package io.kaiku.gossipsub.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -20,7 +20,7 @@ class SeenCacheTest {
 
   @Test
   void remembersForTheTimeToLiveAndHardlyLonger() {
-    Seeds.each(20, SeenCacheTest::agreesWithAMap);
+    SeedRunner.each(20, SeenCacheTest::agreesWithAMap);
   }
 
   private static void agreesWithAMap(long seed) {

@@ -3,14 +3,14 @@ package io.kaiku.gossipsub.core;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Control;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
@@ -36,10 +36,10 @@ final class TestRouter {
 
   final Gossipsub gossipsub;
   final List<Out<Rpc, GossipsubTimer, GossipsubEvent>> effects = new ArrayList<>();
-  final TestLinks links = new TestLinks();
+  final TestLinkStatus links = new TestLinkStatus();
   long nowMs = 1_000_000;
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox = new Outbox<>();
-  private final MessageAuthor author = GossipWorld.author(SELF);
+  private final MessageAuthor author = GossipsubNetwork.author(SELF);
   private final GossipsubConfig config;
 
   /** With these keys of {@code kaiku.gossipsub}; it has joined the topic {@code t}. */
@@ -80,7 +80,7 @@ final class TestRouter {
   TestRouter publishes(long token, String topic, Bytes data) {
     var policy = gossipsub.context.topics.configOf(topic).policy();
     return does(
-        new GossipsubCommand.Publish(token, author.write(topic, data, policy, false), false));
+        new GossipsubCommand.Publish(token, author.create(topic, data, policy, false), false));
   }
 
   TestRouter rates(int peer, double score) {
@@ -92,10 +92,10 @@ final class TestRouter {
   }
 
   /** A peer sends an RPC, and its message, if one waits, gets this verdict. */
-  TestRouter judges(int from, Rpc rpc, GossipsubCommand.Verdict verdict) {
+  TestRouter judges(int from, Rpc rpc, GossipsubCommand.ValidationResult verdict) {
     receives(from, rpc)
         .events(GossipsubEvent.Validate.class)
-        .forEach(asked -> does(new GossipsubCommand.Judge(asked.ticket(), verdict)));
+        .forEach(asked -> does(new GossipsubCommand.CompleteValidation(asked.ticket(), verdict)));
     return this;
   }
 
@@ -218,22 +218,22 @@ final class TestRouter {
     return events;
   }
 
-  int refused(Refusal why) {
-    return events(GossipsubEvent.Refused.class).stream()
-        .filter(refused -> refused.why() == why)
-        .mapToInt(GossipsubEvent.Refused::count)
+  int refused(DropReason why) {
+    return events(GossipsubEvent.Dropped.class).stream()
+        .filter(refused -> refused.reason() == why)
+        .mapToInt(GossipsubEvent.Dropped::count)
         .sum();
   }
 
   static Rpc sub(String... topics) {
     return Rpc.control(
-        List.of(topics).stream().map(topic -> new Subscription(topic, true)).toList(),
+        List.of(topics).stream().map(topic -> new SubOpts(topic, true)).toList(),
         List.of(),
         List.of());
   }
 
   static Rpc unsub(String topic) {
-    return Rpc.control(List.of(new Subscription(topic, false)), List.of(), List.of());
+    return Rpc.control(List.of(new SubOpts(topic, false)), List.of(), List.of());
   }
 
   static Rpc graft(String... topics) {
@@ -253,13 +253,13 @@ final class TestRouter {
   }
 
   static Rpc carrying(GossipMessage... messages) {
-    return Rpc.answering(List.of(messages));
+    return Rpc.ofMessages(List.of(messages));
   }
 
   /** A signed message of the peer with this number; its signature is one only in form. */
   static GossipMessage signedBy(int peer, String topic, String data) {
-    return GossipWorld.author(peer(peer))
-        .write(topic, Bytes.utf8(data), SignaturePolicy.STRICT_SIGN, false);
+    return GossipsubNetwork.author(peer(peer))
+        .create(topic, Bytes.utf8(data), SignaturePolicy.STRICT_SIGN, false);
   }
 
   static List<Bytes> ids(int count) {

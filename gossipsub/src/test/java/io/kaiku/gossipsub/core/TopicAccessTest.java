@@ -12,12 +12,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
-import io.kaiku.gossipsub.core.GossipsubEvent.PublishRefused;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
+import io.kaiku.gossipsub.core.GossipsubEvent.PublishRejected;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
-import io.kaiku.gossipsub.core.GossipsubEvent.Refusal;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
 import io.kaiku.gossipsub.core.rpc.Rpc;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
@@ -31,7 +31,7 @@ class TopicAccessTest {
   private static final TopicConfig CLOSED = TopicConfig.signed().withAccess(ACCESS);
   private static final Bytes DATA = Bytes.utf8("data");
 
-  private final TestRouter router = new TestRouter(Specs.CONFIG);
+  private final TestRouter router = new TestRouter(SpecDefaults.CONFIG);
 
   @Test
   void onlyMembersOfATopicAreToldThatWeSubscribe() {
@@ -40,7 +40,7 @@ class TopicAccessTest {
     router.joins("t");
     assertThat(router.addressees()).containsOnly(peer(1), peer(3));
     router.up(2);
-    assertThat(subscriptionsTo(2)).containsExactly(new Subscription("t", true));
+    assertThat(subscriptionsTo(2)).containsExactly(new SubOpts("t", true));
     router.down(4).up(4).beats(2);
     assertThat(router.addressees()).doesNotContain(peer(4));
     router.receives(4, sub("t"));
@@ -72,7 +72,7 @@ class TopicAccessTest {
   void openTopicsAreToldToEverybody() {
     router.does(new Configure("t", CLOSED)).joins("t").joins("open").up(4);
 
-    assertThat(subscriptionsTo(4)).containsExactly(new Subscription("open", true));
+    assertThat(subscriptionsTo(4)).containsExactly(new SubOpts("open", true));
   }
 
   @Test
@@ -103,7 +103,7 @@ class TopicAccessTest {
     router.does(new Configure("t", CLOSED)).withPeers("t", 1, 3).joins("t");
 
     router.receives(1, carrying(signedBy(1, "t", "forbidden")));
-    assertThat(router.refused(Refusal.NO_PUBLISHER)).isEqualTo(1);
+    assertThat(router.refused(DropReason.NO_PUBLISHER)).isEqualTo(1);
     assertThat(router.events(Validate.class)).isEmpty();
     router.receives(1, carrying(signedBy(3, "t", "allowed")));
     assertThat(router.events(Validate.class)).hasSize(1);
@@ -115,7 +115,7 @@ class TopicAccessTest {
     router.does(new Configure("t", TopicConfig.signed().withAccess(others)));
 
     router.publishes(1, "t", DATA);
-    assertThat(router.events(PublishRefused.class).getFirst().remedy())
+    assertThat(router.events(PublishRejected.class).getFirst().reason())
         .contains("not among the publishers", SELF.toString());
   }
 
@@ -125,7 +125,7 @@ class TopicAccessTest {
     assertThat(router.gossipsub.meshOf("t")).contains(peer(4));
 
     router.does(new Configure("t", CLOSED));
-    assertThat(subscriptionsTo(4)).containsExactly(new Subscription("t", false));
+    assertThat(subscriptionsTo(4)).containsExactly(new SubOpts("t", false));
     assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(1), peer(2));
     assertThat(router.gossipsub.meshOf("t")).doesNotContain(peer(3), peer(4));
     router.does(new Configure("t", CLOSED.withValidation(true)));
@@ -140,7 +140,7 @@ class TopicAccessTest {
         .isThrownBy(() -> TopicConfig.unsigned().withAccess(ACCESS));
   }
 
-  private List<Subscription> subscriptionsTo(int peer) {
+  private List<SubOpts> subscriptionsTo(int peer) {
     return router.sentTo(peer).stream().map(Rpc::subscriptions).flatMap(List::stream).toList();
   }
 }

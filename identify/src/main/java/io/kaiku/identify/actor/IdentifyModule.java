@@ -3,9 +3,9 @@ package io.kaiku.identify.actor;
 import io.kaiku.identify.core.Identify;
 import io.kaiku.identify.core.IdentifyEvent;
 import io.kaiku.identify.core.IdentifyEvent.Identified;
-import io.kaiku.identify.core.IdentifyExchange;
 import io.kaiku.identify.core.IdentifyMessage;
 import io.kaiku.identify.core.IdentifyReader;
+import io.kaiku.identify.core.IdentifyRpc;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -14,7 +14,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.node.carrier.Opening;
+import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.Carrier;
@@ -39,7 +39,7 @@ import java.util.function.Consumer;
  * tells the same of ourselves. What it learns goes to the peerstore and the swarm.
  */
 public final class IdentifyModule
-    extends MachineModule<Identify.Command, IdentifyExchange, Identify.Timer, IdentifyEvent> {
+    extends MachineModule<Identify.Command, IdentifyRpc, Identify.Timer, IdentifyEvent> {
   /** The peer did not say who it is. */
   public static final class UnansweredException extends Exception {
     UnansweredException(PeerId peer, String reason) {
@@ -73,7 +73,7 @@ public final class IdentifyModule
    * @param peer started with this module
    * @return what it says; fails with {@link UnansweredException}
    */
-  public CompletionStage<Identified> ask(PeerHandle peer, PeerId remote) {
+  public CompletionStage<Identified> identify(PeerHandle peer, PeerId remote) {
     CompletableFuture<Identified> answer = new CompletableFuture<>();
     Waiter waiter = new Waiter(peer.id(), remote, answer);
     long mostMs = 2 * settings.requests().deadlineMs(); // to open the substream, and to answer
@@ -96,20 +96,20 @@ public final class IdentifyModule
   }
 
   /** Says who hears as which address a remote peer sees us over a connection: a claim, no more. */
-  public void onObserved(BiConsumer<Connection, Multiaddr> listener) {
+  public void onObservedAddress(BiConsumer<Connection, Multiaddr> listener) {
     observations = listener;
   }
 
   /** Asks over one connection as which address the other side sees us there, and nothing else. */
-  public CompletionStage<Multiaddr> observedOver(Connection way, Alarms alarms) {
+  public CompletionStage<Multiaddr> requestObservedAddress(Connection way, Alarms alarms) {
     return way.openKnown(Identify.ID)
         .thenCompose(
             substream -> {
-              Opening opening = new Opening(substream, IdentifyReader.MAX_MESSAGE_BYTES);
+              FramedStream opening = new FramedStream(substream, IdentifyReader.MAX_MESSAGE_BYTES);
               var unused = opening.deadline(alarms, settings.requests().deadlineMs());
               opening.outbound().onComplete();
               return opening
-                  .hear(IdentifyModule::observedIn)
+                  .read(IdentifyModule::observedIn)
                   .whenComplete((observed, cause) -> opening.reset(ErrorCode.NO_ERROR));
             });
   }
@@ -127,7 +127,7 @@ public final class IdentifyModule
   }
 
   @Override
-  protected Carrier<IdentifyExchange> carrier() {
+  protected Carrier<IdentifyRpc> carrier() {
     return new Requests<>(settings.requests(), List.of(IdentifyProtocol.values()));
   }
 
@@ -159,7 +159,7 @@ public final class IdentifyModule
   }
 
   @Override
-  protected void happened(IdentifyEvent event, Life<Identify.Command, IdentifyExchange> life) {
+  protected void happened(IdentifyEvent event, Life<Identify.Command, IdentifyRpc> life) {
     ProtocolContext context = life.context();
     PeerId peer = event.peer();
     switch (event) {

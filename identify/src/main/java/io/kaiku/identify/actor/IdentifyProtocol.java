@@ -1,8 +1,8 @@
 package io.kaiku.identify.actor;
 
 import io.kaiku.identify.core.Identify;
-import io.kaiku.identify.core.IdentifyExchange;
 import io.kaiku.identify.core.IdentifyReader;
+import io.kaiku.identify.core.IdentifyRpc;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.net.Connection;
@@ -14,7 +14,7 @@ import java.util.List;
  * Identify on the wire: to open a substream of {@code /ipfs/id} is to ask, and what is written on
  * one of {@code /ipfs/id/push} is told. A message may come in several parts.
  */
-enum IdentifyProtocol implements Requests.Protocol<IdentifyExchange> {
+enum IdentifyProtocol implements Requests.Protocol<IdentifyRpc> {
   ASK(Identify.ID),
   PUSH(Identify.PUSH);
 
@@ -42,13 +42,13 @@ enum IdentifyProtocol implements Requests.Protocol<IdentifyExchange> {
   }
 
   @Override
-  public Frames answer(IdentifyExchange question) {
+  public Frames answer(IdentifyRpc question) {
     return this == ASK ? MESSAGE : Frames.NONE;
   }
 
   @Override
-  public boolean asks(IdentifyExchange question) {
-    return question instanceof IdentifyExchange.Who == (this == ASK);
+  public boolean asks(IdentifyRpc question) {
+    return question instanceof IdentifyRpc.Who == (this == ASK);
   }
 
   @Override
@@ -57,20 +57,19 @@ enum IdentifyProtocol implements Requests.Protocol<IdentifyExchange> {
   }
 
   @Override
-  public List<Bytes> encode(IdentifyExchange message) {
-    return message instanceof IdentifyExchange.Telling(Bytes told) ? List.of(told) : List.of();
+  public List<Bytes> encode(IdentifyRpc message) {
+    return message instanceof IdentifyRpc.Telling(Bytes told) ? List.of(told) : List.of();
   }
 
   @Override
-  public IdentifyExchange readQuestion(Connection way, List<Bytes> frames)
-      throws MalformedException {
-    return this == ASK ? new IdentifyExchange.Who(way.remoteAddress()) : said(way, frames);
+  public IdentifyRpc readQuestion(Connection way, List<Bytes> frames) throws MalformedException {
+    return this == ASK ? new IdentifyRpc.Who(way.remoteAddress()) : said(way, frames);
   }
 
   @Override
-  public IdentifyExchange readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
+  public IdentifyRpc readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
     if (this == PUSH) {
-      return new IdentifyExchange.Heard();
+      return new IdentifyRpc.Heard();
     }
     if (frames.isEmpty()) {
       throw new MalformedException("the substream ended before it said anything");
@@ -78,12 +77,11 @@ enum IdentifyProtocol implements Requests.Protocol<IdentifyExchange> {
     return said(way, frames);
   }
 
-  private static IdentifyExchange said(Connection way, List<Bytes> frames)
-      throws MalformedException {
+  private static IdentifyRpc said(Connection way, List<Bytes> frames) throws MalformedException {
     IdentifyReader reader = new IdentifyReader();
     for (Bytes frame : frames) {
       reader.add(frame);
     }
-    return new IdentifyExchange.Said(way.id(), reader.result(), reader.dropped() > 0);
+    return new IdentifyRpc.Said(way.id(), reader.result(), reader.dropped() > 0);
   }
 }

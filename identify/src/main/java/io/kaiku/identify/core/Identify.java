@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * as deployed implementations disagree about records (rust sends the form of RFC 0003).
  */
 public final class Identify
-    implements Machine<Identify.Command, IdentifyExchange, Identify.Timer, IdentifyEvent> {
+    implements Machine<Identify.Command, IdentifyRpc, Identify.Timer, IdentifyEvent> {
   /** The protocol of a query. */
   public static final String ID = "/ipfs/id/1.0.0";
 
@@ -92,13 +92,12 @@ public final class Identify
 
   @Override
   public void handle(
-      In<Command, IdentifyExchange, Timer> in,
+      In<Command, IdentifyRpc, Timer> in,
       long nowMs,
-      Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+      Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     switch (in) {
-      case In.Do<Command, IdentifyExchange, Timer>(Command.Own(var changed)) ->
-          become(changed, out);
-      case In.Do<Command, IdentifyExchange, Timer>(Command.Ask(var peer)) -> {
+      case In.Do<Command, IdentifyRpc, Timer>(Command.Own(var changed)) -> become(changed, out);
+      case In.Do<Command, IdentifyRpc, Timer>(Command.Ask(var peer)) -> {
         Remote remote = peers.get(peer);
         if (remote == null) {
           out.emit(new IdentifyEvent.Unanswered(peer, "there is no connection to it"));
@@ -106,12 +105,12 @@ public final class Identify
           ask(peer, remote, out);
         }
       }
-      case In.PeerUp<Command, IdentifyExchange, Timer>(var peer, var link) -> {
+      case In.PeerUp<Command, IdentifyRpc, Timer>(var peer, var link) -> {
         Remote remote = new Remote(ownVersion);
         peers.put(peer, remote);
         ask(peer, remote, out);
       }
-      case In.PeerDown<Command, IdentifyExchange, Timer>(var peer) -> {
+      case In.PeerDown<Command, IdentifyRpc, Timer>(var peer) -> {
         Remote gone = peers.remove(peer);
         if (gone != null) {
           asked.remove(gone.question);
@@ -121,19 +120,19 @@ public final class Identify
           }
         }
       }
-      case In.Asked<Command, IdentifyExchange, Timer>(var from, long exchange, var question) ->
+      case In.Asked<Command, IdentifyRpc, Timer>(var from, long exchange, var question) ->
           asked(from, exchange, question, nowMs, out);
-      case In.Answered<Command, IdentifyExchange, Timer>(long exchange, var answer) ->
+      case In.Answered<Command, IdentifyRpc, Timer>(long exchange, var answer) ->
           over(exchange, answer, "", out);
-      case In.Failed<Command, IdentifyExchange, Timer>(long exchange, var why) ->
+      case In.Failed<Command, IdentifyRpc, Timer>(long exchange, var why) ->
           over(exchange, null, why.detail(), out);
-      case In.Fired<Command, IdentifyExchange, Timer>(var timer) -> pushDue(nowMs, out);
+      case In.Fired<Command, IdentifyRpc, Timer>(var timer) -> pushDue(nowMs, out);
       default -> throw in.unexpected();
     }
   }
 
   /** Whoever is up when we are told who we are for the first time has asked a former life of us. */
-  private void become(IdentifyMessage changed, Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+  private void become(IdentifyMessage changed, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     if (!begun) {
       begun = true;
       peers.values().forEach(remote -> remote.toldVersion = UNKNOWN);
@@ -150,21 +149,21 @@ public final class Identify
   }
 
   /** What is under way answers this, too: js resets a second question on the same connection. */
-  private void ask(PeerId peer, Remote remote, Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+  private void ask(PeerId peer, Remote remote, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     if (remote.question == NONE) {
       remote.overtaken = false;
       remote.question = ++exchanges;
       asked.put(remote.question, peer);
-      out.ask(peer, remote.question, new IdentifyExchange.Who(null));
+      out.ask(peer, remote.question, new IdentifyRpc.Who(null));
     }
   }
 
   /** A question or a push is over; perhaps the peer has to hear more of us now. */
   private void over(
       long exchange,
-      @Nullable IdentifyExchange answer,
+      @Nullable IdentifyRpc answer,
       String failure,
-      Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+      Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     PeerId peer = asked.remove(exchange);
     Remote remote = peer == null ? null : peers.get(peer);
     if (peer == null || remote == null) {
@@ -176,7 +175,7 @@ public final class Identify
       remote.question = NONE;
       if (remote.overtaken && answer != null) {
         ask(peer, remote, out);
-      } else if (answer instanceof IdentifyExchange.Said said) {
+      } else if (answer instanceof IdentifyRpc.Said said) {
         learn(peer, remote, said, out);
       } else {
         out.emit(new IdentifyEvent.Unanswered(peer, failure));
@@ -187,7 +186,7 @@ public final class Identify
     }
   }
 
-  private void pushDue(long nowMs, Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+  private void pushDue(long nowMs, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     if (!ownPushes.take(nowMs)) {
       out.after(PUSH_PERIOD_MS, Timer.PUSH_DUE);
       return;
@@ -200,8 +199,7 @@ public final class Identify
    * Tells a peer who we are now. One that asked us after the change knows already; to one that is
    * being told the last change is told afterwards.
    */
-  private void push(
-      PeerId peer, Remote remote, Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+  private void push(PeerId peer, Remote remote, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     if (remote.toldVersion != ownVersion
         && remote.said.protocols().contains(PUSH)
         && remote.telling == NONE) {
@@ -209,47 +207,47 @@ public final class Identify
       remote.telling = ++exchanges;
       asked.put(remote.telling, peer);
       Bytes message = IdentifyWriter.write(own).bytes();
-      out.ask(peer, remote.telling, new IdentifyExchange.Telling(message));
+      out.ask(peer, remote.telling, new IdentifyRpc.Telling(message));
     }
   }
 
   private void asked(
       PeerId from,
       long exchange,
-      IdentifyExchange question,
+      IdentifyRpc question,
       long nowMs,
-      Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+      Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     Remote remote = peers.get(from);
     switch (question) {
-      case IdentifyExchange.Who(var observed) -> {
+      case IdentifyRpc.Who(var observed) -> {
         var written = IdentifyWriter.write(observed == null ? own : own.seenAt(observed));
         if (remote != null) {
           remote.toldVersion = ownVersion;
         }
-        out.reply(exchange, new IdentifyExchange.Telling(written.bytes()));
+        out.reply(exchange, new IdentifyRpc.Telling(written.bytes()));
         if (written.leftOut() > 0) {
           out.emit(new IdentifyEvent.Trimmed(from, written.leftOut()));
         }
       }
-      case IdentifyExchange.Said said -> {
+      case IdentifyRpc.Said said -> {
         if (remote != null && remote.pushes.take(nowMs) && pushes.take(nowMs)) {
           remote.overtaken = true;
           learn(from, remote, said, out);
         } else {
           out.emit(new IdentifyEvent.Ignored(from, IdentifyEvent.Cause.PUSH_RATE));
         }
-        out.reply(exchange, new IdentifyExchange.Heard());
+        out.reply(exchange, new IdentifyRpc.Heard());
       }
-      case IdentifyExchange.Telling ours -> throw new IllegalStateException("ours: " + ours);
-      case IdentifyExchange.Heard ours -> throw new IllegalStateException("ours: " + ours);
+      case IdentifyRpc.Telling ours -> throw new IllegalStateException("ours: " + ours);
+      case IdentifyRpc.Heard ours -> throw new IllegalStateException("ours: " + ours);
     }
   }
 
   private void learn(
       PeerId from,
       Remote remote,
-      IdentifyExchange.Said said,
-      Outbox<IdentifyExchange, Timer, IdentifyEvent> out) {
+      IdentifyRpc.Said said,
+      Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     IdentifyMessage message = said.message();
     var ignored = new LinkedHashSet<IdentifyEvent.Cause>();
     if (said.cut()) {

@@ -1,7 +1,7 @@
 package io.kaiku.identify.actor;
 
-import static io.kaiku.identify.actor.TestPeers.await;
-import static io.kaiku.identify.actor.TestPeers.connect;
+import static io.kaiku.identify.actor.LoopbackPeers.await;
+import static io.kaiku.identify.actor.LoopbackPeers.connect;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class IdentifyModuleTest {
-  private final TestPeers world = new TestPeers();
+  private final LoopbackPeers world = new LoopbackPeers();
   private final IdentifyModule ours = new IdentifyModule(IdentifySettings.load());
   private final IdentifyModule theirs = new IdentifyModule(IdentifySettings.load());
 
@@ -71,11 +71,11 @@ class IdentifyModuleTest {
   void aPeerCanBeAskedAgain() {
     var alice = world.start(1, ours);
     var bob = world.start(2, theirs);
-    assertThatThrownBy(() -> await(ours.ask(alice, bob.id())))
+    assertThatThrownBy(() -> await(ours.identify(alice, bob.id())))
         .hasCauseInstanceOf(IdentifyModule.UnansweredException.class)
         .hasMessageContaining("no connection");
     var connection = connect(alice, bob);
-    var said = await(ours.ask(alice, bob.id()));
+    var said = await(ours.identify(alice, bob.id()));
 
     assertThat(said.addresses()).isEqualTo(bob.self().listenAddresses());
     assertThat(said.message().publicKey()).isEqualTo(bob.self().identity().publicKey().encoded());
@@ -89,7 +89,7 @@ class IdentifyModuleTest {
     var bob = world.start(2, theirs);
     var address = bob.self().listenAddresses().getFirst().withPeerId(bob.id());
     for (int i = 0; i < 300; i++) {
-      var said = alice.swarm().dial(address).thenCompose(way -> ours.ask(alice, bob.id()));
+      var said = alice.swarm().dial(address).thenCompose(way -> ours.identify(alice, bob.id()));
       assertThat(await(said).peer()).isEqualTo(bob.id());
       alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "until the next time"));
     }
@@ -102,7 +102,7 @@ class IdentifyModuleTest {
     var asked = new CompletableFuture<Substream>();
     var unused = mallory.swarm().handle(List.of(Identify.ID), asked::complete);
     connect(alice, mallory);
-    var answer = ours.ask(alice, mallory.id());
+    var answer = ours.identify(alice, mallory.id());
     await(asked).connection().close(ErrorCode.NO_ERROR, "enough");
 
     assertThatThrownBy(() -> await(answer))
@@ -124,7 +124,7 @@ class IdentifyModuleTest {
     var unused = mallory.swarm().handle(List.of(Identify.ID), substream -> {});
     connect(alice, mallory);
 
-    assertThatThrownBy(() -> await(impatient.ask(alice, mallory.id())))
+    assertThatThrownBy(() -> await(impatient.identify(alice, mallory.id())))
         .hasCauseInstanceOf(IdentifyModule.UnansweredException.class)
         .hasMessageContaining("00 ms");
   }
@@ -154,7 +154,8 @@ class IdentifyModuleTest {
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
     world.kit().createTestProbe().expectTerminated(killed);
 
-    assertThat(await(ours.ask(alice, bob.id())).message().agentVersion()).isEqualTo("kaiku/0.1.0");
+    assertThat(await(ours.identify(alice, bob.id())).message().agentVersion())
+        .isEqualTo("kaiku/0.1.0");
     assertThat(alice.swarm().peer(bob.id()).orElseThrow().connections()).hasSize(1);
   }
 
@@ -162,17 +163,17 @@ class IdentifyModuleTest {
   static Stream<Consumer<Substream>> broken() {
     return Stream.of(
         substream -> substream.reset(ErrorCode.NO_ERROR),
-        substream -> new Raw(substream).finish(),
-        substream -> new Raw(substream).write(Bytes.fromHex("05ffffffffff")).finish(),
-        substream -> new Raw(substream).write(Bytes.fromHex("ffffffff7f")),
-        substream -> new Raw(substream).write(Bytes.fromHex("20")).finish(),
+        substream -> new RawStream(substream).finish(),
+        substream -> new RawStream(substream).write(Bytes.fromHex("05ffffffffff")).finish(),
+        substream -> new RawStream(substream).write(Bytes.fromHex("ffffffff7f")),
+        substream -> new RawStream(substream).write(Bytes.fromHex("20")).finish(),
         IdentifyModuleTest::flood,
         IdentifyModuleTest::tooMuch);
   }
 
   /** Eleven messages, each of which would be good. */
   private static void flood(Substream substream) {
-    var raw = new Raw(substream);
+    var raw = new RawStream(substream);
     for (int i = 0; i < 11; i++) {
       raw.write(Varint.delimited(Bytes.fromHex("3200")));
     }
@@ -181,7 +182,7 @@ class IdentifyModuleTest {
 
   /** Nine messages of eight kibibytes, each of which would be good. */
   private static void tooMuch(Substream substream) {
-    var raw = new Raw(substream);
+    var raw = new RawStream(substream);
     for (int i = 0; i < 9; i++) {
       byte[] message = new byte[8 << 10];
       message[0] = 0x32; // the agent version, which is as long as the rest
@@ -201,7 +202,7 @@ class IdentifyModuleTest {
     var unused = mallory.swarm().handle(List.of(Identify.ID), broken);
     connect(alice, mallory);
 
-    assertThatThrownBy(() -> await(ours.ask(alice, mallory.id())))
+    assertThatThrownBy(() -> await(ours.identify(alice, mallory.id())))
         .hasCauseInstanceOf(IdentifyModule.UnansweredException.class);
     assertThat(alice.swarm().peer(mallory.id()).orElseThrow().identified()).isFalse();
     connect(alice, bob);
@@ -213,11 +214,11 @@ class IdentifyModuleTest {
     var alice = world.start(1, ours);
     var mallory = world.start(3);
     var connection = connect(mallory, alice);
-    var good = new Raw(await(connection.open(List.of(Identify.PUSH))));
+    var good = new RawStream(await(connection.open(List.of(Identify.PUSH))));
     good.write(Varint.delimited(Bytes.fromHex("1a022f61"))).finish();
 
     world.awaitPeer(alice, mallory.id(), state -> state.protocols().contains("/a"));
-    var bad = new Raw(await(connection.open(List.of(Identify.PUSH))));
+    var bad = new RawStream(await(connection.open(List.of(Identify.PUSH))));
     bad.write(Varint.delimited(Bytes.fromHex("0a05"))).finish();
     assertThat(await(bad.substream().closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(alice.swarm().peer(mallory.id()).orElseThrow().protocols()).contains("/a");
@@ -227,7 +228,7 @@ class IdentifyModuleTest {
   void whoWritesIntoAQueryIsReset() {
     var alice = world.start(1, ours);
     var mallory = world.start(3);
-    var query = new Raw(await(connect(mallory, alice).open(List.of(Identify.ID))));
+    var query = new RawStream(await(connect(mallory, alice).open(List.of(Identify.ID))));
     query.write(Bytes.wrap(new byte[100_000]));
 
     assertThat(await(query.substream().closed()).code())
@@ -240,7 +241,7 @@ class IdentifyModuleTest {
     var bob = world.start(2, theirs);
     await(alice.stop());
 
-    assertThat(ours.ask(alice, bob.id()).toCompletableFuture())
+    assertThat(ours.identify(alice, bob.id()).toCompletableFuture())
         .as("at once, not after a deadline")
         .isCompletedExceptionally();
   }

@@ -1,7 +1,7 @@
 package io.kaiku.identify.actor;
 
-import static io.kaiku.identify.actor.TestPeers.await;
-import static io.kaiku.identify.actor.TestPeers.connect;
+import static io.kaiku.identify.actor.LoopbackPeers.await;
+import static io.kaiku.identify.actor.LoopbackPeers.connect;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class PingModuleTest {
-  private final TestPeers world = new TestPeers();
+  private final LoopbackPeers world = new LoopbackPeers();
   private final PingSettings settings = PingSettings.load();
   private final PingModule ours = new PingModule(settings);
   private final PingModule theirs = new PingModule(settings);
@@ -41,8 +41,8 @@ class PingModuleTest {
     return Bytes.wrap(bytes);
   }
 
-  private static Raw open(PeerHandle from, PeerHandle to) {
-    return new Raw(await(connect(from, to).open(List.of(PingModule.PROTOCOL))));
+  private static RawStream open(PeerHandle from, PeerHandle to) {
+    return new RawStream(await(connect(from, to).open(List.of(PingModule.PROTOCOL))));
   }
 
   @Test
@@ -113,7 +113,7 @@ class PingModuleTest {
             .open(List.of(PingModule.PROTOCOL))
             .thenCompose(
                 substream -> {
-                  var raw = new Raw(substream).write(bytes(32));
+                  var raw = new RawStream(substream).write(bytes(32));
                   var answered = raw.atLeast(32).thenApply(pong -> "answered");
                   var ended = substream.closed().thenApply(end -> end.code().toString());
                   return answered.applyToEither(ended, first -> first);
@@ -135,7 +135,7 @@ class PingModuleTest {
                 substream -> {
                   opened.incrementAndGet();
                   substream.closed().thenAccept(end -> reset.add(end.code()));
-                  new Raw(substream).write(bytes(32));
+                  new RawStream(substream).write(bytes(32));
                 });
     connect(alice, mallory);
     await(ours.ping(alice, mallory.id(), 3, Duration.ZERO, results::add));
@@ -166,7 +166,7 @@ class PingModuleTest {
   }
 
   private static void answerOnce(Substream substream) {
-    var raw = new Raw(substream);
+    var raw = new RawStream(substream);
     raw.atLeast(32)
         .thenAccept(
             ping -> {
@@ -184,7 +184,7 @@ class PingModuleTest {
                     .withFallback(ConfigFactory.load().getConfig("kaiku.ping"))));
     var alice = world.start(1, impatient);
     var bob = world.start(2);
-    Consumer<Substream> silent = Raw::new;
+    Consumer<Substream> silent = RawStream::new;
     var unused = bob.swarm().handle(List.of(PingModule.PROTOCOL), silent);
     connect(alice, bob);
     await(impatient.ping(alice, bob.id(), 2, Duration.ZERO, results::add));

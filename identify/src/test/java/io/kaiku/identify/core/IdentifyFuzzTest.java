@@ -17,13 +17,13 @@ import org.junit.jupiter.api.Test;
 class IdentifyFuzzTest {
   private static final int ROUNDS = 20_000;
 
-  private final Someone friend = Someone.number(2);
+  private final IdentifyTestPeer friend = IdentifyTestPeer.number(2);
 
   @Test
   void brokenMessagesAreRefusedOrBounded() {
     var valid = IdentifyWriter.write(friend.message(1)).bytes().toArray();
-    var machine = new Identify(Someone.number(1).own(Identify.ID, Identify.PUSH));
-    var out = new Outbox<IdentifyExchange, Identify.Timer, IdentifyEvent>();
+    var machine = new Identify(IdentifyTestPeer.number(1).own(Identify.ID, Identify.PUSH));
+    var out = new Outbox<IdentifyRpc, Identify.Timer, IdentifyEvent>();
     var link =
         new PeerLink(Direction.INBOUND, Identify.ID, false, Multiaddr.of("/ip4/192.0.2.1/tcp/1"));
     machine.handle(new In.PeerUp<>(friend.id(), link), 0, out);
@@ -35,7 +35,7 @@ class IdentifyFuzzTest {
         reader.add(Bytes.wrap(broken(valid, random)));
         var message = reader.result();
         assertBounded(message, seed);
-        var push = new IdentifyExchange.Said(1, message, false);
+        var push = new IdentifyRpc.Said(1, message, false);
         machine.handle(new In.Asked<>(friend.id(), seed, push), 10_000L * seed, out);
         out.drain(effect -> {});
         read++;

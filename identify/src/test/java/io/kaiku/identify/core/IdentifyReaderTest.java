@@ -83,8 +83,10 @@ class IdentifyReaderTest {
 
   @Test
   void readsGosSecondMessageWithTheRecordAlone() throws MalformedException {
-    var someone = Someone.number(1);
-    reader.add(IdentifyWriter.write(someone.message(1).updatedBy(Someone.protocols("/a"))).bytes());
+    var someone = IdentifyTestPeer.number(1);
+    reader.add(
+        IdentifyWriter.write(someone.message(1).updatedBy(IdentifyTestPeer.protocols("/a")))
+            .bytes());
     reader.add(
         encoded(message().setSignedPeerRecord(ByteString.copyFrom(someone.sealed(2).toArray()))));
 
@@ -223,7 +225,7 @@ class IdentifyReaderTest {
   @Test
   void holdsOnToNothingOfTheNetworksMemory() throws MalformedException {
     var large = new byte[1 << 16];
-    var small = Someone.number(1).message(1);
+    var small = IdentifyTestPeer.number(1).message(1);
     var written = IdentifyWriter.write(small).bytes();
     written.copyTo(large, 100);
     reader.add(Bytes.wrap(large, 100, written.size()));

@@ -34,9 +34,9 @@ class IdentifyTest {
   private static final PeerLink LINK =
       new PeerLink(Direction.INBOUND, Identify.ID, false, OBSERVED);
 
-  private final Someone self = Someone.number(1);
-  private final Someone friend = Someone.number(2);
-  private final Someone other = Someone.number(3);
+  private final IdentifyTestPeer self = IdentifyTestPeer.number(1);
+  private final IdentifyTestPeer friend = IdentifyTestPeer.number(2);
+  private final IdentifyTestPeer other = IdentifyTestPeer.number(3);
   private final Identify machine = new Identify(self.own(Identify.ID));
   private long nowMs = Long.MAX_VALUE - 10_000;
 
@@ -45,43 +45,40 @@ class IdentifyTest {
 
   private final Map<PeerId, Long> told = new HashMap<>();
 
-  private List<Out<IdentifyExchange, Timer, IdentifyEvent>> handle(
-      In<Command, IdentifyExchange, Timer> in) {
-    var outbox = new Outbox<IdentifyExchange, Timer, IdentifyEvent>();
+  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> handle(In<Command, IdentifyRpc, Timer> in) {
+    var outbox = new Outbox<IdentifyRpc, Timer, IdentifyEvent>();
     machine.handle(in, nowMs, outbox);
-    var effects = new ArrayList<Out<IdentifyExchange, Timer, IdentifyEvent>>();
+    var effects = new ArrayList<Out<IdentifyRpc, Timer, IdentifyEvent>>();
     outbox.drain(effects::add);
     for (var effect : effects) {
       if (effect
-          instanceof
-          Out.Ask<IdentifyExchange, Timer, IdentifyEvent>(var to, long number, var what)) {
-        var open = what instanceof IdentifyExchange.Who ? asked : told;
+          instanceof Out.Ask<IdentifyRpc, Timer, IdentifyEvent>(var to, long number, var what)) {
+        var open = what instanceof IdentifyRpc.Who ? asked : told;
         assertThat(open.put(to, number)).as("one at a time").isNull();
       }
     }
     return effects;
   }
 
-  private void up(Someone peer) {
+  private void up(IdentifyTestPeer peer) {
     assertThat(handle(new In.PeerUp<>(peer.id(), LINK))).hasSize(1);
     assertThat(asked).containsKey(peer.id());
   }
 
   /** What a peer pushes. */
-  private List<IdentifyEvent> push(Someone from, IdentifyMessage message) {
-    var effects =
-        handle(new In.Asked<>(from.id(), 1, new IdentifyExchange.Said(7, message, false)));
-    assertThat(effects).contains(new Out.Reply<>(1, new IdentifyExchange.Heard()));
+  private List<IdentifyEvent> push(IdentifyTestPeer from, IdentifyMessage message) {
+    var effects = handle(new In.Asked<>(from.id(), 1, new IdentifyRpc.Said(7, message, false)));
+    assertThat(effects).contains(new Out.Reply<>(1, new IdentifyRpc.Heard()));
     return events(effects);
   }
 
   /** Has a peer answer the question that is open, or one more. */
-  private List<Out<IdentifyExchange, Timer, IdentifyEvent>> answer(
-      Someone from, IdentifyMessage message) {
+  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> answer(
+      IdentifyTestPeer from, IdentifyMessage message) {
     if (!asked.containsKey(from.id())) {
       handle(new In.Do<>(new Command.Ask(from.id())));
     }
-    var said = new IdentifyExchange.Said(7, message, false);
+    var said = new IdentifyRpc.Said(7, message, false);
     return handle(new In.Answered<>(asked.remove(from.id()), said));
   }
 
@@ -97,25 +94,24 @@ class IdentifyTest {
         .orElseThrow();
   }
 
-  private static List<IdentifyEvent> events(
-      List<Out<IdentifyExchange, Timer, IdentifyEvent>> effects) {
+  private static List<IdentifyEvent> events(List<Out<IdentifyRpc, Timer, IdentifyEvent>> effects) {
     return effects.stream()
         .filter(out -> out instanceof Out.Emit)
-        .map(out -> ((Out.Emit<IdentifyExchange, Timer, IdentifyEvent>) out).event())
+        .map(out -> ((Out.Emit<IdentifyRpc, Timer, IdentifyEvent>) out).event())
         .toList();
   }
 
   /** Who is told which protocols we speak. */
   private static Map<PeerId, List<String>> pushes(
-      List<Out<IdentifyExchange, Timer, IdentifyEvent>> effects) throws MalformedException {
+      List<Out<IdentifyRpc, Timer, IdentifyEvent>> effects) throws MalformedException {
     var pushes = new HashMap<PeerId, List<String>>();
     for (var effect : effects) {
       if (effect
           instanceof
-          Out.Ask<IdentifyExchange, Timer, IdentifyEvent>(
+          Out.Ask<IdentifyRpc, Timer, IdentifyEvent>(
               var to,
               long number,
-              IdentifyExchange.Telling(var message))) {
+              IdentifyRpc.Telling(var message))) {
         assertThat(decoded(message).observedAddress()).isNull();
         pushes.put(to, decoded(message).protocols());
       }
@@ -123,8 +119,8 @@ class IdentifyTest {
     return pushes;
   }
 
-  private List<Out<IdentifyExchange, Timer, IdentifyEvent>> heard(Someone peer) {
-    return handle(new In.Answered<>(told.remove(peer.id()), new IdentifyExchange.Heard()));
+  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> heard(IdentifyTestPeer peer) {
+    return handle(new In.Answered<>(told.remove(peer.id()), new IdentifyRpc.Heard()));
   }
 
   private static IdentifyMessage decoded(Bytes message) throws MalformedException {
@@ -136,18 +132,18 @@ class IdentifyTest {
   @Test
   void asksWhoeverComes() {
     assertThat(handle(new In.PeerUp<>(friend.id(), LINK)))
-        .containsExactly(new Out.Ask<>(friend.id(), 1, new IdentifyExchange.Who(null)));
+        .containsExactly(new Out.Ask<>(friend.id(), 1, new IdentifyRpc.Who(null)));
   }
 
   @Test
   void answersWithEverythingAndWhereItSeesTheOther() throws MalformedException {
     up(friend);
-    var effects = handle(new In.Asked<>(friend.id(), 4, new IdentifyExchange.Who(OBSERVED)));
+    var effects = handle(new In.Asked<>(friend.id(), 4, new IdentifyRpc.Who(OBSERVED)));
 
     assertThat(effects).hasSize(1);
-    var reply = (Out.Reply<IdentifyExchange, Timer, IdentifyEvent>) effects.getFirst();
+    var reply = (Out.Reply<IdentifyRpc, Timer, IdentifyEvent>) effects.getFirst();
     assertThat(reply.exchange()).isEqualTo(4);
-    assertThat(decoded(((IdentifyExchange.Telling) reply.answer()).message()))
+    assertThat(decoded(((IdentifyRpc.Telling) reply.answer()).message()))
         .isEqualTo(
             new IdentifyMessage(
                 self.key(),
@@ -198,7 +194,7 @@ class IdentifyTest {
     report(friend.message(1));
 
     assertThat(handle(new In.Do<>(new Command.Ask(friend.id()))))
-        .containsExactly(new Out.Ask<>(friend.id(), 2, new IdentifyExchange.Who(null)));
+        .containsExactly(new Out.Ask<>(friend.id(), 2, new IdentifyRpc.Who(null)));
   }
 
   @Test
@@ -227,7 +223,7 @@ class IdentifyTest {
             .encapsulate(Multiaddr.of("/p2p-circuit"));
     var events =
         report(
-            Someone.addresses(
+            IdentifyTestPeer.addresses(
                 List.of(
                     bare,
                     friend.address().withPeerId(friend.id()),
@@ -242,14 +238,14 @@ class IdentifyTest {
   }
 
   static Stream<Bytes> wrongKeys() {
-    return Stream.of(Someone.number(3).key(), Bytes.utf8("not a key"), Bytes.EMPTY);
+    return Stream.of(IdentifyTestPeer.number(3).key(), Bytes.utf8("not a key"), Bytes.EMPTY);
   }
 
   @ParameterizedTest
   @MethodSource("wrongKeys")
   void ignoresAKeyThatTheConnectionDidNotProve(Bytes wrong) {
     up(friend);
-    var said = friend.message(1).updatedBy(Someone.key(wrong));
+    var said = friend.message(1).updatedBy(IdentifyTestPeer.key(wrong));
     var events = report(said);
 
     assertThat(events).contains(new Ignored(friend.id(), Cause.WRONG_PUBLIC_KEY));
@@ -259,8 +255,8 @@ class IdentifyTest {
   }
 
   static Stream<Bytes> badRecords() {
-    var victim = Someone.number(2);
-    var liar = Someone.number(3);
+    var victim = IdentifyTestPeer.number(2);
+    var liar = IdentifyTestPeer.number(3);
     var sealed = victim.sealed(1);
     var tampered = sealed.toArray();
     tampered[tampered.length - 1] ^= 1;
@@ -295,7 +291,7 @@ class IdentifyTest {
   @MethodSource("badRecords")
   void aBadRecordIsIgnoredAndTheRestStands(Bytes bad) {
     up(friend);
-    var events = report(friend.message(1).updatedBy(Someone.record(bad)));
+    var events = report(friend.message(1).updatedBy(IdentifyTestPeer.record(bad)));
 
     assertThat(events).contains(new Ignored(friend.id(), Cause.BAD_RECORD));
     assertThat(identified(events).record()).isNull();
@@ -314,7 +310,8 @@ class IdentifyTest {
                 payloadOf(friend.sealed(9)))
             .encoded();
 
-    assertThat(identified(report(Someone.record(legacy))).record()).isEqualTo(friend.record(9));
+    assertThat(identified(report(IdentifyTestPeer.record(legacy))).record())
+        .isEqualTo(friend.record(9));
   }
 
   @Test
@@ -339,7 +336,7 @@ class IdentifyTest {
   void aPushThatSaysOnlyAPartLeavesTheRest() {
     up(friend);
     report(friend.message(1));
-    var after = identified(push(friend, Someone.protocols("/new/1.0.0")));
+    var after = identified(push(friend, IdentifyTestPeer.protocols("/new/1.0.0")));
 
     assertThat(after.message().protocols()).containsExactly("/new/1.0.0");
     assertThat(after.message().agentVersion()).isEqualTo("someone/2");
@@ -350,7 +347,7 @@ class IdentifyTest {
   @Test
   void believesTenPushesAtOnceAndThenOneInFiveSeconds() {
     up(friend);
-    var news = Someone.protocols("/p");
+    var news = IdentifyTestPeer.protocols("/p");
     var tooMany = new Ignored(friend.id(), Cause.PUSH_RATE);
 
     for (int i = 0; i < 10; i++) {
@@ -366,10 +363,10 @@ class IdentifyTest {
 
   @Test
   void believesABoundedNumberOfPushesOfAllPeersTogether() {
-    var news = Someone.protocols("/p");
+    var news = IdentifyTestPeer.protocols("/p");
     int believed = 0;
     for (int n = 0; n < 201; n++) {
-      var peer = Someone.number(1_000 + n);
+      var peer = IdentifyTestPeer.number(1_000 + n);
       up(peer);
       for (int i = 0; i < 10; i++) {
         believed += (int) push(peer, news).stream().filter(Identified.class::isInstance).count();
@@ -384,7 +381,7 @@ class IdentifyTest {
     up(friend);
     up(other);
     report(friend.message(1));
-    answer(other, Someone.protocols(Identify.ID));
+    answer(other, IdentifyTestPeer.protocols(Identify.ID));
 
     assertThat(handle(new In.Do<>(new Command.Own(self.own("/one")))))
         .containsExactly(new Out.After<>(100, Timer.PUSH_DUE));
@@ -397,7 +394,7 @@ class IdentifyTest {
   @Test
   void whatChangesDuringAPushIsPushedAfterIt() throws MalformedException {
     up(friend);
-    report(Someone.protocols(Identify.PUSH));
+    report(IdentifyTestPeer.protocols(Identify.PUSH));
     handle(new In.Do<>(new Command.Own(self.own("/one"))));
     handle(new In.Fired<>(Timer.PUSH_DUE));
     handle(new In.Do<>(new Command.Own(self.own("/two"))));
@@ -410,7 +407,7 @@ class IdentifyTest {
   @Test
   void whatChangesTooOftenForOthersToBelieveIsPushedTogether() throws MalformedException {
     up(friend);
-    report(Someone.protocols(Identify.PUSH));
+    report(IdentifyTestPeer.protocols(Identify.PUSH));
     int pushes = 0;
     for (int change = 0; change < 20; change++) {
       handle(new In.Do<>(new Command.Own(self.own("/change/" + change))));
@@ -432,7 +429,7 @@ class IdentifyTest {
     up(friend);
     handle(new In.Do<>(new Command.Own(self.own(Identify.ID))));
 
-    assertThat(pushes(answer(friend, Someone.protocols(Identify.PUSH))))
+    assertThat(pushes(answer(friend, IdentifyTestPeer.protocols(Identify.PUSH))))
         .isEqualTo(Map.of(friend.id(), List.of(Identify.ID)));
   }
 
@@ -456,7 +453,7 @@ class IdentifyTest {
     up(friend);
     report(friend.message(1));
     handle(new In.Do<>(new Command.Own(self.own("/one"))));
-    handle(new In.Asked<>(friend.id(), 1, new IdentifyExchange.Who(OBSERVED)));
+    handle(new In.Asked<>(friend.id(), 1, new IdentifyRpc.Who(OBSERVED)));
 
     assertThat(handle(new In.Fired<>(Timer.PUSH_DUE))).isEmpty();
   }
@@ -495,7 +492,7 @@ class IdentifyTest {
         IntStream.range(0, 400).mapToObj(n -> "/protocol/number/" + n).toArray(String[]::new);
     handle(new In.Do<>(new Command.Own(self.own(many))));
     up(friend);
-    var effects = handle(new In.Asked<>(friend.id(), 1, new IdentifyExchange.Who(OBSERVED)));
+    var effects = handle(new In.Asked<>(friend.id(), 1, new IdentifyRpc.Who(OBSERVED)));
 
     assertThat(events(effects)).hasSize(1).first().isInstanceOf(IdentifyEvent.Trimmed.class);
   }

@@ -49,7 +49,7 @@ class IdentifyWriterTest {
 
   @Test
   void whatIsWrittenIsRead() throws MalformedException {
-    var message = own(Someone.number(1).identity(), 10, 20).seenAt(OBSERVED);
+    var message = own(IdentifyTestPeer.number(1).identity(), 10, 20).seenAt(OBSERVED);
     var written = IdentifyWriter.write(message);
 
     assertThat(written.leftOut()).isZero();
@@ -59,7 +59,7 @@ class IdentifyWriterTest {
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 20, 40, 41, 42, 43, 44, 60, 100, 128, 1_000})
   void staysBelowFourKibibytesWithAnyNumberOfAddresses(int count) throws MalformedException {
-    var message = own(Someone.number(1).identity(), count, 12).seenAt(OBSERVED);
+    var message = own(IdentifyTestPeer.number(1).identity(), count, 12).seenAt(OBSERVED);
     var written = IdentifyWriter.write(message);
     var read = read(written.bytes());
 
@@ -75,7 +75,7 @@ class IdentifyWriterTest {
   @ParameterizedTest
   @ValueSource(ints = {0, 100, 160, 170, 180, 1_024})
   void staysBelowFourKibibytesWithAnyNumberOfProtocols(int count) throws MalformedException {
-    var message = own(Someone.number(1).identity(), 4, count).seenAt(OBSERVED);
+    var message = own(IdentifyTestPeer.number(1).identity(), 4, count).seenAt(OBSERVED);
     var written = IdentifyWriter.write(message);
     var read = read(written.bytes());
 
@@ -86,7 +86,7 @@ class IdentifyWriterTest {
 
   @Test
   void usesAllTheRoomThereIs() {
-    var written = IdentifyWriter.write(own(Someone.number(1).identity(), 4, 1_024));
+    var written = IdentifyWriter.write(own(IdentifyTestPeer.number(1).identity(), 4, 1_024));
 
     assertThat(written.bytes().size()).isBetween(4096 - 25, 4095);
   }
@@ -104,7 +104,7 @@ class IdentifyWriterTest {
 
   @Test
   void leavesARecordOutThatDoesNotFit() throws MalformedException {
-    var message = own(Someone.number(1).identity(), 128, 60).seenAt(OBSERVED);
+    var message = own(IdentifyTestPeer.number(1).identity(), 128, 60).seenAt(OBSERVED);
     var written = IdentifyWriter.write(message);
 
     assertThat(read(written.bytes()).signedPeerRecord()).isNull();

@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.Attended;
+import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
@@ -94,7 +94,7 @@ public final class EventTopic<T> {
       published =
           CompletableFuture.failedFuture(new KaikuException.CodecFailed(name(), "this peer", e));
     }
-    return Attended.of(published, topic::complain);
+    return ObservedFuture.of(published, topic::complain);
   }
 
   /** Subscribes with a buffer of the configured size and {@link Overflow#BACKPRESSURE}. */

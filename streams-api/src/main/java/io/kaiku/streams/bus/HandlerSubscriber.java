@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import java.util.concurrent.Flow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -13,7 +13,7 @@ final class HandlerSubscriber<T> implements Flow.Subscriber<Delivery<T>> {
   private final String topic;
   private final EventHandler<T> handler;
   private final EventBus bus;
-  private final Rarely complaints = new Rarely();
+  private final LogThrottle complaints = new LogThrottle();
   private boolean unreadableLogged;
 
   HandlerSubscriber(String topic, EventHandler<T> handler, EventBus bus) {
@@ -37,7 +37,7 @@ final class HandlerSubscriber<T> implements Flow.Subscriber<Delivery<T>> {
       }
     } catch (Exception | Error e) {
       bus.count("handler.threw");
-      long count = complaints.pass(1, System.nanoTime() / 1_000_000);
+      long count = complaints.record(1, System.nanoTime() / 1_000_000);
       if (count > 0) {
         LOG.atWarn()
             .addKeyValue("topic", topic)

@@ -18,7 +18,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.fasterxml.jackson.module.paramnames.ParameterNamesModule;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.node.ApplicationLoader;
+import io.kaiku.node.config.ApplicationLoader;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -114,7 +114,7 @@ public final class KryoCodec<T> implements Codec<T> {
     }
     var kryo = pool.obtain();
     try {
-      var input = new BudgetInput(bytes);
+      var input = new BoundedKryoInput(bytes);
       T event = kryo.readObject(input, type);
       if (!input.end()) {
         throw new CodecException("bytes follow the event");
@@ -145,7 +145,7 @@ public final class KryoCodec<T> implements Codec<T> {
   private static final class ClassIds extends DefaultClassResolver {
     @Override
     public Registration readClass(Input input) {
-      return ((BudgetInput) input).uncounted(() -> super.readClass(input));
+      return ((BoundedKryoInput) input).uncounted(() -> super.readClass(input));
     }
   }
 
@@ -169,7 +169,7 @@ public final class KryoCodec<T> implements Codec<T> {
 
     @Override
     public Object read(Kryo kryo, Input input, Class<?> type) {
-      return ((BudgetInput) input).uncounted(() -> serializer.read(kryo, input, type));
+      return ((BoundedKryoInput) input).uncounted(() -> serializer.read(kryo, input, type));
     }
   }
 }

@@ -6,7 +6,7 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.swarm.Swarm;
-import io.kaiku.streams.internal.flow.Failures;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -87,7 +87,7 @@ public final class DatagramProtocols {
       return;
     }
     PeerDatagrams datagrams = way(control, protocol);
-    Failures.aside(
+    ApiFutures.aside(
         () -> {
           try {
             handler.accept(datagrams);

@@ -5,10 +5,10 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Datagrams;
 import io.kaiku.node.metrics.Counters;
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.ByteStrings;
-import io.kaiku.streams.internal.flow.Failures;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -53,7 +53,7 @@ public final class PeerDatagrams implements AutoCloseable {
   private final LongAdder unsent = new LongAdder();
   private final LongAdder received = new LongAdder();
   private final LongAdder unread = new LongAdder();
-  private final Rarely complaints = new Rarely();
+  private final LogThrottle complaints = new LogThrottle();
   private final CompletableFuture<Done> over = new CompletableFuture<>();
 
   /** Which datagrams are dropped when the reader is too slow. */
@@ -174,7 +174,7 @@ public final class PeerDatagrams implements AutoCloseable {
 
   /** Completes when the way has ended, whoever has closed it. */
   public CompletionStage<Done> closed() {
-    return Failures.translated(over, cause -> new KaikuException.Stopped("a datagram flow"));
+    return ApiFutures.translated(over, cause -> new KaikuException.Stopped("a datagram flow"));
   }
 
   /** Ends it for both sides, after what was sent. Idempotent. */
@@ -225,7 +225,7 @@ public final class PeerDatagrams implements AutoCloseable {
 
   /** The first loss is told at once, others once a minute. */
   private void complain(String why) {
-    if (complaints.pass(1, System.currentTimeMillis()) > 0) {
+    if (complaints.record(1, System.currentTimeMillis()) > 0) {
       LOG.warn("datagrams of {} with {} are dropped, because {}", protocol, peer(), why);
     }
   }

@@ -65,7 +65,7 @@ public record StreamsConfig(
   public record Profile(TopicAccess access, Config settings) {
     /** What holds where the code has given these rules. */
     public TopicConfig over(TopicConfig rules, GossipsubSettings gossipsub) {
-      TopicConfig changed = gossipsub.profile(rules, settings);
+      TopicConfig changed = gossipsub.applyOverrides(rules, settings);
       return access.equals(TopicAccess.OPEN) ? changed : changed.withAccess(access);
     }
   }

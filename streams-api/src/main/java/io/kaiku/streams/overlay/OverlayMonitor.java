@@ -5,7 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
@@ -46,7 +46,7 @@ public final class OverlayMonitor {
   private static final long SAY_MS = 10_000;
   private static final long BELIEVE_MS = 30_000;
 
-  /** A member stops. All other messages are a {@link Status}. */
+  /** A member stops. All other messages are a {@link MemberStatus}. */
   private static final Bytes LEAVING = Bytes.fromHex("01");
 
   private static final long SHOW_MS = 1_000;
@@ -66,14 +66,14 @@ public final class OverlayMonitor {
   private final PeerHandle peer;
   private final IntSupplier others;
   private final boolean enabled;
-  private final Traffic traffic;
-  private final Self self;
+  private final EventSampler traffic;
+  private final LocalStatus self;
   private final Topic topic;
   private final Set<Watch> watches = new CopyOnWriteArraySet<>();
   private volatile List<PeerInfo> hearsay = List.of();
 
   /** What is known while somebody watches here. */
-  private @Nullable Picture picture;
+  private @Nullable OverlayAggregator picture;
 
   private long saidMs;
   private long watchedUntilMs;
@@ -97,11 +97,12 @@ public final class OverlayMonitor {
     this.peer = peer;
     this.others = others;
     this.enabled = enabled;
-    this.traffic = new Traffic(peer.tools().clock());
-    this.self = new Self(peer, pubSub, traffic, labels);
-    this.topic = topics.get(PubSub.OVERLAY, TopicRules.signed().withMaxBytes(Status.MAX_BYTES));
+    this.traffic = new EventSampler(peer.tools().clock());
+    this.self = new LocalStatus(peer, pubSub, traffic, labels);
+    this.topic =
+        topics.get(PubSub.OVERLAY_TOPIC, TopicRules.signed().withMaxBytes(MemberStatus.MAX_BYTES));
     if (enabled) {
-      pubSub.witness(traffic);
+      pubSub.setTracer(traffic);
       var unused = topic.subscribe(INBOX, new Inbox());
     }
   }
@@ -131,7 +132,7 @@ public final class OverlayMonitor {
     watches.add(watch);
     synchronized (this) {
       if (picture == null) {
-        picture = new Picture(peer.id().toString(), mostBytes(), nowMs());
+        picture = new OverlayAggregator(peer.id().toString(), mostBytes(), nowMs());
         saidMs = nowMs() - SAY_MS;
         later(0, this::show);
       }
@@ -243,7 +244,7 @@ public final class OverlayMonitor {
     later(pauseMs(), this::report);
   }
 
-  private Status status() {
+  private MemberStatus status() {
     return self.now(pauseMs(), REPEATS * pauseMs());
   }
 
@@ -263,8 +264,8 @@ public final class OverlayMonitor {
       picture.left(author.toString(), nowMs);
     } else if (picture != null) {
       try {
-        Bytes json = Status.inflate(message);
-        picture.heard(Status.read(author, json), json.size(), nowMs);
+        Bytes json = MemberStatus.inflate(message);
+        picture.heard(MemberStatus.read(author, json), json.size(), nowMs);
       } catch (MalformedException malformed) {
         peer.tools().counters().count("overlay.malformed");
       }
@@ -313,7 +314,7 @@ public final class OverlayMonitor {
   /** Shows the newest overlay to one who watches, however long that takes. */
   private static final class Watch {
     private final BiConsumer<Overlay, Map<String, Long>> watcher;
-    private final Rarely complaints = new Rarely();
+    private final LogThrottle complaints = new LogThrottle();
     private final Serial serial = Serial.onVirtualThreads("kaiku-overlay", this::tell);
     private volatile @Nullable Snapshot newest;
 
@@ -332,7 +333,7 @@ public final class OverlayMonitor {
         try {
           watcher.accept(snapshot.overlay(), snapshot.reportTimes());
         } catch (RuntimeException e) {
-          long count = complaints.pass(1, System.nanoTime() / 1_000_000);
+          long count = complaints.record(1, System.nanoTime() / 1_000_000);
           if (count > 0) {
             LOG.warn("somebody who watches the overlay threw, {} times", count, e);
           }

@@ -4,7 +4,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.Serial;
@@ -53,7 +53,7 @@ public final class Parts implements AutoCloseable {
   private final Queue<Map.Entry<PeerId, Part>> waiting = new ConcurrentLinkedQueue<>();
   private final Semaphore room = new Semaphore(MAX_WAITING_BYTES);
   private final Serial serial = Serial.onVirtualThreads("kaiku-parts", this::drain);
-  private final Rarely complaints = new Rarely();
+  private final LogThrottle complaints = new LogThrottle();
   private final Registration registration;
 
   /**
@@ -84,7 +84,7 @@ public final class Parts implements AutoCloseable {
    * @throws KaikuException.PublishRefused if it is larger than a message of the topic may be
    */
   public boolean send(PeerId to, Part part) {
-    int most = pubSub.rules(topic).maxDataBytes();
+    int most = pubSub.topicConfig(topic).maxDataBytes();
     if (part.size() > most || part.group.size() > MAX_GROUP_BYTES) {
       throw new KaikuException.PublishRefused(
           topic,
@@ -128,7 +128,7 @@ public final class Parts implements AutoCloseable {
   }
 
   private void complain(String what, @Nullable Throwable cause) {
-    long count = complaints.pass(1, System.nanoTime() / 1_000_000);
+    long count = complaints.record(1, System.nanoTime() / 1_000_000);
     if (count > 0) {
       LOG.atWarn()
           .setCause(cause)

@@ -24,7 +24,7 @@ public final class Router {
    * kaiku.gossipsub.score.thresholds.graylist} its messages are not read.
    */
   public void rate(PeerId peer, double score) {
-    pubSub.rate(peer, score);
+    pubSub.setAppScore(peer, score);
   }
 
   /** How many copies have come of messages that were here already. */

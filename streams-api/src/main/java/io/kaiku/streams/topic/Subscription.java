@@ -2,7 +2,7 @@ package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.Serial;
@@ -31,8 +31,8 @@ public final class Subscription implements AutoCloseable {
   private final MessageBuffer buffer;
   private final Object lock = new Object();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
-  private final Rarely complaints = new Rarely();
-  private final Rarely closeLog = new Rarely();
+  private final LogThrottle complaints = new LogThrottle();
+  private final LogThrottle closeLog = new LogThrottle();
   private long demand;
   private long offered;
   private long delivered;
@@ -195,7 +195,7 @@ public final class Subscription implements AutoCloseable {
 
   /** Logs an event that this peer published after the subscription was completed by a close. */
   private long dropAtClose(long nowMs) {
-    if (closeLog.pass(1, nowMs) > 0) {
+    if (closeLog.record(1, nowMs) > 0) {
       LOG.atWarn()
           .addKeyValue("topic", topic)
           .log(
@@ -207,7 +207,7 @@ public final class Subscription implements AutoCloseable {
 
   /** The first loss is told at once, others once a minute. */
   private void complain(long missed, long nowMs) {
-    long count = complaints.pass(missed, nowMs);
+    long count = complaints.record(missed, nowMs);
     if (count > 0) {
       LOG.atWarn()
           .addKeyValue("topic", topic)

@@ -2,17 +2,17 @@ package io.kaiku.streams.topic;
 
 import com.typesafe.config.ConfigException;
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.TopicState;
-import io.kaiku.gossipsub.actor.publish.PublishException;
-import io.kaiku.gossipsub.actor.publish.Published;
 import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.metrics.Rarely;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.flow.Attended;
-import io.kaiku.streams.internal.flow.Failures;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import java.time.Duration;
 import java.util.List;
@@ -45,8 +45,8 @@ public final class Topic {
   private final String name;
   private final Topics topics;
   private final PubSub pubSub;
-  private final Rarely complaints = new Rarely();
-  private final Tally tally;
+  private final LogThrottle complaints = new LogThrottle();
+  private final TopicMetrics tally;
   private final @Nullable TopicRules rules;
 
   /**
@@ -113,7 +113,7 @@ public final class Topic {
           return CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
               .thenApply(done -> each.stream().map(CompletableFuture::join).toList());
         };
-    return Attended.of(inUse(true, publish), this::complain);
+    return ObservedFuture.of(inUse(true, publish), this::complain);
   }
 
   /**
@@ -135,7 +135,7 @@ public final class Topic {
    */
   public String signaturePolicy() {
     var unused = topics.registry().register(this);
-    return pubSub.rules(name).policy().toString();
+    return pubSub.topicConfig(name).policy().toString();
   }
 
   private CompletionStage<Handed> publish(Bytes data, long maxBlockMs) {
@@ -178,13 +178,14 @@ public final class Topic {
     return holding(() -> pubSub.join(name, sink));
   }
 
-  private CompletionStage<Handed> handed(CompletionStage<Published> published) {
-    return Attended.of(
-        Failures.mapped(
+  private CompletionStage<Handed> handed(CompletionStage<PublishResult> published) {
+    return ObservedFuture.of(
+        ApiFutures.mapped(
             published.thenApply(
                 done -> {
                   tally.published();
-                  return new Handed(done.id(), done.received(), done.sent(), done.beyond());
+                  return new Handed(
+                      done.id(), done.acknowledged(), done.sent(), done.remoteDataCentres());
                 }),
             this::refused),
         this::complain);
@@ -192,7 +193,7 @@ public final class Topic {
 
   /** Tells of a failure that nobody looks at, once a minute. */
   public void complain(Throwable cause) {
-    long count = complaints.pass(1, System.nanoTime() / 1_000_000);
+    long count = complaints.record(1, System.nanoTime() / 1_000_000);
     if (count > 0) {
       LOG.atWarn()
           .addKeyValue("topic", name)
@@ -251,7 +252,7 @@ public final class Topic {
    * KaikuException.Stopped} when the peer stops before.
    */
   public CompletionStage<TopicPeers> ready(int peers, Duration atMost) {
-    return Failures.translated(
+    return ApiFutures.translated(
         checked(() -> inUse(false, () -> pubSub.ready(name, peers, Math.max(1, atMost.toMillis()))))
             .thenApply(Topic::peers),
         cause ->
@@ -266,7 +267,7 @@ public final class Topic {
     if (validator == null) {
       return () -> {};
     }
-    return pubSub.validate(
+    return pubSub.registerValidator(
             name,
             asked ->
                 validator
@@ -294,7 +295,7 @@ public final class Topic {
   private KaikuException refused(Throwable cause) {
     String why = String.valueOf(cause.getMessage());
     return switch (cause) {
-      case PublishException.TooMany many -> new KaikuException.BacklogFull(name, why);
+      case PublishException.QueueFull many -> new KaikuException.BacklogFull(name, why);
       case PublishException.Lost lost ->
           new KaikuException.BacklogFull(
               name,
@@ -309,11 +310,11 @@ public final class Topic {
     return new TopicPeers(state.joined(), state.peers(), state.meshPeers());
   }
 
-  private static GossipsubCommand.Verdict verdict(Verdict verdict) {
+  private static GossipsubCommand.ValidationResult verdict(Verdict verdict) {
     return switch (verdict) {
-      case ACCEPT -> GossipsubCommand.Verdict.ACCEPT;
-      case REJECT -> GossipsubCommand.Verdict.REJECT;
-      case IGNORE -> GossipsubCommand.Verdict.IGNORE;
+      case ACCEPT -> GossipsubCommand.ValidationResult.ACCEPT;
+      case REJECT -> GossipsubCommand.ValidationResult.REJECT;
+      case IGNORE -> GossipsubCommand.ValidationResult.IGNORE;
     };
   }
 }

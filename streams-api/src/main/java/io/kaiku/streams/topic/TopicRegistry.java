@@ -151,7 +151,7 @@ final class TopicRegistry {
     TopicConfig config =
         rules == null
             ? pubSub.defaults()
-            : pubSub.settings().profile(rules.config(), rules.settings());
+            : pubSub.settings().applyOverrides(rules.config(), rules.settings());
     pubSub.configure(name, profile == null ? config : profile.over(config, pubSub.settings()));
   }
 }

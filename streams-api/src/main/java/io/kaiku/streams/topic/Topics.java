@@ -36,10 +36,10 @@ public final class Topics {
   private final Counters counters;
   private final MessageBuffer.Held held;
   private final TopicRegistry registry;
-  private final Map<String, Tally> tallies = new HashMap<>();
+  private final Map<String, TopicMetrics> tallies = new HashMap<>();
 
   /** Shared by the topics that have no metrics of their own. */
-  private final Tally unshown = new Tally();
+  private final TopicMetrics unshown = new TopicMetrics();
 
   private final List<Runnable> metrics = new ArrayList<>();
   private final Set<Subscription> unfinished = ConcurrentHashMap.newKeySet();
@@ -115,15 +115,15 @@ public final class Topics {
   }
 
   /** A topic of which an object was made anew goes on; metrics show the first hundred topics. */
-  synchronized Tally tally(String topic) {
-    Tally known = tallies.get(topic);
+  synchronized TopicMetrics tally(String topic) {
+    TopicMetrics known = tallies.get(topic);
     if (known != null) {
       return known;
     }
-    if (tallies.size() >= SHOWN || topic.equals(PubSub.OVERLAY)) {
+    if (tallies.size() >= SHOWN || topic.equals(PubSub.OVERLAY_TOPIC)) {
       return unshown;
     }
-    Tally tally = new Tally();
+    TopicMetrics tally = new TopicMetrics();
     tallies.put(topic, tally);
     metrics.addAll(tally.show(peer, topic));
     Map<String, String> tags = Map.of("peer", peer, "topic", topic);
@@ -149,7 +149,7 @@ public final class Topics {
   /** Returns the topics that {@link TopicRegistry} retains, sorted by name. */
   public List<Topic> all() {
     return registry.all().stream()
-        .filter(topic -> !topic.name().equals(PubSub.OVERLAY))
+        .filter(topic -> !topic.name().equals(PubSub.OVERLAY_TOPIC))
         .sorted(Comparator.comparing(Topic::name))
         .toList();
   }
@@ -167,7 +167,10 @@ public final class Topics {
   }
 
   Subscription subscribe(
-      Topic topic, Tally tally, Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
+      Topic topic,
+      TopicMetrics tally,
+      Buffer buffer,
+      Flow.Subscriber<? super Received> subscriber) {
     Buffer bounded = buffer.orElse(config.events(), config.bytes());
     Subscription subscription = new Subscription(topic.name(), bounded, held, subscriber, VIRTUAL);
     subscription.begin(topic::joinWith);

@@ -6,7 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.datagram.PeerDatagrams;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -43,10 +43,10 @@ class CallbackIsolationTest {
           Thread.currentThread().interrupt();
         });
 
-    List.of("a", "b").forEach(event -> Await.done(topic.publish(event)));
+    List.of("a", "b").forEach(event -> Poll.done(topic.publish(event)));
     queued.countDown();
 
-    Await.until("both events are handled", () -> states.size() == 2);
+    Poll.until("both events are handled", () -> states.size() == 2);
     assertThat(states).containsOnly("false null");
   }
 
@@ -78,17 +78,17 @@ class CallbackIsolationTest {
     for (int i = 0; i < backlog; i++) {
       var unused = busy.publish(String.valueOf(i));
     }
-    Await.done(busy.publish("last"));
+    Poll.done(busy.publish("last"));
     CompletableFuture<Integer> handledBeforeOther = new CompletableFuture<>();
     EventTopic<String> other = bus.topic("other", Codec.utf8());
     other.subscribe(event -> handledBeforeOther.complete(handled.get()));
     queued.countDown();
-    Await.until("all handlers are busy", () -> started.get() == handlers);
+    Poll.until("all handlers are busy", () -> started.get() == handlers);
 
     try {
-      Await.done(other.publish("x"));
+      Poll.done(other.publish("x"));
       assertThat(handled.get()).as("handled before publish completed").isLessThan(halfOfTheWork);
-      assertThat(Await.done(handledBeforeOther)).isLessThan(halfOfTheWork);
+      assertThat(Poll.done(handledBeforeOther)).isLessThan(halfOfTheWork);
     } finally {
       finished.set(true);
     }
@@ -98,14 +98,14 @@ class CallbackIsolationTest {
   void callbacksOfAClosedDatagramFlowDoNotRunOnTheClosingThread() {
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
       remote.acceptDatagrams(flow -> {}, "/live");
-      Await.done(bus.peer().connect(remote.addresses().getFirst()));
-      PeerDatagrams flow = Await.done(bus.peer().openDatagrams(remote.id(), "/live"));
+      Poll.done(bus.peer().connect(remote.addresses().getFirst()));
+      PeerDatagrams flow = Poll.done(bus.peer().openDatagrams(remote.id(), "/live"));
       CompletableFuture<Thread> callback = new CompletableFuture<>();
       var unused = flow.closed().thenRun(() -> callback.complete(Thread.currentThread()));
 
       flow.close();
 
-      assertThat(Await.done(callback).isVirtual()).isTrue();
+      assertThat(Poll.done(callback).isVirtual()).isTrue();
     }
   }
 
@@ -120,7 +120,7 @@ class CallbackIsolationTest {
               stoppedOnReturn.complete(bus.stop().toCompletableFuture().isDone());
             });
 
-    assertThat(Await.done(stoppedOnReturn)).isTrue();
+    assertThat(Poll.done(stoppedOnReturn)).isTrue();
   }
 
   @Test
@@ -148,13 +148,13 @@ class CallbackIsolationTest {
     bus.peer().accept(substream -> substream.publisherInPlace().subscribe(closing), "/close");
 
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
-      Await.done(remote.connect(bus.peer().addresses().getFirst()));
+      Poll.done(remote.connect(bus.peer().addresses().getFirst()));
       Source.single(ByteString.fromString("x"))
           .via(remote.flow(bus.peer().id(), "/close"))
           .runWith(Sink.ignore(), remote.system());
 
-      assertThat(Await.done(returnedOnVirtualThread)).isFalse();
-      Await.done(bus.stop());
+      assertThat(Poll.done(returnedOnVirtualThread)).isFalse();
+      Poll.done(bus.stop());
     }
   }
 
@@ -162,8 +162,8 @@ class CallbackIsolationTest {
   void closeOnADispatcherOfTheOwnSystemDoesNotDeadlock() {
     var system = bus.peer().system();
 
-    Await.done(CompletableFuture.runAsync(bus::close, system.executionContext()));
+    Poll.done(CompletableFuture.runAsync(bus::close, system.executionContext()));
 
-    assertThat(Await.done(bus.stop())).isNotNull();
+    assertThat(Poll.done(bus.stop())).isNotNull();
   }
 }

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -32,10 +32,10 @@ class DataCentresTest {
   void start() {
     system = ActorSystem.create(Behaviors.empty(), "centres");
     buses = new ArrayList<>();
-    buses.add(Buses.start(system, "eu", ""));
-    String seed = Buses.hostAndPort(buses.getFirst());
+    buses.add(TestBuses.start(system, "eu", ""));
+    String seed = TestBuses.hostAndPort(buses.getFirst());
     for (String dataCentre : List.of("eu", "us", "us", "ap", "ap")) {
-      buses.add(Buses.start(system, dataCentre, "", seed));
+      buses.add(TestBuses.start(system, dataCentre, "", seed));
     }
     for (EventBus bus : buses) {
       Collection<Event<String>> events = new ConcurrentLinkedQueue<>();
@@ -59,7 +59,7 @@ class DataCentresTest {
     EventBus seed = buses.removeFirst();
     seed.close();
     for (EventBus bus : buses) {
-      Await.until(
+      Poll.until(
           "the seed is gone",
           () -> !bus.topic("news", Codec.utf8()).raw().peers().peers().contains(seed.peer().id()));
     }
@@ -70,9 +70,9 @@ class DataCentresTest {
   /** Everybody is connected to everybody, and has told its data centre. */
   private void meshCloses(int others) {
     for (EventBus bus : buses) {
-      Await.done(bus.topic("news", Codec.utf8()).ready(others, Duration.ofSeconds(60)));
+      Poll.done(bus.topic("news", Codec.utf8()).ready(others, Duration.ofSeconds(60)));
       for (EventBus other : buses) {
-        Await.until(
+        Poll.until(
             "the data centre of each",
             () -> other == bus || !bus.peer().dataCentre(other.peer().id()).isEmpty());
       }
@@ -83,15 +83,15 @@ class DataCentresTest {
     for (EventBus bus : buses) {
       EventTopic<String> topic = bus.topic("news", Codec.utf8());
       int firstHop = bus == buses.getFirst() && buses.size() == 5 ? 2 : 3;
-      Await.until(
+      Poll.until(
           "one copy goes into each other data centre",
           () -> {
-            Published probe = Await.done(topic.publish("probe"));
+            Published probe = Poll.done(topic.publish("probe"));
             return probe.received().size() + probe.sent().size() == firstHop;
           });
       Set<String> confirming = new HashSet<>();
       for (int i = 0; i < EVENTS; i++) {
-        Published published = Await.done(topic.publish(text + " " + i));
+        Published published = Poll.done(topic.publish(text + " " + i));
         assertThat(published.received().size() + published.sent().size()) // the latter are late
             .as("its neighbour, and one in each other data centre")
             .isGreaterThanOrEqualTo(firstHop);
@@ -105,7 +105,7 @@ class DataCentresTest {
     for (EventBus reader : alive) {
       for (EventBus writer : alive) {
         if (reader != writer) {
-          Await.until("all of " + text, () -> of(reader, writer, text).size() >= EVENTS);
+          Poll.until("all of " + text, () -> of(reader, writer, text).size() >= EVENTS);
           assertThat(of(reader, writer, text))
               .containsExactlyInAnyOrderElementsOf(
                   IntStream.range(0, EVENTS).mapToObj(i -> text + " " + i).toList());

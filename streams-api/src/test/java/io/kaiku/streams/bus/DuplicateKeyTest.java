@@ -3,8 +3,8 @@ package io.kaiku.streams.bus;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Logged;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -15,19 +15,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two replicas run with the same key and connect to one seed. */
 @Tag("system")
-@ResourceLock(Logged.LOCK)
+@ResourceLock(CapturedLog.LOCK)
 class DuplicateKeyTest {
   private static final Identity SHARED = Identity.ed25519(Bytes.fromHex("07".repeat(32)));
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void duplicateIsReportedAndEventsFlowAfterOneReplicaExits(boolean firstExits) {
-    try (Logged log = new Logged();
+    try (CapturedLog log = new CapturedLog();
         EventBus seed = EventBus.builder().listen("127.0.0.1:0").startBlocking();
         EventBus first = replica(seed)) {
       Set<String> atSeed = subscribe(seed);
       Set<String> atFirst = subscribe(first);
-      Await.done(topic(first).ready(1, Duration.ofSeconds(60)));
+      Poll.done(topic(first).ready(1, Duration.ofSeconds(60)));
       try (EventBus second = replica(seed)) {
         Set<String> atSecond = subscribe(second);
         log.has(SHARED.peerId().toString(), "another process is using the key of this peer");
@@ -42,7 +42,7 @@ class DuplicateKeyTest {
   }
 
   private static EventBus replica(EventBus seed) {
-    EventBusBuilder builder = EventBus.builder().listen().seeds(Buses.hostAndPort(seed));
+    EventBusBuilder builder = EventBus.builder().listen().seeds(TestBuses.hostAndPort(seed));
     builder.peer().identity(SHARED);
     return builder.startBlocking();
   }
@@ -59,10 +59,10 @@ class DuplicateKeyTest {
 
   /** Publishes repeatedly, because events are lost until the link has recovered. */
   private static void awaitDelivery(EventBus publisher, String text, Set<String> received) {
-    Await.until(
+    Poll.until(
         "delivery of the event " + text,
         () -> {
-          Await.done(topic(publisher).publish(text).handle((published, failure) -> text));
+          Poll.done(topic(publisher).publish(text).handle((published, failure) -> text));
           return received.contains(text);
         });
   }

@@ -7,14 +7,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.hostile.bad.BadPeer;
-import io.kaiku.streams.hostile.bad.BadStream;
-import io.kaiku.streams.hostile.bad.Proto;
-import io.kaiku.streams.hostile.bad.Rpcs;
-import io.kaiku.streams.hostile.bad.Scene;
-import io.kaiku.streams.hostile.bad.Wire;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Collecting;
+import io.kaiku.streams.hostile.bad.HardeningFixture;
+import io.kaiku.streams.hostile.bad.HostilePeer;
+import io.kaiku.streams.hostile.bad.HostileStream;
+import io.kaiku.streams.hostile.bad.RawProtobuf;
+import io.kaiku.streams.hostile.bad.RawRpc;
+import io.kaiku.streams.hostile.bad.RawSocket;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.TopicRules;
@@ -57,7 +57,7 @@ class EventBusTest {
     system = ActorSystem.create(Behaviors.empty(), "buses");
     eu = bus("eu", "");
     us = bus("us", "");
-    Await.done(us.peer().connect(eu.peer().addresses().getFirst()));
+    Poll.done(us.peer().connect(eu.peer().addresses().getFirst()));
   }
 
   @AfterAll
@@ -68,15 +68,15 @@ class EventBusTest {
   }
 
   private static EventBus bus(String dataCentre, String hocon) {
-    return Buses.start(system, dataCentre, hocon);
+    return TestBuses.start(system, dataCentre, hocon);
   }
 
   /** What everybody tries first. */
   @Test
   void aSeedOnThisMachineIsCalledLocalhost() {
-    String port = Buses.hostAndPort(eu).split(":", -1)[1];
-    try (EventBus here = Buses.start(system, "here", "", "localhost:" + port)) {
-      assertThat(Await.done(here.peer().seeded())).isEqualTo(eu.peer().id());
+    String port = TestBuses.hostAndPort(eu).split(":", -1)[1];
+    try (EventBus here = TestBuses.start(system, "here", "", "localhost:" + port)) {
+      assertThat(Poll.done(here.peer().seeded())).isEqualTo(eu.peer().id());
     }
   }
 
@@ -84,12 +84,12 @@ class EventBusTest {
   void eventsCarryWhoWhereAndWhat() throws InterruptedException {
     BlockingQueue<Event<Order>> got = new LinkedBlockingQueue<>();
     // Buses of its own: the shared ones would wait as long for data centres of other tests.
-    try (EventBus sender = bus("eu", Await.ACKNOWLEDGEMENTS);
-        EventBus receiver = Buses.start(system, "us", "", Buses.hostAndPort(sender));
+    try (EventBus sender = bus("eu", Poll.ACKNOWLEDGEMENTS);
+        EventBus receiver = TestBuses.start(system, "us", "", TestBuses.hostAndPort(sender));
         var subscription = receiver.topic("orders", Codec.json(Order.class)).subscribe(got::add)) {
       EventTopic<Order> here = sender.topic("orders", Codec.json(Order.class));
-      Await.done(here.ready());
-      Published published = Await.done(here.publish(new Order("42", 1_999)));
+      Poll.done(here.ready());
+      Published published = Poll.done(here.publish(new Order("42", 1_999)));
       Event<Order> event = got.poll(30, TimeUnit.SECONDS);
 
       assertThat(published.received()).containsExactly(receiver.id());
@@ -114,7 +114,7 @@ class EventBusTest {
     }
     us.topic("early", Codec.utf8()).subscribe(got::add);
     for (int i = 0; i < 10; i++) {
-      Await.done(published.get(i));
+      Poll.done(published.get(i));
       assertThat(got.poll(30, TimeUnit.SECONDS).value()).isEqualTo("event " + i);
     }
   }
@@ -126,14 +126,14 @@ class EventBusTest {
       EventTopic<String> topic = alone.topic("alone", Codec.utf8());
       topic.subscribe(got::add);
       for (int i = 0; i < 100; i++) {
-        Published published = Await.done(topic.publish("event " + i));
+        Published published = Poll.done(topic.publish("event " + i));
         assertThat(published.received()).isEmpty();
         assertThat(published).hasToString("no other peer subscribes to it");
         Event<String> event = got.poll(30, TimeUnit.SECONDS);
         assertThat(event.value()).isEqualTo("event " + i);
         assertThat(event.dataCentre()).isEqualTo("eu");
       }
-      Await.done(Source.range(1, 100).map(String::valueOf).runWith(topic.sink(), system));
+      Poll.done(Source.range(1, 100).map(String::valueOf).runWith(topic.sink(), system));
     }
   }
 
@@ -142,25 +142,26 @@ class EventBusTest {
     Set<String> got = ConcurrentHashMap.newKeySet();
     try (EventBus small = bus("ap", "kaiku.gossipsub.publish.max-waiting = 10")) {
       us.topic("loop", Codec.utf8()).subscribe(event -> got.add(event.value()));
-      Await.done(small.peer().connect(us.peer().addresses().getFirst()));
+      Poll.done(small.peer().connect(us.peer().addresses().getFirst()));
       EventTopic<String> topic = small.topic("loop", Codec.utf8());
-      Await.done(topic.ready());
+      Poll.done(topic.ready());
       for (int i = 0; i < 5_000; i++) {
         var ignored = topic.publish("event " + i);
       }
     }
-    Await.until("all have arrived", () -> got.size() == 5_000);
+    Poll.until("all have arrived", () -> got.size() == 5_000);
   }
 
   @Test
   void whoMayNotBlockIsToldThatThereIsNoRoom() throws IOException {
     String small = "kaiku.gossipsub.publish.max-waiting = 2, kaiku.streams.publish.max-block = 0";
     try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-        EventBus busy = Buses.start(system, "eu", small, "127.0.0.1:" + silent.getLocalPort())) {
+        EventBus busy =
+            TestBuses.start(system, "eu", small, "127.0.0.1:" + silent.getLocalPort())) {
       EventTopic<String> topic = busy.topic("bounded", Codec.utf8());
       var unused = List.of(topic.publish("1"), topic.publish("2"));
 
-      assertThatThrownBy(() -> Await.done(topic.publish("3")))
+      assertThatThrownBy(() -> Poll.done(topic.publish("3")))
           .cause()
           .isInstanceOf(KaikuException.BacklogFull.class)
           .hasMessageContaining("kaiku.gossipsub.publish");
@@ -171,10 +172,10 @@ class EventBusTest {
   void eventsThatDoNotFitTheCodecAreToldAndDoNotEndTheSubscription() throws InterruptedException {
     BlockingQueue<Delivery<Order>> got = new LinkedBlockingQueue<>();
     EventTopic<Order> orders = us.topic("codec", Codec.json(Order.class));
-    orders.subscribe(Buffer.of(Overflow.FAIL), new Collecting<>(got));
+    orders.subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(got));
     EventTopic<Bytes> raw = eu.topic("codec", Codec.bytes());
-    Await.done(raw.publish(Bytes.utf8("{no json")));
-    Await.done(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
+    Poll.done(raw.publish(Bytes.utf8("{no json")));
+    Poll.done(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
 
     assertThat(got.poll(30, TimeUnit.SECONDS))
         .isInstanceOfSatisfying(
@@ -192,10 +193,11 @@ class EventBusTest {
   @Test
   void aCodecThatThrowsWhatItShouldNotEndsNoSubscription() throws InterruptedException {
     BlockingQueue<Delivery<Integer>> got = new LinkedBlockingQueue<>();
-    us.topic("careless", new Numbers()).subscribe(Buffer.of(Overflow.FAIL), new Collecting<>(got));
+    us.topic("careless", new Numbers())
+        .subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(got));
     EventTopic<String> text = eu.topic("careless", Codec.utf8());
-    Await.done(text.publish("no number"));
-    Await.done(text.publish("7"));
+    Poll.done(text.publish("no number"));
+    Poll.done(text.publish("7"));
 
     assertThat(got.poll(30, TimeUnit.SECONDS))
         .isInstanceOfSatisfying(
@@ -203,7 +205,7 @@ class EventBusTest {
             unreadable ->
                 assertThat(unreadable.why()).hasCauseInstanceOf(NumberFormatException.class));
     assertThat(((Event<Integer>) got.poll(30, TimeUnit.SECONDS)).value()).isEqualTo(7);
-    assertThatThrownBy(() -> Await.done(eu.topic("careless", new Numbers()).publish(-1)))
+    assertThatThrownBy(() -> Poll.done(eu.topic("careless", new Numbers()).publish(-1)))
         .cause()
         .isInstanceOf(KaikuException.CodecFailed.class);
   }
@@ -235,8 +237,8 @@ class EventBusTest {
           throw new AssertionError("on purpose");
         });
     EventTopic<String> here = eu.topic("throws", Codec.utf8());
-    Await.done(here.publish("a"));
-    Await.done(here.publish("b"));
+    Poll.done(here.publish("a"));
+    Poll.done(here.publish("b"));
 
     assertThat(got.poll(30, TimeUnit.SECONDS)).isEqualTo("a");
     assertThat(got.poll(30, TimeUnit.SECONDS)).isEqualTo("b");
@@ -246,18 +248,18 @@ class EventBusTest {
   void whatIsBeingPublishedIsHandedOverBeforeTheEnd() {
     Collection<String> got = new ConcurrentLinkedQueue<>();
     us.topic("last", Codec.utf8()).subscribe(event -> got.add(event.value()));
-    EventBus brief = Buses.start(system, "ap", "", Buses.hostAndPort(us));
+    EventBus brief = TestBuses.start(system, "ap", "", TestBuses.hostAndPort(us));
     EventTopic<String> last = brief.topic("last", Codec.utf8());
-    Await.done(last.ready());
+    Poll.done(last.ready());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < 200; i++) {
       published.add(last.publish("event " + i));
     }
     brief.close();
 
-    published.forEach(Await::done);
-    Await.until("everything arrives", () -> got.size() == 200);
-    assertThatThrownBy(() -> Await.done(last.publish("too late")))
+    published.forEach(Poll::done);
+    Poll.until("everything arrives", () -> got.size() == 200);
+    assertThatThrownBy(() -> Poll.done(last.publish("too late")))
         .cause()
         .isInstanceOf(KaikuException.Stopped.class);
   }
@@ -271,7 +273,7 @@ class EventBusTest {
     brief.close();
 
     for (var waiting : List.of(ready, topic.ready(1, Duration.ofHours(1)))) {
-      assertThatThrownBy(() -> Await.done(waiting))
+      assertThatThrownBy(() -> Poll.done(waiting))
           .cause()
           .isInstanceOf(KaikuException.Stopped.class);
     }
@@ -283,9 +285,11 @@ class EventBusTest {
     EventBus brief = bus("eu", "kaiku.streams.publish.labels = 1h");
     CountDownLatch heard = new CountDownLatch(1);
     String confirming = "/kaiku/meshsub/1.1.0";
-    Map<String, BadPeer.Answer> answers =
-        new HashMap<>(BadPeer.identify(Proto.message().text(3, Scene.PEERS).text(3, confirming)));
-    answers.put(Scene.PEERS, BadStream::readToEnd);
+    Map<String, HostilePeer.Answer> answers =
+        new HashMap<>(
+            HostilePeer.identify(
+                RawProtobuf.message().text(3, HardeningFixture.PEERS).text(3, confirming)));
+    answers.put(HardeningFixture.PEERS, HostileStream::readToEnd);
     answers.put(
         confirming,
         stream -> {
@@ -298,19 +302,19 @@ class EventBusTest {
           stream.write(new byte[1]);
           heard.countDown();
         });
-    var there = Wire.dial(brief.peer().addresses().getFirst());
-    try (BadPeer silent = BadPeer.dial(there, BadPeer.identity(), answers)) {
-      Proto labels = Proto.message().number(1, 1).text(2, "labels");
-      Proto hello = Proto.message().message(Rpcs.SUBSCRIPTION, labels);
-      silent.open(confirming).write(Proto.delimited(hello.toArray()));
-      Await.done(brief.topic("labels", Codec.utf8()).ready());
+    var there = RawSocket.dial(brief.peer().addresses().getFirst());
+    try (HostilePeer silent = HostilePeer.dial(there, HostilePeer.identity(), answers)) {
+      RawProtobuf labels = RawProtobuf.message().number(1, 1).text(2, "labels");
+      RawProtobuf hello = RawProtobuf.message().message(RawRpc.SUBSCRIPTION, labels);
+      silent.open(confirming).write(RawProtobuf.delimited(hello.toArray()));
+      Poll.done(brief.topic("labels", Codec.utf8()).ready());
       var published =
           brief.topic("labels", Codec.utf8()).publish("the event").toCompletableFuture();
       assertThat(heard.await(30, TimeUnit.SECONDS)).isTrue();
       assertThat(published).isNotDone();
       brief.close();
 
-      assertThat(Await.done(published).dataCentres()).isEmpty();
+      assertThat(Poll.done(published).dataCentres()).isEmpty();
     }
   }
 
@@ -321,9 +325,9 @@ class EventBusTest {
         there.source(Buffer.of(Overflow.BACKPRESSURE)).take(100).runWith(Sink.seq(), system);
     EventTopic<String> here = eu.topic("streams", Codec.utf8());
 
-    Await.done(Source.range(1, 100).map(String::valueOf).runWith(here.sink(), system));
+    Poll.done(Source.range(1, 100).map(String::valueOf).runWith(here.sink(), system));
 
-    assertThat(Await.done(got))
+    assertThat(Poll.done(got))
         .hasSize(100)
         .allSatisfy(delivery -> assertThat(delivery).isInstanceOf(Event.class));
   }
@@ -332,13 +336,13 @@ class EventBusTest {
   void readyMeansThatThereIsAMesh() {
     EventTopic<String> here = eu.topic("ready", Codec.utf8());
     EventTopic<String> there = us.topic("ready", Codec.utf8());
-    assertThatThrownBy(() -> Await.done(here.ready(1, Duration.ofMillis(20))))
+    assertThatThrownBy(() -> Poll.done(here.ready(1, Duration.ofMillis(20))))
         .cause()
         .isInstanceOf(KaikuException.NotReady.class)
         .hasMessageContaining("0 connected peers subscribe to ready, of 1 wanted");
     here.subscribe(event -> {});
     there.subscribe(event -> {});
-    assertThat(Await.done(here.ready()).mesh()).containsExactly(us.peer().id());
+    assertThat(Poll.done(here.ready()).mesh()).containsExactly(us.peer().id());
   }
 
   @Test
@@ -350,7 +354,7 @@ class EventBusTest {
     here.subscribe(
         Buffer.of(Overflow.DROP_OLDEST).withoutOwn(), event -> own.add("not " + event.value()));
     here.subscribe(event -> own.add(event.value()));
-    Await.done(here.publish("x"));
+    Poll.done(here.publish("x"));
 
     assertThat(others.poll(30, TimeUnit.SECONDS)).isEqualTo("x");
     assertThat(own.poll(30, TimeUnit.SECONDS)).isEqualTo("x");
@@ -361,7 +365,7 @@ class EventBusTest {
   void unsignedTopicsNameNobody() throws InterruptedException {
     BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
     us.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).subscribe(got::add);
-    Await.done(eu.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).publish("x"));
+    Poll.done(eu.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).publish("x"));
 
     Event<String> event = got.poll(30, TimeUnit.SECONDS);
     assertThat(event.value()).isEqualTo("x");
@@ -386,7 +390,7 @@ class EventBusTest {
     EventTopic<Bytes> topic =
         eu.topic("large", Codec.bytes(), TopicRules.signed().withMaxBytes(100));
 
-    assertThatThrownBy(() -> Await.done(topic.publish(Bytes.wrap(new byte[101]))))
+    assertThatThrownBy(() -> Poll.done(topic.publish(Bytes.wrap(new byte[101]))))
         .cause()
         .isInstanceOf(KaikuException.PublishRefused.class)
         .hasMessageContaining("100");

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Path;
@@ -37,26 +37,25 @@ class FrozenPeerTest {
     Set<String> heard = ConcurrentHashMap.newKeySet();
     Process frozen = null;
     try (EventBus publisher = bus();
-        EventBus healthy = bus(Buses.hostAndPort(publisher))) {
+        EventBus healthy = bus(TestBuses.hostAndPort(publisher))) {
       healthy.topic("t", Codec.utf8()).subscribe(event -> heard.add(event.value()));
-      frozen = member(Buses.hostAndPort(publisher));
+      frozen = member(TestBuses.hostAndPort(publisher));
       EventTopic<String> topic = publisher.topic("t", Codec.utf8());
-      Await.done(topic.ready(2, Duration.ofMinutes(1)));
-      Await.until("both confirm", () -> Await.done(topic.publish("hello")).received().size() == 2);
+      Poll.done(topic.ready(2, Duration.ofMinutes(1)));
+      Poll.until("both confirm", () -> Poll.done(topic.publish("hello")).received().size() == 2);
 
       signal("STOP", frozen);
 
-      Await.until(
-          "it is silent", () -> Await.done(topic.publish("silence")).received().size() == 1);
+      Poll.until("it is silent", () -> Poll.done(topic.publish("silence")).received().size() == 1);
       for (int i = 0; i < EVENTS; i++) {
-        Published published = Await.done(topic.publish("event " + i));
+        Published published = Poll.done(topic.publish("event " + i));
         assertThat(published.received()).containsExactly(healthy.id());
         assertThat(published.sent()).hasSize(1).doesNotContain(healthy.id());
       }
-      Await.until("the healthy one has all", () -> heard.size() == EVENTS + 2);
+      Poll.until("the healthy one has all", () -> heard.size() == EVENTS + 2);
       signal("CONT", frozen);
-      Await.until(
-          "it confirms again", () -> Await.done(topic.publish("back")).received().size() == 2);
+      Poll.until(
+          "it confirms again", () -> Poll.done(topic.publish("back")).received().size() == 2);
     } finally {
       if (frozen != null) {
         frozen.destroyForcibly();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Subscription;
@@ -37,13 +37,13 @@ class SlowSubscriberTest {
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "slow");
-    writer = Buses.start(system, "eu", "");
+    writer = TestBuses.start(system, "eu", "");
     reader =
-        Buses.start(
+        TestBuses.start(
             system,
             "us",
             "kaiku.streams.subscription.max-held = 400000",
-            Buses.hostAndPort(writer));
+            TestBuses.hostAndPort(writer));
   }
 
   @AfterAll
@@ -66,11 +66,11 @@ class SlowSubscriberTest {
     read.subscribe(event -> beside.incrementAndGet());
     other.subscribe(event -> elsewhere.incrementAndGet());
     for (int i = 0; i < EVENTS; i++) {
-      Await.done(write.publish(text(i)));
-      Await.done(writer.topic("other-" + overflow, Codec.utf8()).publish(text(i)));
+      Poll.done(write.publish(text(i)));
+      Poll.done(writer.topic("other-" + overflow, Codec.utf8()).publish(text(i)));
     }
-    Await.until("others get everything", () -> beside.get() == EVENTS);
-    Await.until("other topics get everything", () -> elsewhere.get() == EVENTS);
+    Poll.until("others get everything", () -> beside.get() == EVENTS);
+    Poll.until("other topics get everything", () -> elsewhere.get() == EVENTS);
     assertThat(stalled.counts().delivered()).isZero();
     assertThat(stalled.counts().waitingBytes()).isLessThanOrEqualTo(bound(overflow));
 
@@ -81,7 +81,7 @@ class SlowSubscriberTest {
       assertThat(slow.values()).isEqualTo(texts(0, BUFFER));
       return;
     }
-    Await.until("everything is accounted for", () -> slow.accounted() == EVENTS);
+    Poll.until("everything is accounted for", () -> slow.accounted() == EVENTS);
     assertThat(slow.missed()).isEqualTo(stalled.counts().missed()).isPositive();
     assertThat(slow.shape()).isEqualTo(shape(overflow, (int) slow.missed()));
   }
@@ -95,11 +95,11 @@ class SlowSubscriberTest {
     Buffer small = Buffer.of(Overflow.BACKPRESSURE).withEvents(5);
     try (Subscription subscription = read.subscribe(small, slow)) {
       for (int i = 0; i < 60; i++) {
-        Await.done(write.publish(text(i)));
+        Poll.done(write.publish(text(i)));
       }
-      Await.until("all are there", () -> subscription.counts().offered() == 60);
+      Poll.until("all are there", () -> subscription.counts().offered() == 60);
       slow.request(Long.MAX_VALUE);
-      Await.until("all are delivered", () -> slow.accounted() == 60);
+      Poll.until("all are delivered", () -> slow.accounted() == 60);
 
       assertThat(slow.values()).isEqualTo(texts(0, 60));
     }
@@ -142,11 +142,11 @@ class SlowSubscriberTest {
     private final List<Delivery<String>> got = new ArrayList<>();
 
     void request(long n) {
-      Await.done(subscription).request(n);
+      Poll.done(subscription).request(n);
     }
 
     KaikuException.Overflowed failure() {
-      return Await.done(failure);
+      return Poll.done(failure);
     }
 
     synchronized List<String> values() {

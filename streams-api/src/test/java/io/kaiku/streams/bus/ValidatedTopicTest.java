@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.hostile.bad.Counted;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Logged;
+import io.kaiku.streams.hostile.bad.KamonCounters;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.util.List;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Order and loss reporting in a topic whose validator is controlled by the test. */
-@ResourceLock(Logged.LOCK)
+@ResourceLock(CapturedLog.LOCK)
 class ValidatedTopicTest {
   private static final List<String> FITTING = List.of("a", "b", "c");
 
@@ -27,7 +27,10 @@ class ValidatedTopicTest {
   private final List<String> handled = new CopyOnWriteArrayList<>();
   private final EventBus publisher = EventBus.builder().listen("127.0.0.1:0").startBlocking();
   private final EventBus subscriber =
-      EventBus.builder().listen("127.0.0.1:0").seeds(Buses.hostAndPort(publisher)).startBlocking();
+      EventBus.builder()
+          .listen("127.0.0.1:0")
+          .seeds(TestBuses.hostAndPort(publisher))
+          .startBlocking();
   private final EventTopic<String> topic = publisher.topic("t", Codec.utf8());
 
   @BeforeEach
@@ -53,9 +56,9 @@ class ValidatedTopicTest {
                 handled.add("missed " + count);
               }
             });
-    Await.done(topic.ready());
-    FITTING.forEach(event -> Await.done(topic.publish(event)));
-    Await.until("all validations have begun", () -> validations.size() == FITTING.size());
+    Poll.done(topic.ready());
+    FITTING.forEach(event -> Poll.done(topic.publish(event)));
+    Poll.until("all validations have begun", () -> validations.size() == FITTING.size());
   }
 
   @AfterEach
@@ -65,7 +68,7 @@ class ValidatedTopicTest {
   }
 
   private void acceptInReverseOrder() {
-    Counted counted = new Counted(subscriber.peer().id());
+    KamonCounters counted = new KamonCounters(subscriber.peer().id());
     long results = 0;
     for (String event : FITTING.reversed()) {
       validations.get(event).complete(Verdict.ACCEPT);
@@ -77,25 +80,25 @@ class ValidatedTopicTest {
   void deliversInArrivalOrderWhateverTheOrderOfResults() {
     acceptInReverseOrder();
 
-    Await.until("all events are handled", () -> handled.size() == FITTING.size());
+    Poll.until("all events are handled", () -> handled.size() == FITTING.size());
     assertThat(handled).isEqualTo(FITTING);
   }
 
   @Test
   void reportsEventsThatOverflowTheValidationQueue() {
-    Counted counted = new Counted(subscriber.peer().id());
-    List.of("d", "e").forEach(event -> Await.done(topic.publish(event)));
+    KamonCounters counted = new KamonCounters(subscriber.peer().id());
+    List.of("d", "e").forEach(event -> Poll.done(topic.publish(event)));
     counted.roseBy("refused.queue_full", 2);
 
     acceptInReverseOrder();
 
-    Await.until("the gap is reported", () -> handled.size() == FITTING.size() + 1);
+    Poll.until("the gap is reported", () -> handled.size() == FITTING.size() + 1);
     assertThat(handled).containsExactly("a", "b", "c", "missed 2");
   }
 
   @Test
   void closeLogsEventsThatWereAcknowledgedButNotDelivered() {
-    try (Logged logged = new Logged()) {
+    try (CapturedLog logged = new CapturedLog()) {
       subscriber.close();
 
       logged.has("3 received events of topic t", "closing");

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Ports;
+import io.kaiku.streams.testing.FixedPorts;
+import io.kaiku.streams.testing.Poll;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -34,7 +34,7 @@ class WebSocketBusTest {
   /** The port is that of host:port, too, and both are told to others. */
   @Test
   void eventsGoOverAWebSocketToAPortThatTcpHas() throws Exception {
-    int port = Ports.reserved();
+    int port = FixedPorts.reserved();
     String tcp = "/ip4/127.0.0.1/tcp/" + port;
     BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
     try (EventBus here = bus(tcp, tcp + "/ws").startBlocking();
@@ -44,16 +44,16 @@ class WebSocketBusTest {
       assertThat(here.peer().addresses())
           .extracting(Multiaddr::withoutPeerId)
           .containsExactly(Multiaddr.of(tcp), Multiaddr.of(tcp + "/ws"));
-      assertThat(Await.done(byTcp.peer().seeded())).isEqualTo(here.peer().id());
+      assertThat(Poll.done(byTcp.peer().seeded())).isEqualTo(here.peer().id());
       EventTopic<String> there = byWebSocket.topic("orders", Codec.utf8());
-      Await.done(there.ready());
-      assertThat(Await.done(there.publish("42")).received()).contains(here.id());
+      Poll.done(there.ready());
+      assertThat(Poll.done(there.publish("42")).received()).contains(here.id());
       assertThat(got.poll(30, TimeUnit.SECONDS).value()).isEqualTo("42");
       assertThat(subscription.counts().delivered()).isEqualTo(1);
 
-      assertThat(Await.done(byWebSocket.peer().peers()).getFirst().connections())
+      assertThat(Poll.done(byWebSocket.peer().peers()).getFirst().connections())
           .allMatch(link -> link.address().equals(Multiaddr.of(tcp + "/ws")));
-      assertThat(Await.done(byTcp.peer().identify(here.peer().id())).addresses())
+      assertThat(Poll.done(byTcp.peer().identify(here.peer().id())).addresses())
           .contains(Multiaddr.of(tcp), Multiaddr.of(tcp + "/ws"));
     }
   }
@@ -69,7 +69,7 @@ class WebSocketBusTest {
 
   private static EventBusBuilder bus(String... listen) {
     EventBusBuilder builder = EventBus.builder().network("test").dataCentre("eu").listen(listen);
-    builder.config(Await.ACKNOWLEDGEMENTS).peer().system(system);
+    builder.config(Poll.ACKNOWLEDGEMENTS).peer().system(system);
     return builder;
   }
 }

@@ -8,8 +8,8 @@ import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.flow.Failures;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -49,10 +49,10 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       bob.acceptDatagrams(
           way -> way.source().map(PeerDatagramsTest::twice).runWith(way.sink(), system), "/echo");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Await.done(alice.openDatagrams(bob.id(), "/echo"));
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/echo"));
       List<String> answers =
-          Await.done(
+          Poll.done(
               Source.range(1, 5)
                   .map(i -> ByteString.fromString("ping" + i))
                   .via(way.flow())
@@ -72,9 +72,9 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> ways = new CompletableFuture<>();
       bob.acceptDatagrams(ways::complete, "/live");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams sender = Await.done(alice.openDatagrams(bob.id(), "/live"));
-      PeerDatagrams reader = Await.done(ways);
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams sender = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      PeerDatagrams reader = Poll.done(ways);
       int last = 0;
       while (reader.counts().unread() < 10) {
         sender.send(numbered(last++));
@@ -82,10 +82,10 @@ class PeerDatagramsTest {
       sender.send(numbered(last));
       sender.close();
       List<Integer> read =
-          Await.done(reader.source().map(PeerDatagramsTest::numberOf).runWith(Sink.seq(), system));
+          Poll.done(reader.source().map(PeerDatagramsTest::numberOf).runWith(Sink.seq(), system));
       assertThat(read).isSorted().hasSizeLessThan(last);
       assertThat(read.getFirst()).isPositive();
-      Await.until("all are accounted for", () -> isWhole(reader.counts(), read.size()));
+      Poll.until("all are accounted for", () -> isWhole(reader.counts(), read.size()));
     }
   }
 
@@ -95,8 +95,8 @@ class PeerDatagramsTest {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       Registration other = bob.acceptDatagrams(way -> {}, "/other");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Await.done(alice.openDatagrams(bob.id(), "/live"));
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
       Throwable end = failure(way.source().runWith(Sink.ignore(), system));
       assertThat(((SubstreamResetException) end).code())
           .isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
@@ -120,11 +120,11 @@ class PeerDatagramsTest {
                   .runWith(way.sink(), system)
                   .thenAccept(told::complete),
           "/live");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Await.done(alice.openDatagrams(bob.id(), "/live"));
-      Await.done(way.source().take(3).runWith(Sink.ignore(), system));
-      Await.done(way.closed());
-      Await.done(told);
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      Poll.done(way.source().take(3).runWith(Sink.ignore(), system));
+      Poll.done(way.closed());
+      Poll.done(told);
     }
   }
 
@@ -134,10 +134,10 @@ class PeerDatagramsTest {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       bob.acceptDatagrams(PeerDatagrams::close, "/live");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Await.done(alice.openDatagrams(bob.id(), "/live"));
-      assertThat(Await.done(way.source().runWith(Sink.seq(), system))).isEmpty();
-      Await.done(way.closed());
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      assertThat(Poll.done(way.source().runWith(Sink.seq(), system))).isEmpty();
+      Poll.done(way.closed());
       way.send(numbered(1));
       assertThat(way.counts()).isEqualTo(new PeerDatagrams.Counts(0, 1, 0, 0));
     }
@@ -150,11 +150,11 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> ways = new CompletableFuture<>();
       bob.acceptDatagrams(ways::complete, "/live");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      try (PeerDatagrams way = Await.done(alice.openDatagrams(bob.id(), "/live"))) {
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      try (PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"))) {
         way.send(numbered(7));
       }
-      assertThat(Await.done(Await.done(ways).source().runWith(Sink.seq(), system)))
+      assertThat(Poll.done(Poll.done(ways).source().runWith(Sink.seq(), system)))
           .containsExactly(numbered(7));
     }
   }
@@ -166,11 +166,11 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> ways = new CompletableFuture<>();
       bob.acceptDatagrams(ways::complete, "/live");
-      Await.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Await.done(alice.openDatagrams(bob.id(), "/live"));
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
       assertThat(way.largest()).isEqualTo(listen.equals(QUIC) ? 1_148 : 64 * 1_024);
       way.send(ByteString.fromArray(new byte[way.largest()]));
-      assertThat(Await.done(Await.done(ways).source().runWith(Sink.head(), system)).size())
+      assertThat(Poll.done(Poll.done(ways).source().runWith(Sink.head(), system)).size())
           .isEqualTo(way.largest());
       assertThatThrownBy(() -> way.send(ByteString.fromArray(new byte[way.largest() + 1])))
           .isInstanceOf(KaikuException.DatagramTooLarge.class);
@@ -182,7 +182,7 @@ class PeerDatagramsTest {
   }
 
   private static Throwable failure(CompletionStage<?> stage) {
-    return Await.done(stage.handle((value, failure) -> Failures.cause(failure)));
+    return Poll.done(stage.handle((value, failure) -> ApiFutures.cause(failure)));
   }
 
   private static ByteString numbered(int number) {

@@ -5,15 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.streams.hostile.bad.BadPeer;
-import io.kaiku.streams.hostile.bad.BadStream;
-import io.kaiku.streams.hostile.bad.Frame;
-import io.kaiku.streams.hostile.bad.Proto;
-import io.kaiku.streams.hostile.bad.Rpcs;
-import io.kaiku.streams.hostile.bad.Scene;
-import io.kaiku.streams.hostile.bad.SmallVictim;
-import io.kaiku.streams.hostile.bad.Wire;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.hostile.bad.HardeningFixture;
+import io.kaiku.streams.hostile.bad.HostilePeer;
+import io.kaiku.streams.hostile.bad.HostileStream;
+import io.kaiku.streams.hostile.bad.RawProtobuf;
+import io.kaiku.streams.hostile.bad.RawRpc;
+import io.kaiku.streams.hostile.bad.RawSocket;
+import io.kaiku.streams.hostile.bad.RawYamuxFrame;
+import io.kaiku.streams.hostile.bad.SmallHeapPeer;
+import io.kaiku.streams.testing.Poll;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -59,7 +59,7 @@ class SmallHeapTest {
                 "-XX:+UseSerialGC",
                 "-cp",
                 System.getProperty("java.class.path"),
-                SmallVictim.class.getName(),
+                SmallHeapPeer.class.getName(),
                 "kaiku.netty.deadlines { linger = 200ms, keep-alive = 3m }")
             .redirectError(Redirect.INHERIT)
             .start();
@@ -78,12 +78,12 @@ class SmallHeapTest {
   @Test
   void whatAllPeersTogetherLeaveUnreadIsBounded() throws Exception {
     long before = heap();
-    List<BadPeer> peers = new ArrayList<>();
+    List<HostilePeer> peers = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      BadPeer bad = BadPeer.dial(address);
+      HostilePeer bad = HostilePeer.dial(address);
       peers.add(bad);
       for (int stream = 0; stream < STREAMS; stream++) {
-        fill(bad, SmallVictim.STALL);
+        fill(bad, SmallHeapPeer.STALL);
       }
     }
     staysUp(peers, before);
@@ -94,13 +94,13 @@ class SmallHeapTest {
   @Test
   void whatAllPeersTogetherWillNotTakeIsBounded() throws Exception {
     long before = heap();
-    List<BadPeer> peers = new ArrayList<>();
+    List<HostilePeer> peers = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      BadPeer bad = BadPeer.dial(address);
+      HostilePeer bad = HostilePeer.dial(address);
       peers.add(bad);
       bad.stopReading();
       for (int stream = 0; stream < STREAMS; stream++) {
-        fill(bad, Scene.ECHO);
+        fill(bad, HardeningFixture.ECHO);
       }
     }
     staysUp(peers, before);
@@ -110,16 +110,16 @@ class SmallHeapTest {
   @Test
   void whatComesBeforeAProtocolIsBounded() throws Exception {
     long before = heap();
-    List<BadPeer> peers = new ArrayList<>();
+    List<HostilePeer> peers = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      BadPeer bad = BadPeer.dial(address);
+      HostilePeer bad = HostilePeer.dial(address);
       peers.add(bad);
       for (int stream = 0; stream < 2 * STREAMS; stream++) {
-        BadStream silent = bad.substream();
-        bad.flood(Frame.update(Frame.SYN, silent.id, 0).encoded());
+        HostileStream silent = bad.substream();
+        bad.flood(RawYamuxFrame.update(RawYamuxFrame.SYN, silent.id, 0).encoded());
       }
       for (int stream = 0; stream < 2 * STREAMS; stream++) {
-        bad.flood(Frame.data(0, 1 + 2 * stream, new byte[WINDOW]).encoded());
+        bad.flood(RawYamuxFrame.data(0, 1 + 2 * stream, new byte[WINDOW]).encoded());
       }
     }
     staysUp(peers, before);
@@ -130,41 +130,43 @@ class SmallHeapTest {
   @Test
   void whatIsPublishedIsKeptWithinBounds() throws Exception {
     long before = heap();
-    Identity author = BadPeer.identity();
-    List<BadPeer> peers = new ArrayList<>();
-    List<BadStream> streams = new ArrayList<>();
+    Identity author = HostilePeer.identity();
+    List<HostilePeer> peers = new ArrayList<>();
+    List<HostileStream> streams = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
       // The victim resets the substream of a peer that keeps refusing one in the other direction.
       peers.add(
-          BadPeer.dial(
-              Wire.dial(address), BadPeer.identity(), Map.of(Scene.MESHSUB, stream -> {})));
-      streams.add(peers.getLast().open(Scene.MESHSUB));
+          HostilePeer.dial(
+              RawSocket.dial(address),
+              HostilePeer.identity(),
+              Map.of(HardeningFixture.MESHSUB, stream -> {})));
+      streams.add(peers.getLast().open(HardeningFixture.MESHSUB));
     }
     byte[] data = new byte[400 << 10];
     for (int seqno = 1; seqno <= 30 * PEERS; seqno++) {
-      Proto message = Rpcs.signed(author, Scene.TOPIC, seqno, data, false);
-      byte[] rpc = Proto.message().message(Rpcs.PUBLISH, message).toArray();
+      RawProtobuf message = RawRpc.signed(author, HardeningFixture.TOPIC, seqno, data, false);
+      byte[] rpc = RawProtobuf.message().message(RawRpc.PUBLISH, message).toArray();
       int sender = seqno % PEERS;
       try {
-        streams.get(sender).write(Proto.delimited(rpc));
-      } catch (BadPeer.GoneException reset) {
+        streams.get(sender).write(RawProtobuf.delimited(rpc));
+      } catch (HostilePeer.GoneException reset) {
         // A victim that is slower than the senders reaches its limit for unprocessed messages.
         assertThat(streams.get(sender).awaitReset()).isEqualTo(LIMIT);
-        streams.set(sender, peers.get(sender).open(Scene.MESHSUB));
+        streams.set(sender, peers.get(sender).open(HardeningFixture.MESHSUB));
       }
     }
     staysUp(peers, before);
-    peers.forEach(BadPeer::close);
+    peers.forEach(HostilePeer::close);
   }
 
   /** GS2: more topics than are remembered of each, and one that comes and goes. */
   @Test
   void theTopicsOfAHundredPeersAreBounded() throws Exception {
     long before = heap();
-    List<BadPeer> peers = new ArrayList<>();
+    List<HostilePeer> peers = new ArrayList<>();
     List<CompletableFuture<Void>> floods = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
-      BadPeer bad = BadPeer.dial(address);
+      HostilePeer bad = HostilePeer.dial(address);
       peers.add(bad);
       floods.add(
           CompletableFuture.runAsync(() -> announce(bad), task -> Thread.ofVirtual().start(task)));
@@ -181,35 +183,36 @@ class SmallHeapTest {
     ended(peers, before);
   }
 
-  private static void announce(BadPeer bad) {
+  private static void announce(HostilePeer bad) {
     try {
-      BadStream stream = bad.open(Scene.MESHSUB);
+      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
       for (int topic = 0; topic < 20_000; ) {
-        Proto rpc = Proto.message();
+        RawProtobuf rpc = RawProtobuf.message();
         for (int end = topic + 4_000; topic < end; topic++) {
-          Proto mine = Proto.message().number(1, 1).text(2, bad.id + " " + topic);
-          Proto shared = Proto.message().number(1, topic % 2).text(2, Scene.TOPIC);
-          rpc.message(Rpcs.SUBSCRIPTION, mine).message(Rpcs.SUBSCRIPTION, shared);
+          RawProtobuf mine = RawProtobuf.message().number(1, 1).text(2, bad.id + " " + topic);
+          RawProtobuf shared =
+              RawProtobuf.message().number(1, topic % 2).text(2, HardeningFixture.TOPIC);
+          rpc.message(RawRpc.SUBSCRIPTION, mine).message(RawRpc.SUBSCRIPTION, shared);
         }
-        stream.write(Proto.delimited(rpc.toArray()));
+        stream.write(RawProtobuf.delimited(rpc.toArray()));
       }
-    } catch (BadPeer.GoneException refused) {
+    } catch (HostilePeer.GoneException refused) {
       // What all of them may have in flight is bounded, too.
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static void fill(BadPeer bad, String protocol) {
-    BadStream stream = bad.propose(protocol);
-    bad.flood(Frame.data(0, stream.id, new byte[WINDOW]).encoded());
+  private static void fill(HostilePeer bad, String protocol) {
+    HostileStream stream = bad.propose(protocol);
+    bad.flood(RawYamuxFrame.data(0, stream.id, new byte[WINDOW]).encoded());
   }
 
   /** A newcomer is served while all of it is held. */
-  private static void staysUp(List<BadPeer> peers, long before) throws IOException {
-    try (BadPeer newcomer = BadPeer.dial(address)) {
-      Scene.pings(newcomer);
-      BadStream echo = newcomer.open(Scene.ECHO);
+  private static void staysUp(List<HostilePeer> peers, long before) throws IOException {
+    try (HostilePeer newcomer = HostilePeer.dial(address)) {
+      HardeningFixture.pings(newcomer);
+      HostileStream echo = newcomer.open(HardeningFixture.ECHO);
       assertThat(echo.write(new byte[10_000]).read(10_000)).hasSize(10_000);
     }
     assertThat(process.isAlive()).isTrue();
@@ -217,9 +220,9 @@ class SmallHeapTest {
     assertThat(before).isPositive();
   }
 
-  private static void ended(List<BadPeer> peers, long before) {
-    peers.forEach(BadPeer::close);
-    Await.until("the heap is back", () -> heap() - before < 16 << 20);
+  private static void ended(List<HostilePeer> peers, long before) {
+    peers.forEach(HostilePeer::close);
+    Poll.until("the heap is back", () -> heap() - before < 16 << 20);
   }
 
   private static long heap() {

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Collecting;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;
@@ -42,7 +42,7 @@ class OverlayMonitorTest {
     for (String name : List.of("eu-1", "eu-2", "us-1", "ap-1")) {
       Peer peer = start(name, "");
       if (!row.isEmpty()) {
-        Await.done(peer.connect(row.getLast().addresses().getFirst()));
+        Poll.done(peer.connect(row.getLast().addresses().getFirst()));
       }
       row.add(peer);
     }
@@ -69,9 +69,9 @@ class OverlayMonitorTest {
     Queue<Received> sent = new ConcurrentLinkedQueue<>();
     row.get(1)
         .topic("kaiku.overlay")
-        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new Collecting<>(sent));
+        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(sent));
     subscribeAll();
-    Await.until("the last has heard of the first", () -> publish() && !atTheEnd.isEmpty());
+    Poll.until("the last has heard of the first", () -> publish() && !atTheEnd.isEmpty());
     assertThat(sent).isEmpty();
 
     row.getFirst().overlay().watch(seen::set);
@@ -133,7 +133,7 @@ class OverlayMonitorTest {
     List<String> wished = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       var handed = row.getFirst().topic(TOPIC).publishTraced(Bytes.utf8("an order"));
-      wished.add(Await.done(handed).id().hex());
+      wished.add(Poll.done(handed).id().hex());
     }
 
     until(
@@ -175,7 +175,7 @@ class OverlayMonitorTest {
   void whoDoesNotReportIsSeenByOthers() {
     Peer silent = start("us-2", "kaiku.streams.overlay = off");
     row.add(silent);
-    Await.done(silent.connect(row.get(2).addresses().getFirst()));
+    Poll.done(silent.connect(row.get(2).addresses().getFirst()));
     silent.topic(TOPIC).join();
     row.get(2).topic(TOPIC).join();
     row.getFirst().overlay().watch(seen::set);
@@ -196,17 +196,17 @@ class OverlayMonitorTest {
     row.forEach(peer -> peer.topic(TOPIC).join());
     row.getLast()
         .topic(TOPIC)
-        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new Collecting<>(atTheEnd));
+        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(atTheEnd));
   }
 
   /** Publishes an event at the first peer. */
   private boolean publish() {
-    Await.done(row.getFirst().topic(TOPIC).publish(Bytes.utf8("an order")));
+    Poll.done(row.getFirst().topic(TOPIC).publish(Bytes.utf8("an order")));
     return true;
   }
 
   private Overlay until(String what, Predicate<Overlay> condition) {
-    Await.until(what, () -> seen.get() != null && condition.test(seen.get()));
+    Poll.until(what, () -> seen.get() != null && condition.test(seen.get()));
     return seen.get();
   }
 

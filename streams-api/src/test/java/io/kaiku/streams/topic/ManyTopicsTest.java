@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.hostile.bad.Counted;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Collecting;
+import io.kaiku.streams.hostile.bad.KamonCounters;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.QueueingSubscriber;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
@@ -31,18 +31,18 @@ class ManyTopicsTest {
     Queue<Received> heard = new ConcurrentLinkedQueue<>();
     try (Peer publisher = start("");
         Peer subscriber = start("")) {
-      Await.done(subscriber.connect(publisher.addresses().getFirst()));
-      Counted counted = new Counted(subscriber.id());
+      Poll.done(subscriber.connect(publisher.addresses().getFirst()));
+      KamonCounters counted = new KamonCounters(subscriber.id());
       long startNanos = System.nanoTime();
       for (int i = 0; i < MANY; i++) {
         subscriber
             .topic(name(i))
-            .subscribe(Buffer.of(Overflow.BACKPRESSURE), new Collecting<>(heard));
+            .subscribe(Buffer.of(Overflow.BACKPRESSURE), new QueueingSubscriber<>(heard));
       }
       for (int i = 0; i < MANY; i++) {
-        Await.done(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));
+        Poll.done(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));
       }
-      Await.until("all are heard", () -> heard.size() == MANY);
+      Poll.until("all are heard", () -> heard.size() == MANY);
       // An RPC holds 100 subscriptions, and a timer sends a partly filled one every 100 ms.
       long timerFlushes = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) / 100;
       assertThat(counted.since("out.send.Rpc")).isBetween(100L, 500 + timerFlushes);

@@ -8,7 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Await;
+import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -42,22 +42,22 @@ class RouterTest {
         Peer.builder()
             .system(system)
             .dataCentre(dataCentre)
-            .config(Await.ACKNOWLEDGEMENTS + "kaiku.peers.target-degree = 1\n" + settings)
+            .config(Poll.ACKNOWLEDGEMENTS + "kaiku.peers.target-degree = 1\n" + settings)
             .listen("127.0.0.1:0")
             .startBlocking();
     peers.add(peer);
-    Stream.of(neighbours).forEach(other -> Await.done(peer.connect(other.addresses().getFirst())));
+    Stream.of(neighbours).forEach(other -> Poll.done(peer.connect(other.addresses().getFirst())));
     return peer;
   }
 
-  private static Collector subscribe(Topic topic) {
-    Collector heard = Collector.eager();
+  private static ManualSubscriber subscribe(Topic topic) {
+    ManualSubscriber heard = ManualSubscriber.eager();
     topic.subscribe(Buffer.of(Overflow.BACKPRESSURE), heard);
     return heard;
   }
 
   private static Topic ready(Peer peer, int others) {
-    Await.done(peer.topic("t").ready(others, Duration.ofMinutes(1)));
+    Poll.done(peer.topic("t").ready(others, Duration.ofMinutes(1)));
     return peer.topic("t");
   }
 
@@ -68,14 +68,14 @@ class RouterTest {
     Peer ap = start("ap", "", us);
     peers.forEach(peer -> subscribe(peer.topic("t")));
     ready(us, 2);
-    Await.until("eu has heard of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
+    Poll.until("eu has heard of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
 
-    Await.until(
+    Poll.until(
         "ap answers in time",
         () -> {
-          Handed handed = Await.done(ready(eu, 1).publish(HELLO));
+          Handed handed = Poll.done(ready(eu, 1).publish(HELLO));
           return handed.received().equals(List.of(us.id()))
-              && Await.done(eu.dataCentres(handed)).equals(Set.of("us", "ap"));
+              && Poll.done(eu.dataCentres(handed)).equals(Set.of("us", "ap"));
         });
   }
 
@@ -84,20 +84,20 @@ class RouterTest {
     Peer hub = start("eu", "");
     var heard = Stream.generate(() -> subscribe(start("us", "", hub).topic("t"))).limit(6).toList();
 
-    Await.done(ready(hub, 6).publish(HELLO));
+    Poll.done(ready(hub, 6).publish(HELLO));
 
-    heard.forEach(one -> Await.until("it has come", () -> !one.texts().isEmpty()));
+    heard.forEach(one -> Poll.until("it has come", () -> !one.texts().isEmpty()));
   }
 
   @Test
   void aBatchArrivesInItsOrder() {
     Peer one = start("", "");
-    Collector heard = subscribe(start("", "", one).topic("t"));
+    ManualSubscriber heard = subscribe(start("", "", one).topic("t"));
     List<String> texts = IntStream.range(0, 300).mapToObj(Integer::toString).toList();
 
-    assertThat(Await.done(ready(one, 1).publishAll(texts.stream().map(Bytes::utf8).toList())))
+    assertThat(Poll.done(ready(one, 1).publishAll(texts.stream().map(Bytes::utf8).toList())))
         .hasSize(300);
-    Await.until("all have come", () -> heard.texts().equals(texts));
+    Poll.until("all have come", () -> heard.texts().equals(texts));
   }
 
   @Test
@@ -107,10 +107,10 @@ class RouterTest {
         "kaiku.node.network-key-file = " + ConfigUtil.quoteString(folder.resolve("key").toString());
     String profile = "\nkaiku.streams.topics.t.signature-policy = hop-by-hop";
     Peer one = start("", closed + profile);
-    Collector heard = subscribe(start("", closed, one).topic("t", TopicRules.hopByHop()));
+    ManualSubscriber heard = subscribe(start("", closed, one).topic("t", TopicRules.hopByHop()));
 
-    Await.done(ready(one, 1).publishAll(List.of(HELLO, HELLO)));
-    Await.until("both have come", () -> heard.texts().size() == 2);
+    Poll.done(ready(one, 1).publishAll(List.of(HELLO, HELLO)));
+    Poll.until("both have come", () -> heard.texts().size() == 2);
     assertThat(((TopicMessage) heard.events().getFirst()).author()).contains(one.id());
     assertThat(one.topic("t").signaturePolicy()).isEqualTo("hop-by-hop");
     assertThatThrownBy(() -> start("", profile)).hasMessageContaining("network-key-file");
@@ -135,19 +135,19 @@ class RouterTest {
 
     one.router().rate(other.id(), -5);
 
-    Await.until("it is out", () -> topic.peers().mesh().isEmpty());
+    Poll.until("it is out", () -> topic.peers().mesh().isEmpty());
     assertThat(one.router().scores().get(other.id()).application()).isEqualTo(-5);
   }
 
   @Test
   void aDirectPeerIsDialedAndServedWithoutAMesh() {
     Peer one = start("", "");
-    Collector heard = subscribe(one.topic("t"));
+    ManualSubscriber heard = subscribe(one.topic("t"));
     Peer other = start("", "kaiku.gossipsub.direct = [\"" + one.addresses().getFirst() + "\"]");
     subscribe(other.topic("t"));
 
-    Await.done(ready(other, 1).publish(HELLO));
-    Await.until("it has come", () -> !heard.texts().isEmpty());
+    Poll.done(ready(other, 1).publish(HELLO));
+    Poll.until("it has come", () -> !heard.texts().isEmpty());
     assertThat(other.topic("t").peers().mesh()).isEmpty();
   }
 
@@ -165,11 +165,11 @@ class RouterTest {
 
     assertThat(ours.send(whole.id(), part)).isFalse();
     assertThat(ours.send(partial.id(), part)).isTrue();
-    assertThat(Await.done(got)).isEqualTo(part);
-    Handed handed = Await.done(topic.publish(HELLO));
+    assertThat(Poll.done(got)).isEqualTo(part);
+    Handed handed = Poll.done(topic.publish(HELLO));
     assertThat(Stream.concat(handed.received().stream(), handed.sent().stream()))
         .containsExactly(whole.id());
     theirs.close();
-    Await.until("it wants none any more", () -> ours.peers().isEmpty());
+    Poll.until("it wants none any more", () -> ours.peers().isEmpty());
   }
 }

@@ -70,7 +70,7 @@ class SubscriptionTest {
 
   @Test
   void theOldestGiveWayAndAreToldBeforeWhatFollowsThem() {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_OLDEST, 3, 10_000, false), slow);
     deliver(0, 10);
     run();
@@ -88,7 +88,7 @@ class SubscriptionTest {
 
   @Test
   void theNewestGiveWayAndAreToldWhereTheyAreMissing() {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_NEWEST, 3, 10_000, false), slow);
     deliver(0, 5);
     slow.allow(1);
@@ -111,7 +111,7 @@ class SubscriptionTest {
 
   @Test
   void failingGivesWhatWasBufferedAndThenTheError() {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.FAIL, 2, 10_000, false), slow);
     deliver(0, 5);
     assertThat(left).isOne();
@@ -129,7 +129,7 @@ class SubscriptionTest {
 
   @Test
   void backPressureHoldsBeyondTheBufferUpToItsShareAndGivesItBack() {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     Subscription subscription =
         subscribe(new Buffer(Overflow.BACKPRESSURE, 2, 10_000, false), slow);
     deliver(0, 20);
@@ -147,7 +147,7 @@ class SubscriptionTest {
   @ParameterizedTest
   @EnumSource(Overflow.class)
   void whatIsHeldOrBufferedGoesWithTheSubscription(Overflow overflow) {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     Subscription subscription = subscribe(new Buffer(overflow, 2, 10_000, false), slow);
     deliver(0, 2);
     subscription.close();
@@ -167,8 +167,8 @@ class SubscriptionTest {
       value = Overflow.class,
       names = {"DROP_OLDEST", "DROP_NEWEST", "BACKPRESSURE"})
   void everyMessageIsDeliveredOrMissed(Overflow overflow) {
-    Collector slow = new Collector(0);
-    Collector fast = Collector.eager();
+    ManualSubscriber slow = new ManualSubscriber(0);
+    ManualSubscriber fast = ManualSubscriber.eager();
     Subscription subscription = subscribe(new Buffer(overflow, 7, 2_000, false), slow);
     subscribe(new Buffer(overflow, 1_024, 1 << 24, false), fast);
     for (int i = 0; i < 100; i++) {
@@ -191,7 +191,7 @@ class SubscriptionTest {
 
   @Test
   void aMessageLargerThanTheBufferIsMissedWithoutEmptyingIt() {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_OLDEST, 3, 600, false), slow);
     deliver(0, 1);
     deliver("x".repeat(700), false);
@@ -207,7 +207,7 @@ class SubscriptionTest {
   @ParameterizedTest
   @MethodSource("whatSubscribersThrow")
   void aSubscriberThatThrowsEndsOnlyItself(Throwable thrown) {
-    Collector other = Collector.eager();
+    ManualSubscriber other = ManualSubscriber.eager();
     subscribe(
         new Buffer(Overflow.FAIL, 1_024, 1 << 24, false),
         new Flow.Subscriber<>() {
@@ -241,7 +241,7 @@ class SubscriptionTest {
 
   @Test
   void aDemandThatIsNotPositiveEndsTheSubscription() {
-    Collector wrong = new Collector(0);
+    ManualSubscriber wrong = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_OLDEST, 1_024, 1 << 24, false), wrong);
     run();
     wrong.allow(0);
@@ -252,8 +252,8 @@ class SubscriptionTest {
 
   @Test
   void ownMessagesGoToThoseWhoWantThem() {
-    Collector wants = Collector.eager();
-    Collector other = Collector.eager();
+    ManualSubscriber wants = ManualSubscriber.eager();
+    ManualSubscriber other = ManualSubscriber.eager();
     subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, false), other);
     subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, true), wants);
     deliver("mine", true);
@@ -264,7 +264,7 @@ class SubscriptionTest {
 
   @Test
   void theEndDeliversWhatIsBufferedFirst() {
-    Collector slow = new Collector(0);
+    ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, false), slow);
     deliver(0, 2);
     sinks.forEach(PubSub.Sink::complete);

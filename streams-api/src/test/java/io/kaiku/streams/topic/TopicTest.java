@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Await;
-import io.kaiku.streams.testing.Collecting;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.QueueingSubscriber;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -36,8 +36,8 @@ class TopicTest {
     left = peer("left");
     middle = peer("");
     right = peer("right");
-    Await.done(left.connect(middle.addresses().getFirst()));
-    Await.done(right.connect(middle.addresses().getFirst()));
+    Poll.done(left.connect(middle.addresses().getFirst()));
+    Poll.done(right.connect(middle.addresses().getFirst()));
   }
 
   @AfterAll
@@ -53,14 +53,14 @@ class TopicTest {
     return Peer.builder()
         .system(system)
         .network(network)
-        .config(Await.ACKNOWLEDGEMENTS + APART)
+        .config(Poll.ACKNOWLEDGEMENTS + APART)
         .listen("127.0.0.1:0")
         .startBlocking();
   }
 
   private static BlockingQueue<Received> subscribe(Topic topic) {
     BlockingQueue<Received> got = new LinkedBlockingQueue<>();
-    topic.subscribe(BUFFER, new Collecting<>(got));
+    topic.subscribe(BUFFER, new QueueingSubscriber<>(got));
     return got;
   }
 
@@ -75,9 +75,9 @@ class TopicTest {
     Topic relay = middle.topic("row");
     BlockingQueue<Received> got = subscribe(right.topic("row"));
     var membership = relay.join();
-    Await.until("both are known", () -> !relay.peers().mesh().isEmpty());
+    Poll.until("both are known", () -> !relay.peers().mesh().isEmpty());
 
-    Handed handed = Await.done(left.topic("row").publish(Bytes.utf8("hello")));
+    Handed handed = Poll.done(left.topic("row").publish(Bytes.utf8("hello")));
     TopicMessage message = next(got);
 
     assertThat(handed.received()).containsExactly(middle.id());
@@ -87,7 +87,7 @@ class TopicTest {
     assertThat(message.data()).isEqualTo(Bytes.utf8("hello"));
     assertThat(relay.peers().joined()).isTrue();
     membership.close();
-    Await.until("we have left", () -> !relay.peers().joined());
+    Poll.until("we have left", () -> !relay.peers().joined());
   }
 
   @Test
@@ -105,10 +105,10 @@ class TopicTest {
                             }));
     BlockingQueue<Received> here = subscribe(middle.topic("judged", rules));
     BlockingQueue<Received> beyond = subscribe(right.topic("judged"));
-    Await.until("both are known", () -> !middle.topic("judged").peers().mesh().isEmpty());
+    Poll.until("both are known", () -> !middle.topic("judged").peers().mesh().isEmpty());
 
     for (String text : new String[] {"bad", "old", "good"}) {
-      Await.done(left.topic("judged").publish(Bytes.utf8(text)));
+      Poll.done(left.topic("judged").publish(Bytes.utf8(text)));
     }
 
     assertThat(next(here).data()).isEqualTo(Bytes.utf8("good"));
@@ -124,10 +124,10 @@ class TopicTest {
     BlockingQueue<Received> got = subscribe(middle.topic("identity", byFirstByte));
     Topic from = left.topic("identity", byFirstByte);
 
-    Await.done(from.publish(Bytes.utf8("a1")));
+    Poll.done(from.publish(Bytes.utf8("a1")));
     assertThat(from.publish(Bytes.utf8("a2")).toCompletableFuture())
         .failsWithin(60, TimeUnit.SECONDS);
-    Await.done(from.publish(Bytes.utf8("b")));
+    Poll.done(from.publish(Bytes.utf8("b")));
 
     assertThat(next(got).data()).isEqualTo(Bytes.utf8("a1"));
     TopicMessage second = next(got);
@@ -141,10 +141,10 @@ class TopicTest {
     CompletableFuture<Flow.Subscription> given = new CompletableFuture<>();
     Subscription subscription =
         left.topic("cancelled").subscribe(BUFFER, new Noting(given, received -> {}));
-    Await.done(given).cancel();
+    Poll.done(given).cancel();
 
-    Await.done(subscription.ended());
-    Await.until("it has left", () -> !left.topic("cancelled").peers().joined());
+    Poll.done(subscription.ended());
+    Poll.until("it has left", () -> !left.topic("cancelled").peers().joined());
   }
 
   @Test
@@ -160,13 +160,13 @@ class TopicTest {
                     received -> {
                       throw new AssertionError("on purpose");
                     }));
-    Await.done(given).request(1);
-    Await.done(left.topic("throws").publish(Bytes.utf8("x")));
+    Poll.done(given).request(1);
+    Poll.done(left.topic("throws").publish(Bytes.utf8("x")));
 
-    assertThatThrownBy(() -> Await.done(subscription.ended()))
+    assertThatThrownBy(() -> Poll.done(subscription.ended()))
         .hasRootCauseMessage("on purpose")
         .hasRootCauseInstanceOf(AssertionError.class);
-    Await.until("it has left", () -> !middle.topic("throws").peers().joined());
+    Poll.until("it has left", () -> !middle.topic("throws").peers().joined());
   }
 
   /** Leaves its subscription to the test. */
@@ -195,13 +195,15 @@ class TopicTest {
     Topic topic = left.topic("members");
     topic.onPeers(seen::add);
     Subscription subscription =
-        middle.topic("members").subscribe(BUFFER, new Collecting<>(new LinkedBlockingQueue<>()));
+        middle
+            .topic("members")
+            .subscribe(BUFFER, new QueueingSubscriber<>(new LinkedBlockingQueue<>()));
     topic.join();
 
-    Await.until("it has come", () -> topic.peers().peers().contains(middle.id()));
+    Poll.until("it has come", () -> topic.peers().peers().contains(middle.id()));
     subscription.close();
-    Await.until("it has gone", () -> topic.peers().peers().isEmpty());
-    Await.done(subscription.ended());
+    Poll.until("it has gone", () -> topic.peers().peers().isEmpty());
+    Poll.done(subscription.ended());
     assertThat(seen).anyMatch(state -> state.peers().contains(middle.id()));
   }
 }

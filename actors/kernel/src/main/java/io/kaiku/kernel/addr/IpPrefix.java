@@ -65,15 +65,21 @@ public final class IpPrefix implements Comparable<IpPrefix> {
         Component.parse(ip.indexOf(':') < 0 ? Protocol.IP4 : Protocol.IP6, ip).ip();
     Bytes octets = Bytes.wrap(address.getAddress());
     int bits = Byte.SIZE * octets.size();
-    long length = slash < 0 ? bits : Texts.decimal(text.substring(slash + 1), 3, "prefix length");
+    long length =
+        slash < 0 ? bits : AddressText.decimal(text.substring(slash + 1), 3, "prefix length");
     if (length > bits) {
       throw new MalformedException(
-          "prefix length " + length + " exceeds the " + bits + " bits of " + Texts.quoted(ip));
+          "prefix length "
+              + length
+              + " exceeds the "
+              + bits
+              + " bits of "
+              + AddressText.quoted(ip));
     }
     IpPrefix prefix = of(address, (int) length);
     if (!prefix.network.equals(octets)) {
       throw new MalformedException(
-          Texts.quoted(text) + " has bits set behind its length; write it as " + prefix);
+          AddressText.quoted(text) + " has bits set behind its length; write it as " + prefix);
     }
     return prefix;
   }

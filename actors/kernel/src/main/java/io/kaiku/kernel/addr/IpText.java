@@ -24,7 +24,8 @@ final class IpText {
 
   static Bytes parse4(String text) throws MalformedException {
     return ip4(text)
-        .orElseThrow(() -> new MalformedException("not an IPv4 address: " + Texts.quoted(text)));
+        .orElseThrow(
+            () -> new MalformedException("not an IPv4 address: " + AddressText.quoted(text)));
   }
 
   /** The address, if the text is one. */
@@ -52,7 +53,7 @@ final class IpText {
   static Bytes parse6(String text) throws MalformedException {
     List<String> groups = text.length() > MAX_IP6_TEXT ? List.of() : groupsOf(text);
     if (groups.size() != GROUPS || !groups.stream().allMatch(GROUP.asMatchPredicate())) {
-      throw new MalformedException("not an IPv6 address: " + Texts.quoted(text));
+      throw new MalformedException("not an IPv6 address: " + AddressText.quoted(text));
     }
     ByteBuffer address = ByteBuffer.allocate(2 * GROUPS);
     groups.forEach(group -> address.putShort((short) Integer.parseInt(group, 16)));

@@ -53,7 +53,8 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     }
     if (!text.startsWith("/")) {
       throw new MalformedException(
-          "multiaddr must begin with '/', as in /ip4/10.0.0.1/tcp/4001: " + Texts.quoted(text));
+          "multiaddr must begin with '/', as in /ip4/10.0.0.1/tcp/4001: "
+              + AddressText.quoted(text));
     }
     int end = text.length();
     while (end > 0 && text.charAt(end - 1) == '/') {
@@ -237,7 +238,7 @@ public final class Multiaddr implements Comparable<Multiaddr> {
 
   /** From where it can be reached, as far as the address tells. */
   public AddressScope scope() {
-    return ScopeRules.of(this);
+    return ScopeClassifier.of(this);
   }
 
   @Override

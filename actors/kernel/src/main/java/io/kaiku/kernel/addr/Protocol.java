@@ -126,7 +126,7 @@ public enum Protocol {
     Protocol found = BY_TEXT.get(text);
     if (found == null) {
       throw new MalformedException(
-          "multiaddr holds protocol " + Texts.quoted(text) + ", which is not in the table");
+          "multiaddr holds protocol " + AddressText.quoted(text) + ", which is not in the table");
     }
     return found;
   }

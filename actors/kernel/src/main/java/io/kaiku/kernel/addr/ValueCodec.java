@@ -27,7 +27,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
       fixed(text -> number(text, 5, 65_535, 2, "port"), value -> "" + value.beU16(0));
   static final ValueCodec MEMORY =
       fixed(
-          text -> wide(Texts.decimal(text, 20, "memory address")),
+          text -> wide(AddressText.decimal(text, 20, "memory address")),
           value -> Long.toUnsignedString(value.beLong(0)));
   static final ValueCodec DNS = label(253, "DNS name");
   static final ValueCodec ZONE = label(64, "IPv6 zone");
@@ -103,7 +103,8 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
 
   /** Names that stand for themselves. */
   private static ValueCodec label(int max, String what) {
-    return new ValueCodec(Bytes::utf8, Bytes::utf8, value -> Texts.checkLabel(value, max, what));
+    return new ValueCodec(
+        Bytes::utf8, Bytes::utf8, value -> AddressText.checkLabel(value, max, what));
   }
 
   /** A Tor service: host in base32, colon, port from 1 on. */
@@ -117,7 +118,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
   private static Bytes readOnion(String text, int hostSize) throws MalformedException {
     int colon = text.indexOf(':');
     if (colon < 0) {
-      throw new MalformedException("onion address has no port: " + Texts.quoted(text));
+      throw new MalformedException("onion address has no port: " + AddressText.quoted(text));
     }
     Bytes host = Multibase.BASE32.decodeDigits(text.substring(0, colon));
     require(
@@ -128,7 +129,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
 
   private static Bytes number(String text, int digits, int max, int size, String what)
       throws MalformedException {
-    long number = Texts.decimal(text, digits, what);
+    long number = AddressText.decimal(text, digits, what);
     require(number <= max, what + " " + number + " exceeds " + max);
     return wide(number).slice(Long.BYTES - size);
   }
@@ -157,10 +158,11 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
     String path = value.strictUtf8();
     if (path.length() < 2 || path.charAt(0) != '/' || path.endsWith("/")) {
       throw new MalformedException(
-          "unix path must begin with '/' and not end with it: " + Texts.quoted(path));
+          "unix path must begin with '/' and not end with it: " + AddressText.quoted(path));
     }
     if (path.chars().anyMatch(Character::isISOControl)) {
-      throw new MalformedException("unix path holds a control character: " + Texts.quoted(path));
+      throw new MalformedException(
+          "unix path holds a control character: " + AddressText.quoted(path));
     }
   }
 
@@ -176,7 +178,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
         int low = i + 2 < in.length ? Character.digit(in[i + 2], 16) : -1;
         if (high < 0 || low < 0) {
           throw new MalformedException(
-              "http-path holds '%' without two digits: " + Texts.quoted(text));
+              "http-path holds '%' without two digits: " + AddressText.quoted(text));
         }
         out[size++] = (byte) ((high << 4) | low);
         i += 2;

@@ -12,7 +12,7 @@ public final class Spelling {
   private Spelling() {}
 
   /** The nearest of the known names, if it is but a few letters away. */
-  public static Optional<String> meant(String given, Collection<String> known) {
+  public static Optional<String> closestMatch(String given, Collection<String> known) {
     return known.stream()
         .min(Comparator.comparingInt(candidate -> distance(given, candidate)))
         .filter(nearest -> distance(given, nearest) < SIMILAR);

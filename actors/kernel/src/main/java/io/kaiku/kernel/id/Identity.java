@@ -3,7 +3,7 @@ package io.kaiku.kernel.id;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Curve;
-import io.kaiku.kernel.crypto.RsaNumbers;
+import io.kaiku.kernel.crypto.RsaKeyParameters;
 import java.util.random.RandomGenerator;
 
 /**
@@ -59,7 +59,7 @@ public final class Identity {
       throw new IllegalArgumentException(
           "an RSA key has 2048 to 8192 bits, a multiple of 16, not " + bits);
     }
-    return ours(KeyType.RSA, RsaNumbers.generate(bits, random).pkcs1());
+    return ours(KeyType.RSA, RsaKeyParameters.generate(bits, random).pkcs1());
   }
 
   /**

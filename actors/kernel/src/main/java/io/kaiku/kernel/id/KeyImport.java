@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.crypto.RsaNumbers;
+import io.kaiku.kernel.crypto.RsaKeyParameters;
 import io.kaiku.kernel.text.Pem;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -143,7 +143,7 @@ final class KeyImport {
       case RSAPrivateCrtKeyParameters rsa ->
           identity(
               KeyType.RSA,
-              new RsaNumbers(
+              new RsaKeyParameters(
                       rsa.getModulus(),
                       rsa.getPublicExponent(),
                       rsa.getExponent(),

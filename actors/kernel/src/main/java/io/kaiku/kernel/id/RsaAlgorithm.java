@@ -3,7 +3,7 @@ package io.kaiku.kernel.id;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Der;
-import io.kaiku.kernel.crypto.RsaNumbers;
+import io.kaiku.kernel.crypto.RsaKeyParameters;
 import java.math.BigInteger;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -60,8 +60,8 @@ final class RsaAlgorithm implements SignatureAlgorithm {
     if (numbers.natural().signum() != 0) {
       throw new MalformedException("RSA private key is not of version 0, with two primes");
     }
-    RsaNumbers read =
-        new RsaNumbers(
+    RsaKeyParameters read =
+        new RsaKeyParameters(
             numbers.natural(),
             numbers.natural(),
             numbers.natural(),
@@ -75,7 +75,7 @@ final class RsaAlgorithm implements SignatureAlgorithm {
     return signerOf(read);
   }
 
-  private static Signer signerOf(RsaNumbers numbers) throws MalformedException {
+  private static Signer signerOf(RsaKeyParameters numbers) throws MalformedException {
     try {
       PrivateKey key =
           KeyFactory.getInstance("RSA")

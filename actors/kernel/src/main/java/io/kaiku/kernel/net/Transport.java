@@ -32,7 +32,7 @@ public interface Transport {
    * @param inbound admits raw connections, and receives them in the order in which their handshakes
    *     end
    * @return the bound listener, or {@link TransportException.ListenFailed}, {@link
-   *     TransportException.Unsupported} or {@link io.kaiku.kernel.error.FileUnusable}
+   *     TransportException.Unsupported} or {@link io.kaiku.kernel.error.UnusableFileException}
    */
   CompletionStage<Listener> listen(Multiaddr address, Inbound inbound);
 

@@ -45,12 +45,12 @@ public abstract sealed class TransportException extends Exception {
    * What the system said, without the name of its function and the address that Netty adds: {@code
    * bind(..) failed with error(-98): Address already in use}.
    */
-  public static String said(Throwable cause) {
+  public static String describe(Throwable cause) {
     if (cause instanceof NoRouteToHostException) {
       return "No route to host"; // which the system says and Netty leaves out
     }
     if (cause instanceof CompletionException && cause.getCause() != null) {
-      return said(cause.getCause());
+      return describe(cause.getCause());
     }
     if (cause instanceof LinkageError) {
       return cause.toString(); // its message is only the name of what is missing
@@ -77,7 +77,7 @@ public abstract sealed class TransportException extends Exception {
   public static final class ListenFailed extends TransportException {
     /** Names the address and what the system said. */
     public ListenFailed(Multiaddr address, Throwable cause) {
-      super(ErrorCode.NO_ERROR, "cannot listen on " + address + ": " + said(cause), cause);
+      super(ErrorCode.NO_ERROR, "cannot listen on " + address + ": " + describe(cause), cause);
     }
 
     /** Returns what to do about it; another port is suggested only if the bind itself failed. */
@@ -88,7 +88,7 @@ public abstract sealed class TransportException extends Exception {
           && !String.valueOf(cause.getMessage()).startsWith("bind(")) {
         return "fix that, or listen on other addresses";
       }
-      return said(cause).contains("Permission denied")
+      return describe(cause).contains("Permission denied")
           ? "choose a port above 1023, or give this process the right to bind this one"
           : "choose an address of this host and a port that is free, or port 0 for any";
     }
@@ -106,7 +106,7 @@ public abstract sealed class TransportException extends Exception {
   public static final class Refused extends TransportException {
     /** Names the address and what the system said. */
     public Refused(Multiaddr address, Throwable cause) {
-      super(ErrorCode.NO_ERROR, "cannot connect to " + address + ": " + said(cause), cause);
+      super(ErrorCode.NO_ERROR, "cannot connect to " + address + ": " + describe(cause), cause);
     }
 
     /**

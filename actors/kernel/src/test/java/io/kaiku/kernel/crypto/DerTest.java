@@ -82,7 +82,7 @@ class DerTest {
 
   @Test
   void rsaNumbersShowNoSecret() {
-    RsaNumbers numbers = RsaNumbers.generate(2048, new Random(1));
+    RsaKeyParameters numbers = RsaKeyParameters.generate(2048, new Random(1));
     assertThat(numbers).hasToString("RSA numbers of 2048 bits");
     assertThat(numbers.agree(numbers.dp(), numbers.dq(), numbers.qInverse())).isTrue();
   }

@@ -10,12 +10,12 @@ class SpellingTest {
   @ParameterizedTest
   @CsvSource({"lisen, listen", "listenn, listen", "Listen, listen", "seeds, seed", "seed, seed"})
   void aFewLettersAreForgiven(String given, String meant) {
-    assertThat(Spelling.meant(given, List.of("seed", "listen", "network"))).hasValue(meant);
+    assertThat(Spelling.closestMatch(given, List.of("seed", "listen", "network"))).hasValue(meant);
   }
 
   @ParameterizedTest
   @CsvSource({"lse", "net", "listener-1"})
   void otherNamesAreOther(String given) {
-    assertThat(Spelling.meant(given, List.of("seed", "listen", "network"))).isEmpty();
+    assertThat(Spelling.closestMatch(given, List.of("seed", "listen", "network"))).isEmpty();
   }
 }

@@ -12,7 +12,7 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Role;
-import io.kaiku.reach.Driven;
+import io.kaiku.nat.MachineDriver;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.DcutrMessage.Connect;
 import io.kaiku.reach.dcutr.DcutrMessage.Offer;
@@ -40,12 +40,16 @@ class UpgradesTest {
   private static final String TCP = "/ip4/9.9.9.9/tcp/4001";
   private static final String QUIC = "/ip4/9.9.9.9/udp/4001/quic-v1";
 
-  private final PeerId bob = Driven.peer();
+  private final PeerId bob = MachineDriver.peer();
   private final Beliefs beliefs = new Beliefs();
-  private final Driven<Upgrades.Command, DcutrMessage, Upgrades.Timer, Upgrades.Event> machine =
-      new Driven<>(
-          new Upgrades(
-              Driven.peer(), new Upgrades.Rules(3, false), beliefs, new SplittableRandom(1)));
+  private final MachineDriver<Upgrades.Command, DcutrMessage, Upgrades.Timer, Upgrades.Event>
+      machine =
+          new MachineDriver<>(
+              new Upgrades(
+                  MachineDriver.peer(),
+                  new Upgrades.Rules(3, false),
+                  beliefs,
+                  new SplittableRandom(1)));
   private final List<Long> begunMs = new ArrayList<>();
   private Connect answer = connect(Bytes.EMPTY, CONE, TCP);
 
@@ -174,7 +178,7 @@ class UpgradesTest {
   void manyIdentitiesDoNotFloodOneNetwork() {
     for (int i = 1; i <= 200; i++) {
       answer = scanOf("9.9.9." + i);
-      called(Driven.peer());
+      called(MachineDriver.peer());
     }
     assertThat(plans().stream().mapToInt(plan -> plan.paths().size()).sum()).isEqualTo(64);
   }
@@ -182,7 +186,7 @@ class UpgradesTest {
   @Test
   void manyPeersBehindOneNatAreAllPunchedTo() {
     for (int i = 0; i < 200; i++) {
-      PeerId peer = Driven.peer();
+      PeerId peer = MachineDriver.peer();
       called(peer);
       machine.tell(new Upgrades.Direct(peer, Multiaddr.of(TCP)));
     }
@@ -240,8 +244,8 @@ class UpgradesTest {
   }
 
   /** The newest one, at its moment. */
-  private Driven<Punch.Command, Void, Punch.Timer, Punch.Event> punch() {
-    var punch = new Driven<>(new Punch(plans().getLast()));
+  private MachineDriver<Punch.Command, Void, Punch.Timer, Punch.Event> punch() {
+    var punch = new MachineDriver<>(new Punch(plans().getLast()));
     punch.tell(new Punch.Open());
     punch.tell(new Punch.Go(0));
     return punch;

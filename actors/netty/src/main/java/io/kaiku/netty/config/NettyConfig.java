@@ -1,6 +1,6 @@
 package io.kaiku.netty.config;
 
-import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.wire.yamux.YamuxConfig;
 import io.netty.channel.WriteBufferWaterMark;
 import java.nio.file.Path;
@@ -15,7 +15,7 @@ import java.util.Optional;
  *     those who refuse it
  * @param threads which event loops, and how many
  * @param sockets options of sockets and sizes of their buffers
- * @param deadlines how long what may take
+ * @param timeouts how long what may take
  * @param substreams limits of the negotiation of substreams
  * @param yamux limits and windows of the muxer
  * @param webSocket certificates of WebSockets in TLS
@@ -24,7 +24,7 @@ public record NettyConfig(
     List<Security> security,
     ThreadConfig threads,
     SocketConfig sockets,
-    DeadlineConfig deadlines,
+    TimeoutConfig timeouts,
     SubstreamConfig substreams,
     YamuxConfig yamux,
     WebSocketConfig webSocket) {
@@ -49,7 +49,7 @@ public record NettyConfig(
         List.of(Security.NOISE, Security.TLS),
         ThreadConfig.defaults(),
         SocketConfig.defaults(),
-        DeadlineConfig.defaults(),
+        TimeoutConfig.defaults(),
         SubstreamConfig.defaults(),
         YamuxConfig.defaults(),
         WebSocketConfig.defaults());
@@ -67,7 +67,7 @@ public record NettyConfig(
    * @param engines in the order in which they are tried; the first that works here is taken
    * @param count how many event loops; each connection belongs to one of them
    */
-  public record ThreadConfig(List<Engine> engines, int count) {
+  public record ThreadConfig(List<IoEngine> engines, int count) {
 
     private static final int MAX_COUNT = 1_024;
 
@@ -78,7 +78,7 @@ public record NettyConfig(
      */
     public static ThreadConfig defaults() {
       return new ThreadConfig(
-          List.of(Engine.EPOLL, Engine.NIO, Engine.IO_URING),
+          List.of(IoEngine.EPOLL, IoEngine.NIO, IoEngine.IO_URING),
           Runtime.getRuntime().availableProcessors());
     }
 
@@ -133,18 +133,18 @@ public record NettyConfig(
    * @param keepAliveMs after so long without a byte the other side is pinged, and after as long
    *     again without an answer the connection is closed
    */
-  public record DeadlineConfig(
+  public record TimeoutConfig(
       long connectMs, long upgradeMs, long negotiationMs, long lingerMs, long keepAliveMs) {
 
     private static final long MAX_MS = 24L * 60 * 60 * 1000;
 
     /** 5 s, 10 s, 10 s, 2 s, 15 s. */
-    public static DeadlineConfig defaults() {
-      return new DeadlineConfig(5_000, 10_000, 10_000, 2_000, 15_000);
+    public static TimeoutConfig defaults() {
+      return new TimeoutConfig(5_000, 10_000, 10_000, 2_000, 15_000);
     }
 
     /** Refuses what is not positive or more than a day. */
-    public DeadlineConfig {
+    public TimeoutConfig {
       check("connect", connectMs);
       check("upgrade", upgradeMs);
       check("negotiation", negotiationMs);
@@ -164,28 +164,28 @@ public record NettyConfig(
    *     wait unacknowledged, within the muxer's backlog
    * @param maxWaitingOpens outbound substreams of a connection that wait for the muxer's limits at
    *     a time; more fail
-   * @param maxHeld bytes that all connections together hold: what nobody has read, or may arrive
-   *     because windows have grown, and what the other sides have not taken
+   * @param maxBufferedBytes bytes that all connections together hold: what nobody has read, or may
+   *     arrive because windows have grown, and what the other sides have not taken
    */
-  public record SubstreamConfig(int maxNegotiating, int maxWaitingOpens, long maxHeld) {
+  public record SubstreamConfig(int maxNegotiating, int maxWaitingOpens, long maxBufferedBytes) {
 
     private static final long LEAST_HELD = 16L * 1024 * 1024;
 
     /** A quarter of a heap, at least 16 MiB. */
-    public static long heldFor(long maxHeap) {
+    public static long maxBufferedBytesFor(long maxHeap) {
       return Math.max(LEAST_HELD, maxHeap / 4);
     }
 
     /** 128 negotiated at a time, 4,096 waiting to be opened, 128 MiB held. */
     public static SubstreamConfig defaults() {
-      return new SubstreamConfig(128, 4_096, heldFor(512L * 1024 * 1024));
+      return new SubstreamConfig(128, 4_096, maxBufferedBytesFor(512L * 1024 * 1024));
     }
 
     /** Refuses limits under which nothing could be opened. */
     public SubstreamConfig {
       require(maxNegotiating >= 1, "max-negotiating is at least 1");
       require(maxWaitingOpens >= 0, "max-waiting-opens is not negative");
-      require(maxHeld >= 1 << 20, "max-held is at least 1 MiB");
+      require(maxBufferedBytes >= 1 << 20, "max-held is at least 1 MiB");
     }
   }
 

@@ -6,8 +6,8 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.WireException;
+import io.kaiku.wire.multistream.MultistreamNegotiation.Selected;
 import io.kaiku.wire.multistream.MultistreamResponder;
-import io.kaiku.wire.multistream.Negotiation.Selected;
 import io.kaiku.wire.yamux.ReceiveBuffer;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.ArrayList;
@@ -32,7 +32,7 @@ final class InboundNegotiation implements MuxStream.Receiver {
   InboundNegotiation(MuxedConnection connection, MuxStream stream) {
     this.connection = connection;
     this.stream = stream;
-    stream.attach(this);
+    stream.setReceiver(this);
   }
 
   /** Begins to answer. */

@@ -6,7 +6,7 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.substream.Lane;
+import io.kaiku.netty.substream.SubstreamExecutor;
 import io.kaiku.wire.MuxStream;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.ScheduledFuture;
@@ -27,13 +27,13 @@ import org.jspecify.annotations.Nullable;
  * which substreams are negotiated and which wait: inbound ones for a handler and for their turn,
  * outbound ones for room in the muxer.
  */
-final class MuxedConnection implements Connection, Lane {
+final class MuxedConnection implements Connection, SubstreamExecutor {
   private static final AtomicLong IDS = new AtomicLong();
 
   private final long id = IDS.incrementAndGet();
-  private final Pipe pipe;
+  private final RawConnection pipe;
   private final Facts facts;
-  private final Traffic traffic;
+  private final ConnectionCounters traffic;
   private final AtomicBoolean accepted = new AtomicBoolean();
   private final CompletableFuture<End> closed = new CompletableFuture<>();
   private final ArrayDeque<InboundNegotiation> arrived = new ArrayDeque<>(0);
@@ -46,7 +46,7 @@ final class MuxedConnection implements Connection, Lane {
   private @Nullable End end;
   private @Nullable Muxer muxer;
 
-  MuxedConnection(Pipe pipe, Facts facts, Traffic traffic) {
+  MuxedConnection(RawConnection pipe, Facts facts, ConnectionCounters traffic) {
     this.pipe = pipe;
     this.facts = facts;
     this.traffic = traffic;
@@ -102,7 +102,7 @@ final class MuxedConnection implements Connection, Lane {
           pings = pings.isEmpty() ? new ArrayList<>(1) : pings;
           pings.add(answered);
           muxer().ping();
-          long withinMs = pipe.context().config().deadlines().keepAliveMs();
+          long withinMs = pipe.context().config().timeouts().keepAliveMs();
           ScheduledFuture<?> deadline = pipe.after(withinMs, () -> unanswered(answered, withinMs));
           var unused = answered.whenComplete((roundTrip, cause) -> deadline.cancel(false));
         });
@@ -136,22 +136,22 @@ final class MuxedConnection implements Connection, Lane {
 
   // What substreams need of it.
 
-  Pipe pipe() {
+  RawConnection pipe() {
     return pipe;
   }
 
   long negotiationMs() {
-    return pipe.context().config().deadlines().negotiationMs();
+    return pipe.context().config().timeouts().negotiationMs();
   }
 
   @Override
-  public boolean isHere() {
+  public boolean inEventLoop() {
     return loop().inEventLoop();
   }
 
   @Override
   public void execute(Runnable task) {
-    if (isHere()) {
+    if (inEventLoop()) {
       task.run();
       return;
     }
@@ -303,7 +303,7 @@ final class MuxedConnection implements Connection, Lane {
 
   /** A stage that also ends when the event loop has ended, which no longer runs anything. */
   private <T> CompletionStage<T> failingWhenUnreachable(CompletableFuture<T> stage) {
-    if (loop().isShuttingDown() && !isHere()) {
+    if (loop().isShuttingDown() && !inEventLoop()) {
       End how = closed.getNow(new End(End.By.US, ErrorCode.SHUTDOWN, "the transport is closed"));
       stage.completeExceptionally(new TransportException.ConnectionClosed(how));
     }

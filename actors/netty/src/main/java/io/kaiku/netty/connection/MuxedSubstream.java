@@ -13,7 +13,7 @@ import io.kaiku.netty.substream.OutboundSubscriber;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.multistream.MultistreamInitiator;
-import io.kaiku.wire.multistream.Negotiation.Selected;
+import io.kaiku.wire.multistream.MultistreamNegotiation.Selected;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,7 +49,7 @@ final class MuxedSubstream
     this.protocol = protocol;
     this.inbound = new InboundPublisher(connection, this);
     this.outbound = new OutboundSubscriber(connection, this);
-    stream.attach(this);
+    stream.setReceiver(this);
   }
 
   /** A substream whose protocol is proposed with the first bytes, or at the end of this turn. */
@@ -213,7 +213,7 @@ final class MuxedSubstream
   @Override
   public void finish() {
     propose();
-    stream.finish();
+    stream.closeWrite();
     connection.touch();
   }
 

@@ -8,7 +8,7 @@ import io.kaiku.kernel.net.TransportException;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.multistream.MultistreamInitiator;
-import io.kaiku.wire.multistream.Negotiation.Selected;
+import io.kaiku.wire.multistream.MultistreamNegotiation.Selected;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,7 +58,7 @@ final class OutboundNegotiation implements MuxStream.Receiver {
       return;
     }
     stream = opened;
-    opened.attach(this);
+    opened.setReceiver(this);
     List<Bytes> out = new ArrayList<>(1);
     initiator.start(out);
     out.forEach(opened::write);

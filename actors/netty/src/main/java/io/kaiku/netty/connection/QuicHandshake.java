@@ -4,11 +4,11 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.connection.UpgradeHandler.Outcome;
-import io.kaiku.netty.engine.Sockets;
+import io.kaiku.netty.engine.Channels;
 import io.kaiku.netty.tls.TlsProtocol;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.WireException.PeerIdMismatch;
-import io.kaiku.wire.tls.PeerCertificate.Proven;
+import io.kaiku.wire.WireException.UnexpectedPeer;
+import io.kaiku.wire.tls.PeerCertificate.VerifiedIdentity;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -30,11 +30,11 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
 
   private static final String STEP = "the QUIC handshake";
 
-  private final Pipe pipe;
+  private final RawConnection pipe;
   private final Executor turns;
   private final long withinMs;
   private final Outcome outcome;
-  private final Traffic traffic = new Traffic();
+  private final ConnectionCounters traffic = new ConnectionCounters();
   private @Nullable ScheduledFuture<?> deadline;
   private @Nullable Throwable cause;
   private boolean over;
@@ -47,7 +47,7 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
    * @param turns runs what it is given when the event loop has read what there is
    * @param withinMs how long it may take
    */
-  public QuicHandshake(Pipe pipe, Executor turns, long withinMs, Outcome outcome) {
+  public QuicHandshake(RawConnection pipe, Executor turns, long withinMs, Outcome outcome) {
     this.pipe = pipe;
     this.turns = turns;
     this.withinMs = withinMs;
@@ -79,7 +79,7 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
       end();
       int code = pipe.direction() == Direction.INBOUND ? CONNECTION_REFUSED : 0;
       QuicChannel channel = (QuicChannel) pipe.channel();
-      Sockets.unwatched(channel.close(false, code, Unpooled.EMPTY_BUFFER));
+      Channels.unwatched(channel.close(false, code, Unpooled.EMPTY_BUFFER));
       outcome.failed(why);
     }
   }
@@ -101,7 +101,7 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelActive(ChannelHandlerContext ctx) {
-    Proven proven = QuicTls.proven((QuicChannel) ctx.channel());
+    VerifiedIdentity proven = QuicTls.proven((QuicChannel) ctx.channel());
     if (over || proven == null) {
       fail(why());
       return;
@@ -116,7 +116,7 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
     connection.over(muxer);
     muxer.datagrams().allow(largestDatagram);
     ctx.pipeline().replace(this, null, muxer);
-    pipe.context().events().upgraded(pipe.direction(), System.nanoTime() - beganNanos);
+    pipe.context().events().onUpgraded(pipe.direction(), System.nanoTime() - beganNanos);
     outcome.upgraded(connection);
     muxer.begin();
   }
@@ -151,7 +151,7 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
     WireException refused = QuicTls.refused((QuicChannel) pipe.channel());
     if (refused != null) {
       pipe.incident("upgrade", refused);
-      return refused instanceof PeerIdMismatch mismatch
+      return refused instanceof UnexpectedPeer mismatch
           ? new TransportException.PeerIdMismatch(
               pipe.remote(), mismatch.expected(), mismatch.actual())
           : new TransportException.HandshakeFailed(

@@ -3,9 +3,9 @@ package io.kaiku.netty.connection;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
-import io.kaiku.netty.engine.Sockets;
+import io.kaiku.netty.engine.Channels;
 import io.kaiku.wire.MuxStream;
-import io.kaiku.wire.yamux.SharedMemory;
+import io.kaiku.wire.yamux.MemoryReservation;
 import io.kaiku.wire.yamux.YamuxConfig;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -57,13 +57,13 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   /** Streams that the codec may fail to forget before the connection is renewed. */
   private static final int MAX_LEFT_BEHIND = 8_192;
 
-  private final Pipe pipe;
+  private final RawConnection pipe;
   private final QuicChannel channel;
   private final Executor turns;
-  private final Traffic traffic;
+  private final ConnectionCounters traffic;
   private final MuxedConnection owner;
   private final YamuxConfig limits;
-  private final SharedMemory memory;
+  private final MemoryReservation memory;
   private final QuicDatagrams datagrams;
   private final long intervalMs;
   private final @Nullable SocketAddress peer;
@@ -96,7 +96,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    *
    * @param turns runs what it is given when the event loop has read what there is
    */
-  QuicMuxer(Pipe pipe, Executor turns, Traffic traffic, MuxedConnection owner) {
+  QuicMuxer(RawConnection pipe, Executor turns, ConnectionCounters traffic, MuxedConnection owner) {
     this.pipe = pipe;
     this.channel = (QuicChannel) pipe.channel();
     this.turns = turns;
@@ -104,9 +104,9 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     this.owner = owner;
     this.peer = channel.remoteSocketAddress();
     this.limits = pipe.context().config().yamux();
-    this.memory = new SharedMemory(pipe.context().memory(), 0);
+    this.memory = new MemoryReservation(pipe.context().memory(), 0);
     this.datagrams = new QuicDatagrams(owner, this, channel);
-    this.intervalMs = Math.min(MAX_INTERVAL_MS, pipe.context().config().deadlines().keepAliveMs());
+    this.intervalMs = Math.min(MAX_INTERVAL_MS, pipe.context().config().timeouts().keepAliveMs());
   }
 
   /** Whether all goes well is looked at from now on. */
@@ -169,7 +169,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       farewell = code;
       closing = true;
       end(new End(End.By.US, code, why));
-      var unused = pipe.after(pipe.context().config().deadlines().lingerMs(), this::closeChannel);
+      var unused = pipe.after(pipe.context().config().timeouts().lingerMs(), this::closeChannel);
     }
   }
 
@@ -197,12 +197,12 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   boolean received(int bytes) {
     traffic.bytesIn.add(bytes);
     unreadBytes += bytes;
-    return memory.admits(unreadBytes, queuedBytes);
+    return memory.tryReserve(unreadBytes, queuedBytes);
   }
 
   void consumed(int bytes) {
     unreadBytes -= bytes;
-    memory.shrunk(unreadBytes, queuedBytes);
+    memory.releaseUnused(unreadBytes, queuedBytes);
   }
 
   void queued(int bytes) {
@@ -216,13 +216,13 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   void unqueued(int bytes) {
     queuedBytes -= bytes;
-    memory.shrunk(unreadBytes, queuedBytes);
+    memory.releaseUnused(unreadBytes, queuedBytes);
   }
 
   /** Whether a stream that has queued so much has to wait. */
   boolean isFull(int queued) {
     return queued >= limits.sending().streamQueueBytes()
-        || (queued >= CROWDED_QUEUE_BYTES && !memory.admits(unreadBytes, queuedBytes));
+        || (queued >= CROWDED_QUEUE_BYTES && !memory.tryReserve(unreadBytes, queuedBytes));
   }
 
   /** Whether a stream that had to wait may go on. */
@@ -253,14 +253,14 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    * @param writing whether the codec still holds something that was written
    */
   void shutDown(QuicStreamChannel stream, ErrorCode code, boolean writing) {
-    Sockets.unwatched(stream.shutdown(wire(code)));
+    Channels.unwatched(stream.shutdown(wire(code)));
     forget(stream);
     reset.add(stream);
     if (writing) {
-      Sockets.close(stream);
+      Channels.close(stream);
     }
     if (reset.size() > MAX_RESET) {
-      Sockets.close(reset.remove());
+      Channels.close(reset.remove());
     }
   }
 
@@ -290,7 +290,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       if (end == null) {
         add(stream);
       }
-      Sockets.unwatched(ctx.channel().eventLoop().register(arrived));
+      Channels.unwatched(ctx.channel().eventLoop().register(arrived));
     } else {
       ByteBuf datagram = (ByteBuf) message;
       try {
@@ -410,7 +410,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   private void closeChannel() {
     if (channel.isOpen()) {
-      Sockets.unwatched(channel.close(true, wire(farewell), Unpooled.EMPTY_BUFFER));
+      Channels.unwatched(channel.close(true, wire(farewell), Unpooled.EMPTY_BUFFER));
     }
   }
 
@@ -419,7 +419,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       return;
     }
     for (QuicStreamChannel done = reset.poll(); done != null; done = reset.poll()) {
-      Sockets.close(done);
+      Channels.close(done);
     }
     for (QuicStream stream : List.copyOf(streams)) {
       stream.checkStopped(channel);
@@ -504,12 +504,12 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private final class Probe extends ChannelInboundHandlerAdapter {
     @Override
     public void channelActive(ChannelHandlerContext ctx) {
-      Sockets.unwatched(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
+      Channels.unwatched(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
     }
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-      Sockets.close(ctx);
+      Channels.close(ctx);
       forget((QuicStreamChannel) ctx.channel());
     }
   }

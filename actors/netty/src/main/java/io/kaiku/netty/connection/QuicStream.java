@@ -85,7 +85,7 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   }
 
   @Override
-  public void attach(Receiver newReceiver) {
+  public void setReceiver(Receiver newReceiver) {
     receiver = newReceiver;
   }
 
@@ -118,7 +118,7 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   }
 
   @Override
-  public void finish() {
+  public void closeWrite() {
     if (end == null) {
       finishing = true;
       muxer.touched(this);

@@ -2,11 +2,11 @@ package io.kaiku.netty.connection;
 
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.netty.tls.OwnKey;
-import io.kaiku.netty.tls.PeerVerifier;
+import io.kaiku.netty.tls.PeerKeyManager;
+import io.kaiku.netty.tls.PeerTrustManager;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.tls.PeerCertificate;
-import io.kaiku.wire.tls.PeerCertificate.Proven;
+import io.kaiku.wire.tls.PeerCertificate.VerifiedIdentity;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicSslContext;
 import io.netty.handler.codec.quic.QuicSslContextBuilder;
@@ -39,9 +39,10 @@ public final class QuicTls {
    * @param network that it belongs to; empty: none
    */
   public QuicTls(Identity identity, String network) {
-    PeerVerifier verifier = new PeerVerifier(InstantSource.system());
-    OwnKey own =
-        new OwnKey(PeerCertificate.of(identity, network, Instant.now(), new SecureRandom()));
+    PeerTrustManager verifier = new PeerTrustManager(InstantSource.system());
+    PeerKeyManager own =
+        new PeerKeyManager(
+            PeerCertificate.of(identity, network, Instant.now(), new SecureRandom()));
     dialing =
         QuicSslContextBuilder.forClient()
             .keyManager(own, null)
@@ -62,7 +63,7 @@ public final class QuicTls {
     QuicSslEngine engine = dialing.newEngine(channel.alloc());
     PeerId expected = channel.attr(EXPECTED).get();
     if (expected != null) {
-      PeerVerifier.expect(engine, expected);
+      PeerTrustManager.expect(engine, expected);
     }
     return engine;
   }
@@ -73,14 +74,14 @@ public final class QuicTls {
   }
 
   /** Who the other side is; null as long as it has not proved it. */
-  static @Nullable Proven proven(QuicChannel channel) {
+  static @Nullable VerifiedIdentity proven(QuicChannel channel) {
     SSLEngine engine = channel.sslEngine();
-    return engine == null ? null : PeerVerifier.proven(engine);
+    return engine == null ? null : PeerTrustManager.proven(engine);
   }
 
   /** Why we have refused the other side; null if we have not. */
   static @Nullable WireException refused(QuicChannel channel) {
     SSLEngine engine = channel.sslEngine();
-    return engine == null ? null : PeerVerifier.refused(engine);
+    return engine == null ? null : PeerTrustManager.refused(engine);
   }
 }

@@ -77,7 +77,7 @@ public final class SubstreamChannel extends AbstractChannel
         }
         demand--;
         substream.outbound().onNext(Bytes.copyOf(bytes.nioBuffer()));
-      } else if (next == Pipe.EndOfPipe.MARK) {
+      } else if (next == RawConnection.EndOfPipe.MARK) {
         substream.outbound().onComplete();
       }
       waiting.remove();
@@ -93,7 +93,7 @@ public final class SubstreamChannel extends AbstractChannel
       source.cancel();
     }
     long lingerMs =
-        ((MuxedConnection) substream.connection()).pipe().context().config().deadlines().lingerMs();
+        ((MuxedConnection) substream.connection()).pipe().context().config().timeouts().lingerMs();
     var unused =
         loop.schedule(() -> substream.reset(ErrorCode.NO_ERROR), lingerMs, TimeUnit.MILLISECONDS);
   }

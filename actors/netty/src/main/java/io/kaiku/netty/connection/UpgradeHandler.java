@@ -6,12 +6,12 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.engine.Sockets;
+import io.kaiku.netty.engine.Channels;
 import io.kaiku.wire.SecurityProtocol;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.WireException.PeerIdMismatch;
-import io.kaiku.wire.upgrade.Upgrade;
-import io.kaiku.wire.upgrade.Upgrade.Upgraded;
+import io.kaiku.wire.WireException.UnexpectedPeer;
+import io.kaiku.wire.upgrade.ConnectionUpgrade;
+import io.kaiku.wire.upgrade.ConnectionUpgrade.Upgraded;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -32,10 +32,10 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
       "; the peer may have refused us for its limits, its gater or its network key, which its log"
           + " says, or no libp2p peer listens there";
 
-  private final Pipe pipe;
-  private final Upgrade upgrade;
+  private final RawConnection pipe;
+  private final ConnectionUpgrade upgrade;
   private final Outcome outcome;
-  private final Traffic traffic = new Traffic();
+  private final ConnectionCounters traffic = new ConnectionCounters();
   private @Nullable ScheduledFuture<?> deadline;
   private boolean over;
   private boolean closedHere;
@@ -57,10 +57,13 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
    * @param expected the only peer that will do; empty if any will
    */
   public UpgradeHandler(
-      Pipe pipe, Upgrade.Offer offer, Optional<PeerId> expected, Outcome outcome) {
+      RawConnection pipe,
+      ConnectionUpgrade.Offer offer,
+      Optional<PeerId> expected,
+      Outcome outcome) {
     this.pipe = pipe;
     this.outcome = outcome;
-    this.upgrade = new Upgrade(offer, pipe.role(), expected);
+    this.upgrade = new ConnectionUpgrade(offer, pipe.role(), expected);
   }
 
   @Override
@@ -69,7 +72,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     List<Bytes> out = new ArrayList<>(2);
     upgrade.start(out);
     send(ctx, out);
-    long withinMs = pipe.context().config().deadlines().upgradeMs();
+    long withinMs = pipe.context().config().timeouts().upgradeMs();
     deadline = pipe.after(withinMs, () -> timedOut(withinMs));
   }
 
@@ -77,8 +80,8 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   public void fail(TransportException why) {
     if (!over) {
       end();
-      upgrade.abandon();
-      Sockets.close(pipe.channel());
+      upgrade.abort();
+      Channels.close(pipe.channel());
       outcome.failed(why);
     }
   }
@@ -86,7 +89,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (!(message instanceof ByteBuf in)) {
-      Sockets.close(ctx);
+      Channels.close(ctx);
       return;
     }
     try {
@@ -102,7 +105,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   @Override
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
     closedHere = true;
-    Sockets.unwatched(ctx.close(promise));
+    Channels.unwatched(ctx.close(promise));
   }
 
   /** What we have closed ourselves, for a dial was cancelled, is no fault of the other side. */
@@ -127,7 +130,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     if (!(cause instanceof IOException)) {
       pipe.incident("upgrade.internal_error", cause.toString());
     }
-    fail(gone(ErrorCode.NO_ERROR, "the connection broke: " + TransportException.said(cause)));
+    fail(gone(ErrorCode.NO_ERROR, "the connection broke: " + TransportException.describe(cause)));
   }
 
   private void receive(ChannelHandlerContext ctx, ByteBuf in) {
@@ -152,7 +155,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     YamuxMuxer muxer = new YamuxMuxer(pipe, upgraded.secured().channel(), traffic, connection);
     connection.over(muxer);
     ctx.pipeline().replace(this, null, muxer);
-    pipe.context().events().upgraded(pipe.direction(), System.nanoTime() - beganNanos);
+    pipe.context().events().onUpgraded(pipe.direction(), System.nanoTime() - beganNanos);
     outcome.upgraded(connection);
     muxer.begin(upgraded.received(), ciphertext);
   }
@@ -169,13 +172,13 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
         switch (e) {
           case WireException foreign
               when foreign.fault() == WireException.Fault.NO_COMMON_PROTOCOL
-                  && upgrade.phase() == Upgrade.Phase.SECURITY ->
+                  && upgrade.phase() == ConnectionUpgrade.Phase.SECURITY ->
               new TransportException.NoCommonSecurity(
                   pipe.context().offer().securities().stream()
                       .filter(SecurityProtocol::isAvailable)
                       .map(SecurityProtocol::id)
                       .toList());
-          case PeerIdMismatch mismatch ->
+          case UnexpectedPeer mismatch ->
               new TransportException.PeerIdMismatch(
                   pipe.remote(), mismatch.expected(), mismatch.actual());
           case WireException early when early.fault() == WireException.Fault.ENDED_EARLY ->
@@ -203,7 +206,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
       ByteBuf buffer = ctx.alloc().ioBuffer(all.size());
       buffer.writeBytes(all.array(), all.offset(), all.size());
       traffic.bytesOut.add(all.size());
-      Sockets.unwatched(ctx.writeAndFlush(buffer));
+      Channels.unwatched(ctx.writeAndFlush(buffer));
     }
   }
 

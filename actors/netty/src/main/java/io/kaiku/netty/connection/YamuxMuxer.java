@@ -4,8 +4,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.connection.Pipe.EndOfPipe;
-import io.kaiku.netty.engine.Sockets;
+import io.kaiku.netty.connection.RawConnection.EndOfPipe;
+import io.kaiku.netty.engine.Channels;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.SecureChannel;
 import io.kaiku.wire.WireException;
@@ -44,11 +44,11 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   /** Bytes that are sent on closing although the pipe is full. */
   private static final int MAX_FAREWELL = 16 * 1024 * 1024;
 
-  private final Pipe pipe;
+  private final RawConnection pipe;
   private final Channel channel;
   private final SecureChannel secure;
   private final YamuxSession session;
-  private final Traffic traffic;
+  private final ConnectionCounters traffic;
   private final MuxedConnection owner;
   private final long keepAliveMs;
 
@@ -73,7 +73,8 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private long stuckBefore = -1;
   private long stuckMs;
 
-  YamuxMuxer(Pipe pipe, SecureChannel secure, Traffic traffic, MuxedConnection owner) {
+  YamuxMuxer(
+      RawConnection pipe, SecureChannel secure, ConnectionCounters traffic, MuxedConnection owner) {
     this.pipe = pipe;
     this.channel = pipe.channel();
     this.secure = secure;
@@ -81,7 +82,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
         new YamuxSession(pipe.role(), pipe.context().config().yamux(), pipe.context().memory());
     this.traffic = traffic;
     this.owner = owner;
-    this.keepAliveMs = pipe.context().config().deadlines().keepAliveMs();
+    this.keepAliveMs = pipe.context().config().timeouts().keepAliveMs();
     this.intervalMs = pipe.remote().scope().isFar() ? 1 + keepAliveMs * 22 / 100 : keepAliveMs;
   }
 
@@ -111,7 +112,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   @Override
   public boolean takesStreams() {
-    return session.takesStreams() || session.isEnded();
+    return session.canOpenStreams() || session.isEnded();
   }
 
   @Override
@@ -121,7 +122,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   @Override
   public void giveUpPing() {
-    session.giveUpPing();
+    session.markPingLost();
   }
 
   @Override
@@ -145,7 +146,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (!(message instanceof ByteBuf in)) {
-      Sockets.close(ctx);
+      Channels.close(ctx);
       return;
     }
     try {
@@ -186,7 +187,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == EndOfPipe.MARK) {
-      Sockets.unwatched(
+      Channels.unwatched(
           channel instanceof DuplexChannel duplex
               ? duplex.shutdownOutput()
               : channel.writeAndFlush(event));
@@ -201,8 +202,8 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       return;
     }
     if (cause instanceof IOException) {
-      lost = TransportException.said(cause);
-      Sockets.close(ctx);
+      lost = TransportException.describe(cause);
+      Channels.close(ctx);
       return;
     }
     try {
@@ -246,7 +247,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     try {
       drain();
     } finally {
-      Sockets.close(channel);
+      Channels.close(channel);
     }
   }
 
@@ -284,11 +285,11 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private void turnEnds() {
     owner.turnEnds();
     session
-        .takeOffences()
+        .drainViolations()
         .forEach(
             (offence, times) -> {
               String name = "muxer." + offence.name().toLowerCase(Locale.ROOT);
-              pipe.context().events().incidents(name, pipe.remote(), times, offence.toString());
+              pipe.context().events().onIncidents(name, pipe.remote(), times, offence.toString());
             });
   }
 
@@ -325,7 +326,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   private void write(ByteBuf sealed) {
     traffic.bytesOut.add(sealed.readableBytes());
-    Sockets.unwatched(channel.write(sealed));
+    Channels.unwatched(channel.write(sealed));
   }
 
   private void drain() {
@@ -351,8 +352,8 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       case YamuxEvent.Writable(YamuxStream stream) -> receiver(stream).writable();
       case YamuxEvent.Ended(YamuxStream stream, End how, boolean withSession) ->
           receiver(stream).ended(how, withSession);
-      case YamuxEvent.MayOpen mayOpen -> owner.mayOpen();
-      case YamuxEvent.Ponged(long rttNanos) -> owner.ponged(rttNanos);
+      case YamuxEvent.CanOpen mayOpen -> owner.mayOpen();
+      case YamuxEvent.PingAcknowledged(long rttNanos) -> owner.ponged(rttNanos);
       case YamuxEvent.GoingAway goingAway -> owner.goingAway();
       case YamuxEvent.SessionEnded(End how) -> {
         endIsOurs = how.by() == End.By.US;
@@ -384,11 +385,11 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
               if (endIsOurs) {
                 channel.pipeline().fireUserEventTriggered(EndOfPipe.MARK);
               } else {
-                Sockets.close(channel);
+                Channels.close(channel);
               }
             });
-    long lingerMs = pipe.context().config().deadlines().lingerMs();
-    var unused = pipe.after(lingerMs, () -> Sockets.close(channel));
+    long lingerMs = pipe.context().config().timeouts().lingerMs();
+    var unused = pipe.after(lingerMs, () -> Channels.close(channel));
   }
 
   private void checkLife() {
@@ -421,6 +422,6 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     pipe.incident("connection.dead", why);
     session.transportClosed("the remote peer is dead: " + why);
     drain();
-    Sockets.close(channel);
+    Channels.close(channel);
   }
 }

@@ -8,7 +8,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.IoEngine;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import io.netty.channel.socket.SocketChannel;
@@ -86,7 +86,7 @@ public final class DnsResolver implements NameResolver {
   private final DnsNameResolver ip6Only;
 
   /** A resolver with sockets of an engine on an event loop of that engine. */
-  public DnsResolver(EventLoop loop, Engine engine, DnsConfig config) {
+  public DnsResolver(EventLoop loop, IoEngine engine, DnsConfig config) {
     this(
         loop,
         config,
@@ -103,7 +103,7 @@ public final class DnsResolver implements NameResolver {
     this.hosts = new Fresh<>(hosts, HostsFileEntriesProvider.parser()::parseSilently);
     dns.nameServerProvider(servers(config))
         .hostsFileEntriesResolver((host, types) -> null) // we have looked there
-        .queryTimeoutMillis(Math.max(1, config.deadlineMs() / 5))
+        .queryTimeoutMillis(Math.max(1, config.timeoutMs() / 5))
         .maxQueriesPerResolve(MAX_QUERIES)
         .resolveCache(NoopDnsCache.INSTANCE)
         .cnameCache(NoopDnsCnameCache.INSTANCE)
@@ -134,7 +134,7 @@ public final class DnsResolver implements NameResolver {
   private void begin(Multiaddr name, int maxAddresses, CompletableFuture<List<Multiaddr>> result) {
     Future<?> deadline =
         loop.schedule(
-            () -> fail(result, name, NO_ANSWER), config.deadlineMs(), TimeUnit.MILLISECONDS);
+            () -> fail(result, name, NO_ANSWER), config.timeoutMs(), TimeUnit.MILLISECONDS);
     CompletionStage<?> unused = result.whenComplete((found, failure) -> deadline.cancel(false));
     ask(name, maxAddresses, result);
   }
@@ -341,7 +341,9 @@ public final class DnsResolver implements NameResolver {
   private static String reason(Throwable failure) {
     if (DnsNameResolver.isTransportOrTimeoutError(failure)) {
       Throwable socket = Objects.requireNonNull(failure.getCause()).getCause();
-      return socket == null ? NO_ANSWER : NO_ANSWER + " (" + TransportException.said(socket) + ")";
+      return socket == null
+          ? NO_ANSWER
+          : NO_ANSWER + " (" + TransportException.describe(socket) + ")";
     }
     if (failure.getCause() instanceof DnsErrorCauseException error
         && !error.getCode().equals(DnsResponseCode.NXDOMAIN)) {

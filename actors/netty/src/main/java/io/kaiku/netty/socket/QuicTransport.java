@@ -9,16 +9,16 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.NettyVersion;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.config.NettyConfig.DeadlineConfig;
-import io.kaiku.netty.connection.LoopContext;
+import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
+import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
-import io.kaiku.netty.engine.Engine;
+import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.engine.NativeLibrary;
-import io.kaiku.netty.engine.Sockets;
+import io.kaiku.netty.engine.NettyVersion;
 import io.kaiku.wire.yamux.YamuxConfig;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
  * QUIC version 1 at {@code /ip4/…/udp/…/quic-v1} (libp2p specs: quic). What listens also dials from
  * its port; otherwise each dial has a port of its own.
  */
-public final class QuicTransport extends SocketTransport {
+public final class QuicTransport extends AbstractTransport {
   private static final Multiaddr QUIC = Multiaddr.of("/quic-v1");
 
   /** A connection without a packet for so long is over, whatever the muxer thinks of it. */
@@ -78,16 +78,16 @@ public final class QuicTransport extends SocketTransport {
 
   private static final int SOCKET_BUFFER = 4 << 20;
 
-  private final Engine engine;
+  private final IoEngine engine;
   private final EventLoopGroup loops;
   private final NettyConfig config;
   private final NameResolver names;
   private final Supplier<QuicTls> newTls;
   private final List<Bound> listening = new CopyOnWriteArrayList<>();
-  private final StunSockets stun;
+  private final StunDemultiplexer stun;
   private @Nullable QuicTls tls;
 
-  private record Bound(QuicSocket socket, Channel channel, InetSocketAddress address) {}
+  private record Bound(QuicEndpoint socket, Channel channel, InetSocketAddress address) {}
 
   /**
    * A transport of one peer.
@@ -96,11 +96,11 @@ public final class QuicTransport extends SocketTransport {
    * @param newTls makes the peer's handshakes, when they are needed
    */
   public QuicTransport(
-      Engine engine,
+      IoEngine engine,
       EventLoopGroup loops,
       NettyConfig config,
       NameResolver names,
-      Supplier<LoopContext> newContext,
+      Supplier<EventLoopContext> newContext,
       Supplier<QuicTls> newTls) {
     super(newContext);
     this.engine = engine;
@@ -108,7 +108,7 @@ public final class QuicTransport extends SocketTransport {
     this.config = config;
     this.names = names;
     this.newTls = newTls;
-    this.stun = new StunSockets(engine);
+    this.stun = new StunDemultiplexer(engine);
   }
 
   @Override
@@ -118,7 +118,7 @@ public final class QuicTransport extends SocketTransport {
 
   @Override
   public boolean listens(Multiaddr address) {
-    return TcpMedium.isSocket(withoutQuic(address), Protocol.UDP);
+    return TcpChannelType.isSocket(withoutQuic(address), Protocol.UDP);
   }
 
   @Override
@@ -133,12 +133,12 @@ public final class QuicTransport extends SocketTransport {
 
   @Override
   Optional<SocketAddress> connectAddress(Multiaddr address) {
-    return TcpMedium.socketAddress(withoutQuic(address), Protocol.UDP);
+    return TcpChannelType.socketAddress(withoutQuic(address), Protocol.UDP);
   }
 
   @Override
   CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-    return TcpMedium.resolved(address, names, this::connectAddress);
+    return TcpChannelType.resolved(address, names, this::connectAddress);
   }
 
   @Override
@@ -148,8 +148,8 @@ public final class QuicTransport extends SocketTransport {
 
   // What its sockets need of it.
 
-  DeadlineConfig deadlines() {
-    return config.deadlines();
+  TimeoutConfig deadlines() {
+    return config.timeouts();
   }
 
   /** Sets what both codecs of a socket have in common. */
@@ -166,13 +166,13 @@ public final class QuicTransport extends SocketTransport {
   }
 
   SegmentedDatagramPacketAllocator segments() {
-    return engine == Engine.EPOLL
+    return engine == IoEngine.EPOLL
         ? EpollQuicUtils.newSegmentedAllocator(SEGMENTS)
         : SegmentedDatagramPacketAllocator.NONE;
   }
 
   List<Multiaddr> dialable(InetSocketAddress bound) {
-    return TcpMedium.reachable(bound.getAddress(), engine.ip6Only().isPresent()).stream()
+    return TcpChannelType.reachable(bound.getAddress(), engine.ip6Only().isPresent()).stream()
         .map(ip -> addressOf(new InetSocketAddress(ip, bound.getPort())))
         .toList();
   }
@@ -218,7 +218,7 @@ public final class QuicTransport extends SocketTransport {
     if (given < SOCKET_BUFFER) {
       contextOf(socket.eventLoop())
           .events()
-          .advice(
+          .onWarning(
               "QUIC loses packets when it is fast, because the system allows its sockets only "
                   + given / 1024
                   + " KiB: "
@@ -235,7 +235,7 @@ public final class QuicTransport extends SocketTransport {
   private synchronized QuicTls tls(EventLoop loop) {
     if (tls == null) {
       tls = newTls.get();
-      QuicInternals.warning().ifPresent(contextOf(loop).events()::advice);
+      QuicInternals.warning().ifPresent(contextOf(loop).events()::onWarning);
     }
     return tls;
   }
@@ -249,7 +249,7 @@ public final class QuicTransport extends SocketTransport {
       return;
     }
     EventLoop loop = loops.next();
-    QuicSocket socket = new QuicSocket(this, tls(loop), true);
+    QuicEndpoint socket = new QuicEndpoint(this, tls(loop), true);
     ChannelFuture bound = bootstrap((InetSocketAddress) where, loop).handler(socket).bind(where);
     Consumer<Throwable> failed =
         cause -> result.completeExceptionally(new TransportException.ListenFailed(address, cause));
@@ -258,7 +258,7 @@ public final class QuicTransport extends SocketTransport {
           if (bound.isSuccess()) {
             guarded(
                 () -> result.complete(accept(socket, bound.channel(), inbound)),
-                failed.andThen(cause -> Sockets.close(bound.channel())));
+                failed.andThen(cause -> Channels.close(bound.channel())));
           } else {
             failed.accept(bound.cause());
           }
@@ -266,7 +266,7 @@ public final class QuicTransport extends SocketTransport {
   }
 
   /** Starts to accept connections on a bound channel. */
-  private Listener accept(QuicSocket socket, Channel channel, Inbound inbound) {
+  private Listener accept(QuicEndpoint socket, Channel channel, Inbound inbound) {
     channel.pipeline().addFirst(stun);
     lookAtBuffers(channel);
     Bound one = new Bound(socket, channel, (InetSocketAddress) channel.localAddress());
@@ -286,7 +286,7 @@ public final class QuicTransport extends SocketTransport {
     if (family == SocketProtocolFamily.INET6) {
       engine.ip6Only().ifPresent(only -> bootstrap.option(only, 1));
     }
-    if (engine == Engine.EPOLL) {
+    if (engine == IoEngine.EPOLL) {
       bootstrap.option(EpollChannelOption.UDP_GRO, true);
     }
     return bootstrap
@@ -359,7 +359,7 @@ public final class QuicTransport extends SocketTransport {
       if (result.isDone()) {
         return;
       }
-      QuicSocket socket = new QuicSocket(QuicTransport.this, tls(on), false);
+      QuicEndpoint socket = new QuicEndpoint(QuicTransport.this, tls(on), false);
       Bootstrap bootstrap = bootstrap(to, on).handler(socket);
       ChannelFuture connected =
           dial.fromPort() <= 0
@@ -378,7 +378,7 @@ public final class QuicTransport extends SocketTransport {
           });
     }
 
-    private void shakeHands(QuicSocket socket, InetSocketAddress to) {
+    private void shakeHands(QuicEndpoint socket, InetSocketAddress to) {
       if (!result.isDone()) {
         QuicHandshake begun = socket.dial(dial, to, this);
         handshake = begun;

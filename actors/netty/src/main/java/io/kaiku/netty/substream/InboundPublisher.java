@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Its own methods belong to the lane's thread; those of {@link Flow} may be called from any.
  */
 public final class InboundPublisher implements Flow.Publisher<Bytes> {
-  private final Lane lane;
+  private final SubstreamExecutor lane;
   private final Reader reader;
   private final AtomicBoolean taken = new AtomicBoolean();
   private final AtomicLong newDemand = new AtomicLong();
@@ -37,7 +37,7 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
   }
 
   /** A publisher without a subscriber. */
-  public InboundPublisher(Lane lane, Reader reader) {
+  public InboundPublisher(SubstreamExecutor lane, Reader reader) {
     this.lane = lane;
     this.reader = reader;
   }
@@ -218,7 +218,7 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
       if (cancelled) {
         return;
       }
-      if (lane.isHere()) {
+      if (lane.inEventLoop()) {
         demand(n);
       } else if (n <= 0) {
         lane.execute(() -> demand(n));

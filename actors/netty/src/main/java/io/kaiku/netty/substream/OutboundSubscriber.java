@@ -24,7 +24,7 @@ public final class OutboundSubscriber implements Flow.Subscriber<Bytes> {
 
   private static final int MAX_ASKED_CHUNKS = 32;
 
-  private final Lane lane;
+  private final SubstreamExecutor lane;
   private final Writer writer;
   private final AtomicBoolean taken = new AtomicBoolean();
   private final Queue<Runnable> signals = new ConcurrentLinkedQueue<>();
@@ -56,7 +56,7 @@ public final class OutboundSubscriber implements Flow.Subscriber<Bytes> {
   }
 
   /** A subscriber without a source. */
-  public OutboundSubscriber(Lane lane, Writer writer) {
+  public OutboundSubscriber(SubstreamExecutor lane, Writer writer) {
     this.lane = lane;
     this.writer = writer;
   }
@@ -111,7 +111,7 @@ public final class OutboundSubscriber implements Flow.Subscriber<Bytes> {
   }
 
   private void signal(Runnable signal) {
-    if (lane.isHere() && unhandled.compareAndSet(0, 1)) {
+    if (lane.inEventLoop() && unhandled.compareAndSet(0, 1)) {
       signal.run();
       handleQueued(1);
       return;

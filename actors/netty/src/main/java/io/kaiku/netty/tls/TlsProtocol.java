@@ -7,11 +7,11 @@ import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.SecureChannel;
 import io.kaiku.wire.SecurityProtocol;
 import io.kaiku.wire.SecurityProtocol.Handshake;
-import io.kaiku.wire.SecurityProtocol.Secured;
+import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
 import io.kaiku.wire.tls.PeerCertificate;
-import io.kaiku.wire.tls.PeerCertificate.Proven;
+import io.kaiku.wire.tls.PeerCertificate.VerifiedIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
@@ -71,7 +71,7 @@ public final class TlsProtocol implements SecurityProtocol {
    * Plaintext of one record, shared by all connections. The engine refuses to read a record whose
    * ciphertext is longer than this buffer.
    */
-  private final ByteBuffer plain = ByteBuffer.allocateDirect(TlsRecords.MAX_LENGTH);
+  private final ByteBuffer plain = ByteBuffer.allocateDirect(TlsRecordFramer.MAX_LENGTH);
 
   private final ByteBuffer sealed = ByteBuffer.allocateDirect(MAX_PLAINTEXT + 2 * OVERHEAD);
 
@@ -98,7 +98,7 @@ public final class TlsProtocol implements SecurityProtocol {
   }
 
   @Override
-  public Handshake begin(Role role, Optional<PeerId> expected, List<String> muxers) {
+  public Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {
     SslContext context = contexts.computeIfAbsent(new Kind(role, muxers), this::context);
     return new TlsHandshake(context.newEngine(ByteBufAllocator.DEFAULT), expected);
   }
@@ -109,7 +109,7 @@ public final class TlsProtocol implements SecurityProtocol {
       shown = PeerCertificate.of(identity, network, clock.instant(), random);
       own = shown;
     }
-    OwnKey key = new OwnKey(shown);
+    PeerKeyManager key = new PeerKeyManager(shown);
     SslContextBuilder builder =
         kind.role == Role.INITIATOR
             ? SslContextBuilder.forClient().keyManager(key)
@@ -119,7 +119,7 @@ public final class TlsProtocol implements SecurityProtocol {
           .sslProvider(SslProvider.OPENSSL)
           .protocols("TLSv1.3")
           .clientAuth(ClientAuth.REQUIRE)
-          .trustManager(new PeerVerifier(clock))
+          .trustManager(new PeerTrustManager(clock))
           .endpointIdentificationAlgorithm(null)
           .applicationProtocolConfig(
               new ApplicationProtocolConfig(
@@ -136,7 +136,7 @@ public final class TlsProtocol implements SecurityProtocol {
   private final class TlsHandshake implements Handshake {
     private final SSLEngine engine;
     private final Optional<PeerId> expected;
-    private final TlsRecords records = new TlsRecords();
+    private final TlsRecordFramer records = new TlsRecordFramer();
     private boolean finished;
 
     TlsHandshake(SSLEngine engine, Optional<PeerId> expected) {
@@ -155,11 +155,11 @@ public final class TlsProtocol implements SecurityProtocol {
         }
       }
       // Not before, for the engine begins with a new session.
-      expected.ifPresent(peer -> PeerVerifier.expect(engine, peer));
+      expected.ifPresent(peer -> PeerTrustManager.expect(engine, peer));
     }
 
     @Override
-    public @Nullable Secured receive(ByteBuf in, List<Bytes> out) throws WireException {
+    public @Nullable HandshakeResult receive(ByteBuf in, List<Bytes> out) throws WireException {
       try {
         ByteBuffer record = finished ? null : records.next(in);
         while (record != null) {
@@ -170,14 +170,14 @@ public final class TlsProtocol implements SecurityProtocol {
         }
       } catch (SSLException e) {
         sayWhy(out);
-        WireException refused = PeerVerifier.refused(engine);
+        WireException refused = PeerTrustManager.refused(engine);
         throw refused != null ? refused : failed(Fault.MALFORMED_HANDSHAKE, e);
       }
       return finished ? secured() : null;
     }
 
     @Override
-    public void abandon() {
+    public void abort() {
       ReferenceCountUtil.safeRelease(engine);
     }
 
@@ -237,8 +237,8 @@ public final class TlsProtocol implements SecurityProtocol {
       }
     }
 
-    private Secured secured() throws WireException {
-      Proven other = PeerVerifier.proven(engine);
+    private HandshakeResult secured() throws WireException {
+      VerifiedIdentity other = PeerTrustManager.proven(engine);
       if (other == null) {
         throw new WireException(Fault.BAD_IDENTITY, "tls: it did not say who it is");
       }
@@ -247,7 +247,7 @@ public final class TlsProtocol implements SecurityProtocol {
         throw new WireException(
             Fault.MALFORMED_HANDSHAKE, "tls: it offers no application protocol, not even libp2p");
       }
-      return new Secured(
+      return new HandshakeResult(
           PeerId.of(other.key()),
           other.key(),
           new TlsChannel(engine),
@@ -284,7 +284,7 @@ public final class TlsProtocol implements SecurityProtocol {
   /** Records after the handshake (RFC 8446, 5.2). */
   private final class TlsChannel implements SecureChannel {
     private final SSLEngine engine;
-    private final TlsRecords records = new TlsRecords();
+    private final TlsRecordFramer records = new TlsRecordFramer();
 
     TlsChannel(SSLEngine engine) {
       this.engine = engine;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.Wait;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.socket.nio.NioDatagramChannel;
@@ -34,15 +34,15 @@ class DnsResolverTest {
 
   @TempDir private Path machine;
   private Path hosts;
-  private DnsServer server;
+  private LoopbackDnsServer server;
   private EventLoopGroup loops;
   private DnsResolver resolver;
 
   @BeforeEach
   void start() throws IOException {
     hosts = Files.writeString(machine.resolve("hosts"), "");
-    server = new DnsServer();
-    loops = new MultiThreadIoEventLoopGroup(1, Engine.NIO.ioHandlers());
+    server = new LoopbackDnsServer();
+    loops = new MultiThreadIoEventLoopGroup(1, IoEngine.NIO.ioHandlers());
     use(DnsConfig.defaults());
   }
 
@@ -96,7 +96,7 @@ class DnsResolverTest {
   @Test
   void serverFailureIsNotReportedAsAnUnknownName() {
     server.failWith(DnsResponseCode.SERVFAIL);
-    assertThat(Await.failure(resolver.resolve(Multiaddr.of("/dns4/eu.example.net/tcp/1"), 1)))
+    assertThat(Wait.failure(resolver.resolve(Multiaddr.of("/dns4/eu.example.net/tcp/1"), 1)))
         .hasMessageContaining("the DNS server responded with ServFail");
   }
 
@@ -162,7 +162,7 @@ class DnsResolverTest {
   @Test
   void localhostOfTheMachineItself() {
     resolver.close();
-    resolver = new DnsResolver(loops.next(), Engine.NIO, DnsConfig.defaults());
+    resolver = new DnsResolver(loops.next(), IoEngine.NIO, DnsConfig.defaults());
     assertThat(resolve("/dns4/localhost/tcp/1"))
         .containsExactly(Multiaddr.of("/ip4/127.0.0.1/tcp/1"));
     assertThat(resolve("/dns/localhost/tcp/1")).contains(Multiaddr.of("/ip4/127.0.0.1/tcp/1"));
@@ -243,7 +243,7 @@ class DnsResolverTest {
     for (int i = 0; i < 20; i++) {
       server.add("many.example.net", DnsRecordType.A, new byte[] {10, 0, 0, (byte) i});
     }
-    assertThat(Await.value(resolver.resolve(Multiaddr.of("/dns4/many.example.net/tcp/1"), 3)))
+    assertThat(Wait.value(resolver.resolve(Multiaddr.of("/dns4/many.example.net/tcp/1"), 3)))
         .hasSize(3);
   }
 
@@ -312,7 +312,7 @@ class DnsResolverTest {
       resolver.close();
     }
     DnsConfig ours =
-        new DnsConfig(List.of(server.address()), config.deadlineMs(), config.maxTextBytes());
+        new DnsConfig(List.of(server.address()), config.timeoutMs(), config.maxTextBytes());
     resolver = new DnsResolver(loops.next(), ours, hosts.toFile(), dns);
   }
 
@@ -323,10 +323,10 @@ class DnsResolverTest {
   }
 
   private List<Multiaddr> resolve(String name) {
-    return Await.value(resolver.resolve(Multiaddr.of(name), 100));
+    return Wait.value(resolver.resolve(Multiaddr.of(name), 100));
   }
 
   private Throwable failure(String name) {
-    return Await.failure(resolver.resolve(Multiaddr.of(name), 100));
+    return Wait.failure(resolver.resolve(Multiaddr.of(name), 100));
   }
 }

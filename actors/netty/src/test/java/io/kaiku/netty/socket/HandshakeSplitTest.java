@@ -12,24 +12,24 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.NettyTransports;
-import io.kaiku.netty.TransportEvents;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
-import io.kaiku.netty.connection.FairBudget;
-import io.kaiku.netty.connection.LoopContext;
-import io.kaiku.netty.connection.Pipe;
+import io.kaiku.netty.connection.EventLoopContext;
+import io.kaiku.netty.connection.FairMemoryBudget;
+import io.kaiku.netty.connection.RawConnection;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.connection.UpgradeHandler;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Feed;
-import io.kaiku.netty.testing.Gate;
-import io.kaiku.netty.testing.Host;
-import io.kaiku.netty.testing.Reading;
-import io.kaiku.netty.websocket.WebSockets;
-import io.kaiku.netty.websocket.Wrapping;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.AdmissionGate;
+import io.kaiku.netty.testing.ChunkPublisher;
+import io.kaiku.netty.testing.HashingSubscriber;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
+import io.kaiku.netty.websocket.Encapsulation;
+import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;
-import io.kaiku.wire.upgrade.Upgrade;
+import io.kaiku.wire.upgrade.ConnectionUpgrade;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
@@ -66,8 +66,8 @@ class HandshakeSplitTest {
   private static NettyTransports netty;
 
   private final List<String> incidents = new ArrayList<>();
-  private final LoopContext dialerContext = context(1);
-  private final LoopContext listenerContext = context(2);
+  private final EventLoopContext dialerContext = context(1);
+  private final EventLoopContext listenerContext = context(2);
 
   record Layers(Security security, boolean pnet, boolean webSocket) {}
 
@@ -84,12 +84,12 @@ class HandshakeSplitTest {
 
   @BeforeAll
   static void start() {
-    netty = NettyTransports.start(CONFIG, DnsConfig.defaults(), TransportEvents.NONE);
+    netty = NettyTransports.start(CONFIG, DnsConfig.defaults(), TransportObserver.NONE);
   }
 
   @AfterAll
   static void stop() {
-    Await.value(netty.close());
+    Wait.value(netty.close());
   }
 
   @ParameterizedTest
@@ -122,10 +122,12 @@ class HandshakeSplitTest {
    */
   private int exchange(Layers layers, String description, IntPredicate splitsAt) {
     Endpoint listener = new Endpoint();
-    NettyListener shared =
-        new NettyListener(
-            transport(listenerContext, layers), SOCKET, Gate.OPEN.then(listener::upgraded));
-    shared.add(Wrapping.NONE.end());
+    ListeningSocket shared =
+        new ListeningSocket(
+            transport(listenerContext, layers),
+            SOCKET,
+            AdmissionGate.OPEN.then(listener::upgraded));
+    shared.add(Encapsulation.NONE.end());
     shared.add(WS);
     listener.pipeline().addLast(shared.accepting()).fireChannelActive();
     Endpoint dialer = new Endpoint();
@@ -140,7 +142,7 @@ class HandshakeSplitTest {
       for (Endpoint endpoint : List.of(dialer, listener)) {
         assertThat(endpoint.responses)
             .as(description)
-            .map(Reading::text)
+            .map(HashingSubscriber::text)
             .containsExactly("request");
       }
       return Math.max(dialer.sent, listener.sent);
@@ -151,40 +153,41 @@ class HandshakeSplitTest {
   }
 
   private ChannelInboundHandlerAdapter dialing(Layers layers, Endpoint dialer) {
-    NettyTransport transport = transport(dialerContext, layers);
+    ByteStreamTransport transport = transport(dialerContext, layers);
     Multiaddr remote = layers.webSocket ? TCP.encapsulate(WS) : TCP;
-    Upgrade.Offer offer = dialerContext.offer().only(CONFIG.security().indexOf(layers.security));
+    ConnectionUpgrade.Offer offer =
+        dialerContext.offer().only(CONFIG.security().indexOf(layers.security));
     return new ChannelInboundHandlerAdapter() {
       @Override
       public void channelActive(ChannelHandlerContext ctx) {
-        Pipe pipe = transport.pipe(dialer, Direction.OUTBOUND, Role.INITIATOR, remote);
+        RawConnection pipe = transport.pipe(dialer, Direction.OUTBOUND, Role.INITIATOR, remote);
         transport.upgrade(ctx, pipe, offer, Optional.empty(), dialer);
       }
     };
   }
 
-  private static NettyTransport transport(LoopContext context, Layers layers) {
-    return new NettyTransport(
-        new TcpMedium(Engine.NIO, CONFIG, netty.names()),
+  private static ByteStreamTransport transport(EventLoopContext context, Layers layers) {
+    return new ByteStreamTransport(
+        new TcpChannelType(IoEngine.NIO, CONFIG, netty.resolver()),
         new EmbeddedChannel().eventLoop(),
         () -> context,
         () -> layers.pnet ? KEY : List.of(),
-        new WebSockets(CONFIG.webSocket()));
+        new WebSocketInitializer(CONFIG.webSocket()));
   }
 
-  private LoopContext context(long seed) {
-    return new LoopContext(
+  private EventLoopContext context(long seed) {
+    return new EventLoopContext(
         Identity.generate(KeyType.ED25519, new SplittableRandom(seed)),
         "",
         CONFIG,
         (name, remote, detail) -> incidents.add(name + ": " + detail),
-        new FairBudget(1 << 24));
+        new FairMemoryBudget(1 << 24));
   }
 
   /** One end of a connection, which echoes requests and sends one of its own. */
   private final class Endpoint extends EmbeddedChannel
       implements UpgradeHandler.Outcome, SubstreamHandler {
-    final List<Reading> responses = new ArrayList<>();
+    final List<HashingSubscriber> responses = new ArrayList<>();
     int sent;
 
     Endpoint() {
@@ -195,11 +198,11 @@ class HandshakeSplitTest {
     public void upgraded(Connection connection) {
       connection.accept(this);
       connection
-          .openKnown(Host.ECHO)
+          .openKnown(TransportHost.ECHO)
           .thenAccept(
               echo -> {
-                responses.add(Reading.all(echo.inbound()));
-                Feed.of("request").subscribe(echo.outbound());
+                responses.add(HashingSubscriber.all(echo.inbound()));
+                ChunkPublisher.of("request").subscribe(echo.outbound());
               });
     }
 
@@ -210,7 +213,7 @@ class HandshakeSplitTest {
 
     @Override
     public boolean supports(String protocol) {
-      return protocol.equals(Host.ECHO);
+      return protocol.equals(TransportHost.ECHO);
     }
 
     @Override

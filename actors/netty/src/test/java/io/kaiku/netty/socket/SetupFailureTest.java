@@ -8,15 +8,15 @@ import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.kernel.net.TransportException.ListenFailed;
 import io.kaiku.netty.NettyTransports;
-import io.kaiku.netty.TransportEvents;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.connection.FairBudget;
-import io.kaiku.netty.connection.LoopContext;
-import io.kaiku.netty.engine.Engine;
-import io.kaiku.netty.testing.Await;
-import io.kaiku.netty.testing.Gate;
-import io.kaiku.netty.testing.Host;
+import io.kaiku.netty.connection.EventLoopContext;
+import io.kaiku.netty.connection.FairMemoryBudget;
+import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.engine.IoEngine;
+import io.kaiku.netty.testing.AdmissionGate;
+import io.kaiku.netty.testing.TransportHost;
+import io.kaiku.netty.testing.Wait;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import java.util.List;
@@ -37,19 +37,19 @@ class SetupFailureTest {
 
   @BeforeAll
   static void start() {
-    netty = NettyTransports.start(CONFIG, DnsConfig.defaults(), TransportEvents.NONE);
-    loops = new MultiThreadIoEventLoopGroup(1, Engine.NIO.ioHandlers());
+    netty = NettyTransports.start(CONFIG, DnsConfig.defaults(), TransportObserver.NONE);
+    loops = new MultiThreadIoEventLoopGroup(1, IoEngine.NIO.ioHandlers());
   }
 
   @AfterAll
   static void stop() {
-    Await.value(netty.close());
+    Wait.value(netty.close());
     loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).syncUninterruptibly();
   }
 
   @Test
   void linkageErrorFailsTheListen() {
-    try (Host host = brokenQuicHost()) {
+    try (TransportHost host = brokenQuicHost()) {
       assertThat(listenFailure(host.transport(), QUIC))
           .hasMessageContaining("NoSuchMethodError: newerMethod")
           .satisfies(failure -> assertThat(failure.remedy()).doesNotContain("port"));
@@ -58,10 +58,10 @@ class SetupFailureTest {
 
   @Test
   void linkageErrorFailsTheDial() {
-    try (Host listener = new Host(2, identity -> netty.quic(identity, ""));
-        Host host = brokenQuicHost()) {
+    try (TransportHost listener = new TransportHost(2, identity -> netty.quic(identity, ""));
+        TransportHost host = brokenQuicHost()) {
       Dial dial = Dial.to(listener.listen(QUIC).addresses().getFirst());
-      assertThat(Await.failure(host.transport().dial(dial).connection()))
+      assertThat(Wait.failure(host.transport().dial(dial).connection()))
           .isInstanceOf(TransportException.Refused.class)
           .hasMessageContaining("NoSuchMethodError: newerMethod");
     }
@@ -72,29 +72,35 @@ class SetupFailureTest {
   void portInUseSuggestsAnotherPort(String anywhere) {
     Multiaddr address = Multiaddr.of(anywhere);
     boolean quic = address.equals(QUIC);
-    try (Host host = new Host(1, id -> quic ? netty.quic(id, "") : netty.tcp(id, "", List::of))) {
+    try (TransportHost host =
+        new TransportHost(1, id -> quic ? netty.quic(id, "") : netty.tcp(id, "", List::of))) {
       Multiaddr taken = host.listen(address).addresses().getFirst();
       assertThat(listenFailure(host.transport(), taken).remedy()).contains("a port that is free");
     }
   }
 
   private static ListenFailed listenFailure(Transport transport, Multiaddr address) {
-    return (ListenFailed) Await.failure(transport.listen(address, Gate.OPEN.then(unused -> {})));
+    return (ListenFailed)
+        Wait.failure(transport.listen(address, AdmissionGate.OPEN.then(unused -> {})));
   }
 
   /** Returns a host whose QUIC behaves as it does on a Netty that lacks a method. */
-  private static Host brokenQuicHost() {
-    return new Host(
+  private static TransportHost brokenQuicHost() {
+    return new TransportHost(
         1,
         identity ->
             new QuicTransport(
-                Engine.NIO,
+                IoEngine.NIO,
                 loops,
                 CONFIG,
-                netty.names(),
+                netty.resolver(),
                 () ->
-                    new LoopContext(
-                        identity, "", CONFIG, TransportEvents.NONE, new FairBudget(1 << 24)),
+                    new EventLoopContext(
+                        identity,
+                        "",
+                        CONFIG,
+                        TransportObserver.NONE,
+                        new FairMemoryBudget(1 << 24)),
                 () -> {
                   throw new NoSuchMethodError("newerMethod");
                 }));

@@ -14,11 +14,11 @@ import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 
 class InboundPublisherTckTest {
-  private static TestLane lane;
+  private static TestSubstreamExecutor lane;
 
   @BeforeAll
   static void start() {
-    lane = new TestLane();
+    lane = new TestSubstreamExecutor();
   }
 
   @AfterAll
@@ -28,7 +28,7 @@ class InboundPublisherTckTest {
 
   @TestFactory
   Stream<DynamicTest> rules() {
-    return TckTests.of(Rules::new);
+    return TckRunner.of(Rules::new);
   }
 
   /** Publishers into which a window of chunks arrives, and more as they are credited. */

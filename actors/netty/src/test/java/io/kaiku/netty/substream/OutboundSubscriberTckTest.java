@@ -12,11 +12,11 @@ import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 class OutboundSubscriberTckTest {
-  private static TestLane lane;
+  private static TestSubstreamExecutor lane;
 
   @BeforeAll
   static void start() {
-    lane = new TestLane();
+    lane = new TestSubstreamExecutor();
   }
 
   @AfterAll
@@ -26,7 +26,7 @@ class OutboundSubscriberTckTest {
 
   @TestFactory
   Stream<DynamicTest> rules() {
-    return TckTests.of(Rules::new);
+    return TckRunner.of(Rules::new);
   }
 
   /** Subscribers over a substream that takes everything. */

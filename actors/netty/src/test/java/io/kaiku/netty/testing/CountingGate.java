@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** A gate with a number of places, which counts. */
-public final class CountingGate implements Gate {
+public final class CountingGate implements AdmissionGate {
   private final int places;
   private final AtomicInteger taken = new AtomicInteger();
   private final AtomicInteger admitted = new AtomicInteger();

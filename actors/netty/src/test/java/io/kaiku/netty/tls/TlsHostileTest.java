@@ -8,7 +8,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.SecurityProtocol.Handshake;
-import io.kaiku.wire.SecurityProtocol.Secured;
+import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.tls.PeerCertificate;
 import io.netty.buffer.Unpooled;
@@ -54,7 +54,9 @@ class TlsHostileTest {
     keys.init(store, NO_PASSWORD);
     SSLContext context = SSLContext.getInstance("TLS");
     context.init(
-        keys.getKeyManagers(), new TrustManager[] {new PeerVerifier(CLOCK)}, new SecureRandom());
+        keys.getKeyManagers(),
+        new TrustManager[] {new PeerTrustManager(CLOCK)},
+        new SecureRandom());
     SSLEngine engine = context.createSSLEngine();
     engine.setUseClientMode(true);
     SSLParameters parameters = engine.getSSLParameters();
@@ -65,14 +67,15 @@ class TlsHostileTest {
   }
 
   /** Shakes hands with us; throws what we throw. */
-  private static @Nullable Secured greet(SSLEngine client) throws WireException, SSLException {
+  private static @Nullable HandshakeResult greet(SSLEngine client)
+      throws WireException, SSLException {
     Handshake ours =
         new TlsProtocol(identity(2), "", CLOCK, new SecureRandom())
-            .begin(Role.RESPONDER, Optional.empty(), List.of("/yamux/1.0.0"));
+            .newHandshake(Role.RESPONDER, Optional.empty(), List.of("/yamux/1.0.0"));
     ours.start(List.of());
     ByteBuffer heard = ByteBuffer.allocate(1 << 16).flip();
     client.beginHandshake();
-    Secured secured = null;
+    HandshakeResult secured = null;
     while (secured == null) {
       HandshakeStatus status = client.getHandshakeStatus();
       if (status == HandshakeStatus.NEED_TASK) {
@@ -96,7 +99,7 @@ class TlsHostileTest {
 
   @Test
   void whoKeepsTheRulesIsLetIn() throws Exception {
-    Secured secured = greet(client(true, "TLSv1.3", USUAL));
+    HandshakeResult secured = greet(client(true, "TLSv1.3", USUAL));
     assertThat(secured.remotePeer()).isEqualTo(identity(1).peerId());
     assertThat(secured.muxer()).contains("/yamux/1.0.0");
   }

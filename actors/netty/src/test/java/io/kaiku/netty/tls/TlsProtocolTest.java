@@ -11,9 +11,9 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.SecureChannel;
 import io.kaiku.wire.SecurityProtocol.Handshake;
-import io.kaiku.wire.SecurityProtocol.Secured;
+import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.WireException.PeerIdMismatch;
+import io.kaiku.wire.WireException.UnexpectedPeer;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.security.SecureRandom;
@@ -44,11 +44,11 @@ class TlsProtocolTest {
     final Handshake handshake;
     final List<Bytes> unsent = new ArrayList<>();
     ByteBuf untaken = Unpooled.EMPTY_BUFFER;
-    @Nullable Secured secured;
+    @Nullable HandshakeResult secured;
 
     Side(Identity identity, Role role, Optional<PeerId> expected, String... muxers) {
       var tls = new TlsProtocol(identity, "staging", CLOCK, new SecureRandom());
-      handshake = tls.begin(role, expected, List.of(muxers));
+      handshake = tls.newHandshake(role, expected, List.of(muxers));
       handshake.start(unsent);
     }
 
@@ -122,7 +122,7 @@ class TlsProtocolTest {
     var listener = new Side(LISTENER, Role.RESPONDER, Optional.empty(), YAMUX);
 
     var refused =
-        catchThrowableOfType(PeerIdMismatch.class, () -> converse(dialer, listener, 100_000));
+        catchThrowableOfType(UnexpectedPeer.class, () -> converse(dialer, listener, 100_000));
     assertThat(refused.actual()).isEqualTo(LISTENER.peerId());
     assertThatThrownBy(() -> listener.hear(dialer, 100_000)).isInstanceOf(WireException.class);
     assertThat(listener.secured).isNull();

@@ -8,7 +8,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.SecurityProtocol.Handshake;
-import io.kaiku.wire.SecurityProtocol.Secured;
+import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.tls.PeerCertificate;
 import io.netty.buffer.ByteBuf;
@@ -107,13 +107,14 @@ class TlsRecordLayoutTest {
     final Handshake handshake;
     final List<Bytes> toRemote = new ArrayList<>();
     final StringBuilder plaintext = new StringBuilder();
-    @Nullable Secured secured;
+    @Nullable HandshakeResult secured;
 
     Session(Role role, int recordSize) throws GeneralSecurityException, SSLException {
-      OwnKey key =
-          new OwnKey(PeerCertificate.of(identity(2), "", CLOCK.instant(), new SecureRandom()));
+      PeerKeyManager key =
+          new PeerKeyManager(
+              PeerCertificate.of(identity(2), "", CLOCK.instant(), new SecureRandom()));
       SSLContext context = SSLContext.getInstance("TLSv1.3");
-      context.init(new KeyManager[] {key}, new TrustManager[] {new PeerVerifier(CLOCK)}, null);
+      context.init(new KeyManager[] {key}, new TrustManager[] {new PeerTrustManager(CLOCK)}, null);
       remote = context.createSSLEngine();
       remote.setUseClientMode(role == Role.RESPONDER);
       SSLParameters parameters = remote.getSSLParameters();
@@ -122,7 +123,7 @@ class TlsRecordLayoutTest {
       parameters.setMaximumPacketSize(recordSize);
       remote.setSSLParameters(parameters);
       remote.beginHandshake();
-      handshake = tls.begin(role, Optional.empty(), List.of(YAMUX));
+      handshake = tls.newHandshake(role, Optional.empty(), List.of(YAMUX));
       handshake.start(toRemote);
     }
 

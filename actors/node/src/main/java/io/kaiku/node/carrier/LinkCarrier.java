@@ -66,16 +66,16 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   private volatile LinkConfig config;
   private final LinkCodec<M> codec;
-  private final Map<PeerId, Link> links = new ConcurrentHashMap<>(); // metrics read it, too
+  private final Map<PeerId, OutboundLink> links = new ConcurrentHashMap<>(); // metrics read it, too
   private final Set<Substream> opened = ConcurrentHashMap.newKeySet();
-  private final Map<Executor, List<Link>> due = new HashMap<>();
+  private final Map<Executor, List<OutboundLink>> due = new HashMap<>();
   private volatile boolean stopped;
 
   @SuppressWarnings("NullAway.Init") // start comes first
   private Host<M> host;
 
   @SuppressWarnings("NullAway.Init") // start comes first
-  private LinkInbound<M> inbound;
+  private InboundLinks<M> inbound;
 
   @SuppressWarnings("NullAway.Init") // start comes first
   private Registration registration;
@@ -100,13 +100,13 @@ public final class LinkCarrier<M> implements Carrier<M> {
   @Override
   public void start(Host<M> newHost) {
     host = newHost;
-    inbound = new LinkInbound<>(config, codec, newHost, this::inboundOpened);
+    inbound = new InboundLinks<>(config, codec, newHost, this::inboundOpened);
     ProtocolContext context = newHost.context();
     registration = context.swarm().handle(config.protocols(), inbound);
     gauge =
         Metrics.gaugeOfBytes(
             MetricNames.QUEUED,
-            Map.of("peer", Metrics.nameOf(context.localPeer()), "module", context.name()),
+            Map.of("peer", Metrics.peerTag(context.localPeer()), "module", context.name()),
             () -> links.values().stream().mapToLong(link -> link.queue.bytes()).sum());
   }
 
@@ -115,14 +115,14 @@ public final class LinkCarrier<M> implements Carrier<M> {
     LinkQueue queue =
         new LinkQueue(
             config.maxQueueBytes(), config.maxQueueFrames(), (what, why) -> lost(peer, what, why));
-    Link link = new Link(peer, way.protocol(), queue);
+    OutboundLink link = new OutboundLink(peer, way.protocol(), queue);
     links.put(peer, link);
     open(link);
   }
 
   @Override
   public void peerDown(PeerId peer) {
-    Link link = links.remove(peer);
+    OutboundLink link = links.remove(peer);
     if (link != null) {
       link.close();
       link.queue.clear(Cause.DISCONNECTED);
@@ -133,13 +133,13 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public boolean resumes(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     return !stopped && link != null && link.window > 0;
   }
 
   @Override
   public void connectedAgain(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     if (link != null && link.resuming) {
       signOfLife(peer);
     } else if (link != null) {
@@ -159,7 +159,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public void send(PeerId to, M message) {
-    Link link = links.get(to);
+    OutboundLink link = links.get(to);
     if (link == null) { // it is going, and the machine has still to hear of it
       lost(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
@@ -181,10 +181,10 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  private static void wake(Executor loop, List<Link> links) {
+  private static void wake(Executor loop, List<OutboundLink> links) {
     Runnable all =
         () -> {
-          for (Link link : links) {
+          for (OutboundLink link : links) {
             link.due = false;
             link.wake();
           }
@@ -208,7 +208,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   /** Drops what waits for a peer under a key. */
   public void cancel(PeerId peer, Object key) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     if (link != null) {
       link.queue.cancel(key);
     }
@@ -216,30 +216,33 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   /** Whether a peer has stood still for a second, or its queue overflows. */
   public boolean isSlow(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     return link != null && link.isSlow(nowMs());
   }
 
   /** Whether a peer is full, and will have room in a moment. */
   public boolean isBusy(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     return link != null && link.pace(nowMs()) == Pace.BUSY;
   }
 
   /** The round trip to a peer; 0 while it is being measured. */
   public long roundTripMs(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     return link != null ? link.roundTripMs() : 0;
   }
 
-  /** How long the receipt of what is sent to a peer now may take; see {@link Link#patienceMs}. */
+  /**
+   * How long the receipt of what is sent to a peer now may take; see {@link
+   * OutboundLink#patienceMs}.
+   */
   public long patienceMs(PeerId peer) {
     return patienceMs(peer, DEFAULT_MIN_ACK_TIMEOUT_MS);
   }
 
   /** Like {@link #patienceMs(PeerId)}, with the given minimum acknowledgement timeout. */
   public long patienceMs(PeerId peer, long minAckTimeoutMs) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     return link == null ? 0 : link.patienceMs(minAckTimeoutMs, nowMs());
   }
 
@@ -253,7 +256,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     boolean room = false;
     boolean slow = false;
     for (PeerId peer : peers) {
-      Link link = links.get(peer);
+      OutboundLink link = links.get(peer);
       switch (link == null ? Pace.SLOW : link.pace(nowMs)) {
         case READY -> room = true;
         case BUSY -> {
@@ -290,12 +293,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
             .map(substream -> substream.closed().toCompletableFuture())
             .toArray(CompletableFuture[]::new);
     opened.clear();
-    links.values().forEach(Link::finish);
+    links.values().forEach(OutboundLink::finish);
     return CompletableFuture.allOf(read);
   }
 
   private boolean isStuck(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     return link == null || link.pace(nowMs()) == Pace.STUCK;
   }
 
@@ -322,7 +325,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return encoded;
   }
 
-  private void open(Link link) {
+  private void open(OutboundLink link) {
     int attempt = link.begin();
     var unused =
         host.context()
@@ -333,7 +336,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   /** On any thread: a substream that arrives too late must not stay open unnoticed. */
   private void answered(
-      Link link, int attempt, @Nullable Substream substream, @Nullable Throwable cause) {
+      OutboundLink link, int attempt, @Nullable Substream substream, @Nullable Throwable cause) {
     if (substream == null) {
       host.step(() -> failed(link, attempt, cause));
       return;
@@ -353,7 +356,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     host.step(() -> use(link, attempt, substream));
   }
 
-  private void use(Link link, int attempt, Substream substream) {
+  private void use(OutboundLink link, int attempt, Substream substream) {
     if (stopped || !isCurrent(link, attempt)) {
       substream.reset(ErrorCode.NO_ERROR);
       return;
@@ -367,11 +370,11 @@ public final class LinkCarrier<M> implements Carrier<M> {
         confirms(substream.protocol()) && way.remoteAddress().scope() != AddressScope.LOOPBACK;
     link.window = !keeps ? 0 : way.limited() ? LIMITED_WINDOW : config.maxQueueBytes() / 2;
     if (confirms(substream.protocol())) {
-      Receipts receipts = new Receipts();
+      AckTracker receipts = new AckTracker();
       link.receipts = receipts;
-      substream.inbound().subscribe(new Chunks(bytes -> answered(link, receipts, bytes)));
+      substream.inbound().subscribe(new ChunkSubscriber(bytes -> answered(link, receipts, bytes)));
     } else {
-      substream.inbound().subscribe(Chunks.none(substream));
+      substream.inbound().subscribe(ChunkSubscriber.none(substream));
     }
     host.mended(link.peer);
     if (link.resuming) {
@@ -384,7 +387,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /** js-libp2p does not end a substream that it has read. */
-  private void moveIfDirect(Link link) {
+  private void moveIfDirect(OutboundLink link) {
     if (link.isRelayed()
         && !link.moving
         && preferred(link).filter(way -> !way.relayed()).isPresent()) {
@@ -401,9 +404,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /** The machine hears nothing of it. What is too large for two circuits in a row is given up. */
-  private void resume(Link link) {
+  private void resume(OutboundLink link) {
     counters().count(link.moving ? "link.moved" : "link.resumed");
-    Receipts receipts = link.receipts;
+    AckTracker receipts = link.receipts;
     List<Frame> unconfirmed = new ArrayList<>(receipts == null ? List.of() : receipts.kept());
     if (link.suspect != null && unconfirmed.remove(link.suspect)) {
       lost(link.peer, link.suspect, Cause.OVERFLOW);
@@ -420,11 +423,11 @@ public final class LinkCarrier<M> implements Carrier<M> {
     open(link);
   }
 
-  private Optional<Connection> preferred(Link link) {
+  private Optional<Connection> preferred(OutboundLink link) {
     return host.context().swarm().peer(link.peer).map(state -> state.connections().getFirst());
   }
 
-  private void failed(Link link, int attempt, @Nullable Throwable cause) {
+  private void failed(OutboundLink link, int attempt, @Nullable Throwable cause) {
     if (stopped || !isCurrent(link, attempt)) {
       return;
     }
@@ -437,7 +440,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
     retry(link);
   }
 
-  private void ended(Link link, int attempt, Connection connection, End end, Runnable dismissal) {
+  private void ended(
+      OutboundLink link, int attempt, Connection connection, End end, Runnable dismissal) {
     if (stopped || !isCurrent(link, attempt)) {
       return;
     }
@@ -458,7 +462,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * substream, in favour of another process with our key. A ping tells the two apart; {@link
    * Connection#isClosed} does not, because the socket closes later than the substream.
    */
-  private void resumeIfClosed(Link link, int attempt, Connection connection, End end) {
+  private void resumeIfClosed(OutboundLink link, int attempt, Connection connection, End end) {
     var unused =
         connection
             .ping()
@@ -467,7 +471,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
                     host.step(() -> pinged(link, attempt, end, failure == null)));
   }
 
-  private void pinged(Link link, int attempt, End end, boolean answered) {
+  private void pinged(OutboundLink link, int attempt, End end, boolean answered) {
     if (stopped || !isCurrent(link, attempt)) {
       return;
     }
@@ -483,7 +487,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * forgets what the peer has said when the next attempt begins, so the peer has to say it again:
    * it does when the substream on which it said it ends.
    */
-  private void broken(Link link, End end, Runnable dismissal) {
+  private void broken(OutboundLink link, End end, Runnable dismissal) {
     counters().count("link.broken");
     if (link.duplicates.substreamEnded(end, nowMs())) {
       warnOfDuplicate(
@@ -495,7 +499,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     retry(link);
   }
 
-  private void retry(Link link) {
+  private void retry(OutboundLink link) {
     int attempt = link.begin();
     boolean wasUnreachable = link.isUnreachable();
     long delayMs = link.failed();
@@ -521,7 +525,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /** Delivers the pending PeerDown of a broken link, and makes the peer send its state again. */
-  private void reportDown(Link link) {
+  private void reportDown(OutboundLink link) {
     Runnable dismissal = link.dismissal;
     if (dismissal != null) {
       link.dismissal = null;
@@ -530,7 +534,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  private void down(Link link) {
+  private void down(OutboundLink link) {
     link.queue.clear(Cause.DISCONNECTED);
     host.broken(link.peer);
   }
@@ -540,7 +544,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * message, because the peer sends its state only once per substream.
    */
   private void inboundOpened(Connection connection) {
-    Link link = links.get(connection.remotePeer());
+    OutboundLink link = links.get(connection.remotePeer());
     if (!stopped && link != null) {
       link.duplicates
           .substreamOpened(connection, nowMs())
@@ -571,24 +575,24 @@ public final class LinkCarrier<M> implements Carrier<M> {
     host.context().tools().log().warn("link.duplicate_key", peer, () -> text);
   }
 
-  private boolean isCurrent(Link link, int attempt) {
+  private boolean isCurrent(OutboundLink link, int attempt) {
     return links.get(link.peer) == link && link.isCurrent(attempt);
   }
 
   /** The peer has opened a substream to us, so it may take one from us again. */
   private void signOfLife(PeerId peer) {
-    Link link = links.get(peer);
+    OutboundLink link = links.get(peer);
     if (!stopped && link != null && link.revives()) {
       open(link);
     }
   }
 
   /** Called by the thread that writes, when it can write. */
-  private @Nullable Bytes next(Link link) {
+  private @Nullable Bytes next(OutboundLink link) {
     link.taking = true;
     try {
       long nowMs = nowMs();
-      Receipts receipts = link.receipts;
+      AckTracker receipts = link.receipts;
       if (receipts != null && receipts.asks(false, nowMs)) {
         return QUESTION;
       }
@@ -617,8 +621,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /** What was written on a substream that has ended is not confirmed any more. */
-  private void abandon(Link link) {
-    Receipts receipts = link.receipts;
+  private void abandon(OutboundLink link) {
+    AckTracker receipts = link.receipts;
     link.receipts = null;
     if (receipts != null) {
       tell(link.peer, receipts.abandon().stream().map(CarrierEvent.Written::new).toList());
@@ -632,7 +636,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /** The peer answers each of our questions with a byte. */
-  private void answered(Link link, Receipts receipts, Bytes bytes) {
+  private void answered(OutboundLink link, AckTracker receipts, Bytes bytes) {
     List<Object> taken = receipts.answered(bytes.size(), nowMs());
     tell(link.peer, taken.stream().map(CarrierEvent.Received::new).toList());
     if (link.window > 0) {

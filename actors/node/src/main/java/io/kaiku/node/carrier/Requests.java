@@ -247,7 +247,7 @@ public final class Requests<M> implements Carrier<M> {
     BiConsumer<M, M> reply = (question, answer) -> write(substream, protocol.encode(answer));
     if (protocol.question().maxFrames() == 0) {
       endAfterDeadline(substream, () -> substream.reset(ErrorCode.NO_ERROR));
-      substream.inbound().subscribe(Chunks.none(substream));
+      substream.inbound().subscribe(ChunkSubscriber.none(substream));
       forgottenWhenClosed(substream, asked(protocol, substream, List.of(), reply, heard));
       return;
     }

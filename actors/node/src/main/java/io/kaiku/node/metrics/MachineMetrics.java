@@ -53,7 +53,7 @@ public final class MachineMetrics<C, M, T, E> implements Observer<C, M, T, E> {
             case Out.Ask<M, T, E>(var to, long exchange, M question) -> name("out.ask", question);
             case Out.Reply<M, T, E>(long exchange, M answer) -> name("out.reply", answer);
             case Out.Drop<M, T, E>(var peer, var reason) ->
-                "out.drop." + MetricNames.of(reason.code());
+                "out.drop." + MetricNames.errorCodeTag(reason.code());
           });
     }
   }

@@ -141,7 +141,7 @@ public final class MetricNames {
    * The name of a code of the table, or one for all others: a remote peer may choose among four
    * thousand millions.
    */
-  public static String of(ErrorCode code) {
+  public static String errorCodeTag(ErrorCode code) {
     boolean known =
         code.value() == 0 || (code.value() >= TABLE_FIRST && code.value() <= TABLE_LAST);
     return known ? code.name() : "OTHER";

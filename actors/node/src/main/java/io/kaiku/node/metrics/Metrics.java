@@ -71,18 +71,20 @@ public final class Metrics {
   }
 
   /** A short name of a peer, for the tag {@code peer}. */
-  public static String nameOf(PeerId peer) {
+  public static String peerTag(PeerId peer) {
     String id = peer.toString();
     return id.substring(id.length() - SHORT_ID);
   }
 
   /** Counts what a number grows by, looked at each second, until what is returned is run. */
-  public static Runnable growth(String name, Map<String, String> tags, LongSupplier number) {
+  public static Runnable sampledCounter(
+      String name, Map<String, String> tags, LongSupplier number) {
     return KAMON ? InKamon.growth(name, MeasurementUnit.none(), tags, number) : () -> {};
   }
 
   /** The same for a number of bytes. */
-  public static Runnable growthOfBytes(String name, Map<String, String> tags, LongSupplier bytes) {
+  public static Runnable sampledCounterOfBytes(
+      String name, Map<String, String> tags, LongSupplier bytes) {
     return KAMON
         ? InKamon.growth(name, MeasurementUnit.information().bytes(), tags, bytes)
         : () -> {};

@@ -27,7 +27,7 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
   private static final Duration NOTE_INTERVAL = Duration.ofSeconds(10);
 
   private final Peerstore peerstore;
-  private final PeerNotes notes;
+  private final PeerstorePersistence notes;
   private final AnchoredClock clock;
   private final PeerFeed feed;
 
@@ -38,7 +38,10 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
    * @param table tells who is connected
    */
   public static Behavior<Peerbook.Update> create(
-      Peerstore peerstore, PeerNotes notes, AnchoredClock clock, PeerTable table) {
+      Peerstore peerstore,
+      PeerstorePersistence notes,
+      AnchoredClock clock,
+      ConnectionManager table) {
     return Behaviors.setup(
         actor ->
             Behaviors.withTimers(
@@ -52,9 +55,9 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
   private PeerstoreActor(
       ActorContext<Peerbook.Update> actor,
       Peerstore peerstore,
-      PeerNotes notes,
+      PeerstorePersistence notes,
       AnchoredClock clock,
-      PeerTable table) {
+      ConnectionManager table) {
     super(actor);
     this.peerstore = peerstore;
     this.notes = notes;
@@ -80,7 +83,7 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
   }
 
   /** Peers that left while nobody was here to note it. */
-  private void forgetDeparted(PeerTable table, long nowMs) {
+  private void forgetDeparted(ConnectionManager table, long nowMs) {
     for (PeerInfo known : peerstore.snapshot(nowMs)) {
       if (known.presence().connected() && table.peer(known.peer()).isEmpty()) {
         peerstore.disconnected(known.peer(), nowMs);

@@ -40,10 +40,10 @@ import java.util.function.Function;
  */
 public final class Swarm {
 
-  private final SwarmHub hub;
+  private final SwarmState hub;
   private final String owner;
 
-  Swarm(SwarmHub hub, String owner) {
+  Swarm(SwarmState hub, String owner) {
     this.hub = hub;
     this.owner = owner;
   }
@@ -257,7 +257,7 @@ public final class Swarm {
 
   /** Closes all connections to the peer with the code of the reason. */
   public void disconnect(PeerId peer, Reason reason) {
-    hub.tools().counters().count("disconnect." + MetricNames.of(reason.code()));
+    hub.tools().counters().count("disconnect." + MetricNames.errorCodeTag(reason.code()));
     hub.tools().log().note("disconnect", peer, reason::detail);
     peer(peer)
         .ifPresent(state -> state.connections().forEach(way -> hub.table().close(way, reason)));

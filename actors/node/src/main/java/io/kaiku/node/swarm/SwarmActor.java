@@ -23,9 +23,9 @@ import io.kaiku.swarm.dial.AttemptError;
 import io.kaiku.swarm.dial.DialCommand;
 import io.kaiku.swarm.dial.DialEvent;
 import io.kaiku.swarm.dial.DialFailure;
+import io.kaiku.swarm.dial.DialTarget;
 import io.kaiku.swarm.dial.DialTimer;
 import io.kaiku.swarm.dial.Dialer;
-import io.kaiku.swarm.dial.Target;
 import io.kaiku.swarm.limits.RefusedException;
 import io.kaiku.swarm.peers.Peerstore;
 import io.kaiku.swarm.peers.Provenance;
@@ -54,8 +54,8 @@ import org.slf4j.LoggerFactory;
  * Decides about connections: whom to dial and how, by the {@link Dialer}, and which to give up when
  * there are too many. Its children are the remote peers.
  *
- * <p>The connections themselves are in the {@link PeerTable}. A restarted swarm finds them there,
- * and has lost nothing but the dials that were under way, whose callers are told.
+ * <p>The connections themselves are in the {@link ConnectionManager}. A restarted swarm finds them
+ * there, and has lost nothing but the dials that were under way, whose callers are told.
  */
 public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Command> {
 
@@ -88,12 +88,12 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmActor.class);
 
-  private final SwarmHub hub;
+  private final SwarmState hub;
   private final SupervisorStrategy restart;
   private final TimerScheduler<Command> timers;
   private final ActorRef<Command> self;
   private final PeerFeed feed;
-  private final Map<PeerId, ActorRef<RemoteActor.Command>> remotes = new HashMap<>();
+  private final Map<PeerId, ActorRef<RemotePeerActor.Command>> remotes = new HashMap<>();
 
   private final Dialer dialer;
   private final Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();
@@ -107,7 +107,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
    *
    * @param restart of remote peers that throw
    */
-  public static Behavior<Command> create(SwarmHub hub, SupervisorStrategy restart) {
+  public static Behavior<Command> create(SwarmState hub, SupervisorStrategy restart) {
     return Behaviors.setup(
         actor -> Behaviors.withTimers(timers -> new SwarmActor(actor, timers, hub, restart)));
   }
@@ -115,7 +115,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   private SwarmActor(
       ActorContext<Command> actor,
       TimerScheduler<Command> timers,
-      SwarmHub hub,
+      SwarmState hub,
       SupervisorStrategy restart) {
     super(actor);
     this.hub = hub;
@@ -186,18 +186,18 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
         .filter(way -> way.direction() == Direction.INBOUND)
         .findFirst()
         .ifPresent(this::cameIn);
-    ActorRef<RemoteActor.Command> remote = remotes.get(state.peer());
+    ActorRef<RemotePeerActor.Command> remote = remotes.get(state.peer());
     if (remote != null) {
-      remote.tell(new RemoteActor.Changed(state));
+      remote.tell(new RemotePeerActor.Changed(state));
     } else if (state.connected()) {
       spawn(state.peer());
     }
   }
 
   private void spawn(PeerId peer) {
-    Behavior<RemoteActor.Command> supervised =
-        Behaviors.supervise(RemoteActor.create(hub, peer)).onFailure(restart);
-    ActorRef<RemoteActor.Command> remote = getContext().spawn(supervised, "remote-" + peer);
+    Behavior<RemotePeerActor.Command> supervised =
+        Behaviors.supervise(RemotePeerActor.create(hub, peer)).onFailure(restart);
+    ActorRef<RemotePeerActor.Command> remote = getContext().spawn(supervised, "remote-" + peer);
     getContext().watchWith(remote, new Step(this, () -> remoteStopped(peer)));
     remotes.put(peer, remote);
   }
@@ -248,7 +248,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
                 (peerstore, nowMs) ->
                     new DialCommand.Dial(
                         ticket,
-                        new Target.Peer(peer),
+                        new DialTarget.Peer(peer),
                         hub
                             .settings()
                             .dialing()
@@ -309,7 +309,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
       case DialEvent.Resolve(long resolution, Multiaddr name, int most) ->
           resolve(resolution, name, most);
       case DialEvent.StopResolving stop -> {}
-      case DialEvent.Attempt(long attempt, Multiaddr address, Optional<PeerId> expected) ->
+      case DialEvent.StartAttempt(long attempt, Multiaddr address, Optional<PeerId> expected) ->
           attempt(attempt, address, expected);
       case DialEvent.StopAttempt(long attempt) -> {
         PendingDial pending = attempts.get(attempt);
@@ -317,14 +317,14 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
           pending.cancel();
         }
       }
-      case DialEvent.Discard(long attempt) -> {
+      case DialEvent.CloseConnection(long attempt) -> {
         Connection late = established.remove(attempt);
         if (late != null) {
           Reason why = new Reason(ErrorCode.SUPPLANTED, "another connection was faster");
           hub.table().close(late, why);
         }
       }
-      case DialEvent.Spare(long attempt, PeerId peer) -> established.remove(attempt);
+      case DialEvent.KeepConnection(long attempt, PeerId peer) -> established.remove(attempt);
       case DialEvent.Succeeded(List<Long> winners, PeerId peer, OptionalLong attempt) ->
           succeeded(winners, peer, attempt);
       case DialEvent.Failed(List<Long> losers, var failure) -> {
@@ -347,7 +347,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
             .exceptionally(
                 cause -> {
                   String why = String.valueOf(SwarmException.causeOf(cause).getMessage());
-                  return new DialCommand.Unresolved(resolution, why);
+                  return new DialCommand.ResolveFailed(resolution, why);
                 })
             .thenAccept(this::later);
   }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.netty.substream.Lane;
 import io.kaiku.netty.substream.OutboundSubscriber;
+import io.kaiku.netty.substream.SubstreamExecutor;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -127,9 +127,9 @@ class FrameWriterTest {
     public void reset(ErrorCode code) {}
   }
 
-  private static final class HereLane implements Lane {
+  private static final class HereLane implements SubstreamExecutor {
     @Override
-    public boolean isHere() {
+    public boolean inEventLoop() {
       return true;
     }
 

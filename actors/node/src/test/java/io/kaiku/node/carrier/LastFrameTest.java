@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
-import io.kaiku.node.testing.FramedEnd;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
 import io.kaiku.node.testing.StubConnection;
+import io.kaiku.node.testing.TextStream;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +27,7 @@ class LastFrameTest {
   void writerSendsAFrameThatIsQueuedBetweenAnEmptyPollAndFinish() throws InterruptedException {
     StubConnection connection = StubConnection.from(Keys.of(1));
     PipedSubstream.Pair pipe = PipedSubstream.pair("/test", connection, connection);
-    FramedEnd remote = new FramedEnd(pipe.theirs());
+    TextStream remote = new TextStream(pipe.theirs());
     Queue<Bytes> queue = new ArrayDeque<>();
     writer =
         new FrameWriter(

@@ -6,12 +6,12 @@ import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.End;
-import io.kaiku.node.testing.Chat;
-import io.kaiku.node.testing.FramedEnd;
+import io.kaiku.node.testing.ChatModule;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
 import io.kaiku.node.testing.StubConnection;
 import io.kaiku.node.testing.TestSwarm;
+import io.kaiku.node.testing.TextStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
@@ -32,18 +32,19 @@ import org.junit.jupiter.api.Test;
 class LinkCarrierTest {
 
   private static final Identity ALICE = Keys.of(1);
-  private static final String A = Chat.name(ALICE.peerId());
+  private static final String A = ChatModule.name(ALICE.peerId());
 
   private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
   private final ManualTime time = ManualTime.get(kit.system());
-  private final Chat chat = new Chat();
+  private final ChatModule chat = new ChatModule();
   private final TestSwarm swarm = new TestSwarm("", chat);
-  private ActorRef<Chat.Ask> actor;
+  private ActorRef<ChatModule.Ask> actor;
 
   @BeforeEach
   void start() throws InterruptedException {
-    Behavior<Chat.Ask> behavior =
-        Behaviors.supervise(Behaviors.<Chat.Ask>setup(self -> chat.behavior(swarm.context("chat"))))
+    Behavior<ChatModule.Ask> behavior =
+        Behaviors.supervise(
+                Behaviors.<ChatModule.Ask>setup(self -> chat.behavior(swarm.context("chat"))))
             .onFailure(
                 SupervisorStrategy.restartWithBackoff(
                     Duration.ofMillis(100), Duration.ofSeconds(1), 0));
@@ -59,10 +60,10 @@ class LinkCarrierTest {
   @Test
   void aPeerIsUpWhenItIsKnownToSpeakTheProtocolAndGetsTheHello() throws InterruptedException {
     StubConnection way = swarm.connect(ALICE);
-    swarm.table.identified(ALICE.peerId(), List.of("/other", Chat.ID));
+    swarm.table.identified(ALICE.peerId(), List.of("/other", ChatModule.ID));
     expect("up " + A);
 
-    FramedEnd far = openLink(way);
+    TextStream far = openLink(way);
 
     assertThat(far.next()).isEqualTo("hello");
   }
@@ -79,10 +80,10 @@ class LinkCarrierTest {
   void whatIsQueuedBeforeTheSubstreamIsOpenIsWrittenInOrderOfPriority()
       throws InterruptedException {
     StubConnection way = up();
-    actor.tell(new Chat.Say(ALICE.peerId(), "one"));
-    actor.tell(new Chat.Say(ALICE.peerId(), "two"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "one"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "two"));
 
-    FramedEnd far = openLink(way);
+    TextStream far = openLink(way);
 
     assertThat(far.next()).isEqualTo("hello");
     assertThat(far.next()).isEqualTo("one");
@@ -94,14 +95,14 @@ class LinkCarrierTest {
   @Test
   void whatIsSentWhileTheLoopIsBusyTakesOneTask() throws InterruptedException {
     StubConnection way = up();
-    FramedEnd far = openLink(way);
+    TextStream far = openLink(way);
     far.skip("hello");
     Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     way.loop = tasks::add;
 
-    actor.tell(new Chat.Say(ALICE.peerId(), "one"));
-    actor.tell(new Chat.Say(ALICE.peerId(), "two"));
-    actor.tell(new Chat.Say(Keys.of(2).peerId(), "last"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "one"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "two"));
+    actor.tell(new ChatModule.Say(Keys.of(2).peerId(), "last"));
     expect("lost last DISCONNECTED");
 
     assertThat(tasks).hasSize(1);
@@ -114,7 +115,7 @@ class LinkCarrierTest {
     StubConnection way = up();
     PipedSubstream deaf = answer(way);
     for (int i = 0; i < 20; i++) {
-      actor.tell(new Chat.Say(ALICE.peerId(), "m" + i));
+      actor.tell(new ChatModule.Say(ALICE.peerId(), "m" + i));
     }
 
     // The window takes the hello and three messages, the queue holds ten; the oldest six that
@@ -125,7 +126,7 @@ class LinkCarrierTest {
     for (int i = 3; i < 9; i++) {
       expect("lost m" + i + " OVERFLOW");
     }
-    FramedEnd far = new FramedEnd(deaf);
+    TextStream far = new TextStream(deaf);
     far.skip("hello", "m0", "m1", "m2");
     for (int i = 10; i < 20; i++) {
       assertThat(far.next()).isEqualTo("m" + i);
@@ -137,13 +138,13 @@ class LinkCarrierTest {
   void aGoodbyeWaitsForALinkThatIsStillBeingOpenedAndForItsReader() throws Exception {
     StubConnection way = up();
     CompletableFuture<String> flushed = new CompletableFuture<>();
-    actor.tell(new Chat.Bye(() -> flushed.complete("flushed")));
+    actor.tell(new ChatModule.Bye(() -> flushed.complete("flushed")));
     settle();
     time.timePasses(Duration.ofMillis(10));
     settle();
     assertThat(flushed).isNotDone();
 
-    FramedEnd far = openLink(way);
+    TextStream far = openLink(way);
     assertThat(far.next()).isEqualTo("hello");
     time.timePasses(Duration.ofMillis(10));
     assertThat(far.next()).isEqualTo("<end>");
@@ -157,12 +158,12 @@ class LinkCarrierTest {
   @Test
   void whatWaitsCanBeCancelled() throws InterruptedException {
     StubConnection way = up();
-    actor.tell(new Chat.Say(ALICE.peerId(), "secret"));
-    actor.tell(new Chat.Say(ALICE.peerId(), "cancel secret"));
-    actor.tell(new Chat.Say(ALICE.peerId(), "public"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "secret"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "cancel secret"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "public"));
     expect("lost secret CANCELLED");
 
-    FramedEnd far = openLink(way);
+    TextStream far = openLink(way);
 
     assertThat(far.next()).isEqualTo("hello");
     assertThat(far.next()).isEqualTo("public");
@@ -172,7 +173,7 @@ class LinkCarrierTest {
   void aSubstreamThatComesInIsASignThatThePeerSpeaksTheProtocol() throws InterruptedException {
     StubConnection way = swarm.connect(ALICE);
 
-    FramedEnd far = new FramedEnd(way.inbound(Chat.ID));
+    TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("good morning");
 
     expect("up " + A);
@@ -182,7 +183,7 @@ class LinkCarrierTest {
   @Test
   void theSenderIsStoppedByItsWindowWhileTheMachineIsBusy() throws InterruptedException {
     StubConnection way = up();
-    FramedEnd far = new FramedEnd(way.inbound(Chat.ID));
+    TextStream far = new TextStream(way.inbound(ChatModule.ID));
     for (int i = 0; i < 50; i++) {
       far.send("n" + i);
     }
@@ -196,8 +197,8 @@ class LinkCarrierTest {
   void aMalformedMessageResetsTheSubstreamAndTheThirdDisconnects() throws InterruptedException {
     StubConnection way = up();
     for (int i = 0; i < 3; i++) {
-      PipedSubstream stream = way.inbound(Chat.ID);
-      new FramedEnd(stream).send("bad " + i);
+      PipedSubstream stream = way.inbound(ChatModule.ID);
+      new TextStream(stream).send("bad " + i);
       expect("violated " + A);
       assertThat(stream.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     }
@@ -212,8 +213,8 @@ class LinkCarrierTest {
   @Test
   void aLongMessageIsRefusedByItsLength() throws InterruptedException {
     StubConnection way = up();
-    PipedSubstream stream = way.inbound(Chat.ID);
-    new FramedEnd(stream).sendRaw(Varint.encode(101));
+    PipedSubstream stream = way.inbound(ChatModule.ID);
+    new TextStream(stream).sendRaw(Varint.encode(101));
 
     expect("violated " + A);
     assertThat(stream.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
@@ -222,8 +223,8 @@ class LinkCarrierTest {
   @Test
   void theNewestInboundSubstreamCounts() throws InterruptedException {
     StubConnection way = up();
-    PipedSubstream old = way.inbound(Chat.ID);
-    FramedEnd newer = new FramedEnd(way.inbound(Chat.ID));
+    PipedSubstream old = way.inbound(ChatModule.ID);
+    TextStream newer = new TextStream(way.inbound(ChatModule.ID));
     newer.send("still here");
 
     expect(A + ": still here");
@@ -233,10 +234,10 @@ class LinkCarrierTest {
   @Test
   void aNewerSubstreamThatSaysNothingDoesNotCount() throws InterruptedException {
     StubConnection way = up();
-    PipedSubstream first = way.inbound(Chat.ID);
-    FramedEnd far = new FramedEnd(first);
-    PipedSubstream probe = way.inbound(Chat.ID);
-    PipedSubstream another = way.inbound(Chat.ID);
+    PipedSubstream first = way.inbound(ChatModule.ID);
+    TextStream far = new TextStream(first);
+    PipedSubstream probe = way.inbound(ChatModule.ID);
+    PipedSubstream another = way.inbound(ChatModule.ID);
     assertThat(probe.ended().code()).isEqualTo(ErrorCode.SUPPLANTED);
     another.reset(ErrorCode.NO_ERROR);
 
@@ -250,10 +251,10 @@ class LinkCarrierTest {
   void aBrokenLinkIsOpenedAgainAndThePeerGetsAnotherHello() throws InterruptedException {
     StubConnection way = up();
     PipedSubstream first = answer(way);
-    new FramedEnd(first).skip("hello");
+    new TextStream(first).skip("hello");
 
     breakLink(first);
-    FramedEnd second = openLink(way);
+    TextStream second = openLink(way);
 
     expect("up " + A);
     assertThat(second.next()).isEqualTo("hello");
@@ -264,18 +265,18 @@ class LinkCarrierTest {
       throws InterruptedException {
     StubConnection way = up();
     PipedSubstream link = answer(way);
-    new FramedEnd(link).skip("hello");
-    PipedSubstream stale = way.inbound(Chat.ID);
-    new FramedEnd(stale).send("said once");
+    new TextStream(link).skip("hello");
+    PipedSubstream stale = way.inbound(ChatModule.ID);
+    new TextStream(stale).send("said once");
     expect(A + ": said once");
 
     breakLink(link);
 
     assertThat(stale.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
-    PipedSubstream fresh = way.inbound(Chat.ID);
+    PipedSubstream fresh = way.inbound(ChatModule.ID);
     openLink(way);
     expect("up " + A);
-    new FramedEnd(fresh).send("said again");
+    new TextStream(fresh).send("said again");
     expect(A + ": said again");
   }
 
@@ -283,14 +284,14 @@ class LinkCarrierTest {
   void whatABrokenPeerSendsIsHeardAndItsHelloWaitsForTheNewLink() throws InterruptedException {
     StubConnection way = up();
     PipedSubstream first = answer(way);
-    new FramedEnd(first).skip("hello");
+    new TextStream(first).skip("hello");
     breakLink(first);
 
-    new FramedEnd(way.inbound(Chat.ID)).send("I am back");
+    new TextStream(way.inbound(ChatModule.ID)).send("I am back");
 
     expect("up " + A);
     expect(A + ": I am back");
-    FramedEnd second = openLink(way);
+    TextStream second = openLink(way);
     assertThat(second.next()).isEqualTo("hello");
     assertThat(chat.log).isEmpty();
   }
@@ -307,8 +308,8 @@ class LinkCarrierTest {
     expect("down " + A);
     assertThat(swarm.tools.count("link.given_up")).isEqualTo(1);
 
-    FramedEnd far = new FramedEnd(way.inbound(Chat.ID));
-    FramedEnd link = openLink(way);
+    TextStream far = new TextStream(way.inbound(ChatModule.ID));
+    TextStream link = openLink(way);
     far.send("back again");
 
     expect("up " + A);
@@ -319,11 +320,11 @@ class LinkCarrierTest {
   void aCrashIsFollowedByAFreshIncarnationWithEveryPeer() throws InterruptedException {
     StubConnection way = up();
     PipedSubstream first = answer(way);
-    actor.tell(new Chat.Ring(10, "stale"));
-    actor.tell(new Chat.Crash());
+    actor.tell(new ChatModule.Ring(10, "stale"));
+    actor.tell(new ChatModule.Crash());
     expect("stopped");
-    PipedSubstream meanwhile = way.inbound(Chat.ID);
-    new FramedEnd(meanwhile).send("are you there?");
+    PipedSubstream meanwhile = way.inbound(ChatModule.ID);
+    new TextStream(meanwhile).send("are you there?");
     time.timePasses(Duration.ofMillis(100));
 
     expect("started");
@@ -343,8 +344,8 @@ class LinkCarrierTest {
   void whatIsToldBeforeTheActorHasHeardOfThePeerReachesThePeer() throws InterruptedException {
     StubConnection way = up();
     answer(way);
-    actor.tell(new Chat.Crash());
-    actor.tell(new Chat.Say(ALICE.peerId(), "one"));
+    actor.tell(new ChatModule.Crash());
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "one"));
     expect("stopped");
     time.timePasses(Duration.ofMillis(100));
 
@@ -357,12 +358,12 @@ class LinkCarrierTest {
   void nothingOfAFormerLifeReachesTheNext() throws InterruptedException {
     StubConnection way = up();
     answer(way);
-    FramedEnd far = new FramedEnd(way.inbound(Chat.ID));
+    TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("still here");
     expect(A + ": still here");
     swarm.table.remove(way, End.FINISHED);
     settle();
-    actor.tell(new Chat.Crash());
+    actor.tell(new ChatModule.Crash());
     expect("stopped");
     time.timePasses(Duration.ofMillis(100));
 
@@ -373,9 +374,9 @@ class LinkCarrierTest {
 
   @Test
   void equalTimersAreAllHandedBack() throws InterruptedException {
-    actor.tell(new Chat.Ring(10, "tick"));
-    actor.tell(new Chat.Ring(10, "tick"));
-    actor.tell(new Chat.Ring(20, "tock"));
+    actor.tell(new ChatModule.Ring(10, "tick"));
+    actor.tell(new ChatModule.Ring(10, "tick"));
+    actor.tell(new ChatModule.Ring(20, "tock"));
     settle();
 
     time.timePasses(Duration.ofMillis(20));
@@ -392,7 +393,7 @@ class LinkCarrierTest {
     way.close(ErrorCode.NO_ERROR, "gone");
 
     expect("down " + A);
-    actor.tell(new Chat.Say(ALICE.peerId(), "anybody?"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "anybody?"));
     expect("lost anybody? DISCONNECTED");
   }
 
@@ -401,13 +402,13 @@ class LinkCarrierTest {
   void whatIsSaidToAPeerThatIsGoingIsLostAtOnce() throws InterruptedException {
     StubConnection way = up();
     answer(way);
-    FramedEnd far = new FramedEnd(way.inbound(Chat.ID));
+    TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("still here");
     expect(A + ": still here");
     swarm.table.remove(way, End.FINISHED);
     settle();
 
-    actor.tell(new Chat.Say(ALICE.peerId(), "anybody?"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "anybody?"));
 
     expect("lost anybody? DISCONNECTED");
   }
@@ -416,7 +417,7 @@ class LinkCarrierTest {
   void theSubstreamToAPeerThatSpeaksTheProtocolNoMoreIsEnded() throws InterruptedException {
     StubConnection way = up();
     PipedSubstream link = answer(way);
-    new FramedEnd(link).skip("hello");
+    new TextStream(link).skip("hello");
 
     swarm.table.identified(ALICE.peerId(), List.of("/other"));
 
@@ -429,8 +430,8 @@ class LinkCarrierTest {
   void whatAPeerSaidBeforeItWentIsHeardBeforeItIsDown() throws InterruptedException {
     StubConnection way = up();
     PipedSubstream link = answer(way);
-    PipedSubstream last = way.inbound(Chat.ID);
-    FramedEnd far = new FramedEnd(last);
+    PipedSubstream last = way.inbound(ChatModule.ID);
+    TextStream far = new TextStream(last);
     for (int i = 0; i < 50; i++) {
       far.send("n" + i);
     }
@@ -450,7 +451,7 @@ class LinkCarrierTest {
   void aPeerWhoseSubstreamDoesNotEndIsDownSoonAfterItWent() throws InterruptedException {
     StubConnection way = up();
     answer(way);
-    FramedEnd far = new FramedEnd(way.inbound(Chat.ID));
+    TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("still here");
     expect(A + ": still here");
     swarm.table.remove(way, End.FINISHED);
@@ -463,7 +464,7 @@ class LinkCarrierTest {
 
   private StubConnection up() throws InterruptedException {
     StubConnection way = swarm.connect(ALICE);
-    swarm.table.identified(ALICE.peerId(), List.of(Chat.ID));
+    swarm.table.identified(ALICE.peerId(), List.of(ChatModule.ID));
     expect("up " + A);
     return way;
   }
@@ -477,19 +478,19 @@ class LinkCarrierTest {
     expect("down " + A);
   }
 
-  private FramedEnd openLink(StubConnection way) throws InterruptedException {
-    return new FramedEnd(answer(way));
+  private TextStream openLink(StubConnection way) throws InterruptedException {
+    return new TextStream(answer(way));
   }
 
   private PipedSubstream answer(StubConnection way) throws InterruptedException {
-    PipedSubstream.Pair pair = PipedSubstream.pair(Chat.ID, way, way);
+    PipedSubstream.Pair pair = PipedSubstream.pair(ChatModule.ID, way, way);
     way.nextOpening().answer().complete(pair.ours());
     return pair.theirs();
   }
 
   /** Awaits that the actor has worked off its mailbox. */
   private void settle() throws InterruptedException {
-    actor.tell(new Chat.Ring(0, "settled"));
+    actor.tell(new ChatModule.Ring(0, "settled"));
     time.timePasses(Duration.ofMillis(1));
     String next = chat.log.poll(5, TimeUnit.SECONDS);
     assertThat(next).isEqualTo("fired settled");

@@ -8,12 +8,12 @@ import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.testing.Chat;
-import io.kaiku.node.testing.FramedEnd;
+import io.kaiku.node.testing.ChatModule;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
 import io.kaiku.node.testing.StubConnection;
 import io.kaiku.node.testing.TestSwarm;
+import io.kaiku.node.testing.TextStream;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
@@ -37,13 +37,13 @@ class LinkRecoveryTest {
   private static final End LOST = new End(End.By.NETWORK, ErrorCode.NO_ERROR, "timed out");
   private static final End SUPPLANTED = new End(End.By.PEER, ErrorCode.SUPPLANTED, "");
   private static final Identity ALICE = Keys.of(1);
-  private static final String NAME = Chat.name(ALICE.peerId());
+  private static final String NAME = ChatModule.name(ALICE.peerId());
 
   private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
   private final ManualTime time = ManualTime.get(kit.system());
-  private final Chat chat = new Chat(LinkConfig.of(List.of(PROTOCOL), 1_000));
+  private final ChatModule chat = new ChatModule(LinkConfig.of(List.of(PROTOCOL), 1_000));
   private final TestSwarm swarm = new TestSwarm("", chat);
-  private ActorRef<Chat.Ask> actor;
+  private ActorRef<ChatModule.Ask> actor;
 
   @BeforeEach
   void start() throws InterruptedException {
@@ -71,7 +71,7 @@ class LinkRecoveryTest {
 
     assertThat(inbound.ended()).as("the peer may keep writing meanwhile").isNull();
 
-    FramedEnd remote = new FramedEnd(accept(connection).theirs());
+    TextStream remote = new TextStream(accept(connection).theirs());
 
     expect("up " + NAME);
     remote.skip("hello");
@@ -85,16 +85,16 @@ class LinkRecoveryTest {
     StubConnection connection = connect(LOOPBACK);
     expect("up " + NAME);
     PipedSubstream first = accept(connection).theirs();
-    new FramedEnd(first).skip("hello");
+    new TextStream(first).skip("hello");
     first.reset(ErrorCode.NO_ERROR);
 
-    new FramedEnd(connection.inbound(PROTOCOL)).send("my topics");
+    new TextStream(connection.inbound(PROTOCOL)).send("my topics");
 
     expect("down " + NAME);
     expect("up " + NAME);
     expect(NAME + ": my topics");
     advance(Duration.ofSeconds(5));
-    new FramedEnd(accept(connection).theirs()).skip("hello");
+    new TextStream(accept(connection).theirs()).skip("hello");
     assertThat(chat.log).isEmpty();
   }
 
@@ -112,19 +112,19 @@ class LinkRecoveryTest {
     StubConnection first = connect(host + "/tcp/4001");
     expect("up " + NAME);
     PipedSubstream.Pair pipe = accept(first);
-    FramedEnd before = new FramedEnd(pipe.theirs());
+    TextStream before = new TextStream(pipe.theirs());
     before.skip("hello", "");
-    actor.tell(new Chat.Say(ALICE.peerId(), "unacknowledged"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "unacknowledged"));
     before.skip("unacknowledged");
 
     swarm.table.remove(first, LOST);
     pipe.ours().closed().toCompletableFuture().complete(LOST);
-    actor.tell(new Chat.Say(ALICE.peerId(), "queued"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "queued"));
     advance(Duration.ofSeconds(10));
     StubConnection second = connect(host + "/tcp/4002");
 
     expect("again " + NAME);
-    new FramedEnd(accept(second).theirs()).skip("hello", "unacknowledged", "queued");
+    new TextStream(accept(second).theirs()).skip("hello", "unacknowledged", "queued");
   }
 
   /** The two sides may prefer different connections, so the one in use can look redundant. */
@@ -136,9 +136,9 @@ class LinkRecoveryTest {
     expect("up " + NAME);
     PipedSubstream.Pair pipe = PipedSubstream.pair(PROTOCOL, failingPings(first), first);
     first.nextOpening().answer().complete(pipe.ours());
-    FramedEnd before = new FramedEnd(pipe.theirs());
+    TextStream before = new TextStream(pipe.theirs());
     before.skip("hello", "");
-    actor.tell(new Chat.Say(ALICE.peerId(), "unacknowledged"));
+    actor.tell(new ChatModule.Say(ALICE.peerId(), "unacknowledged"));
     before.skip("unacknowledged");
 
     if (wasOnlyConnection) {
@@ -149,7 +149,7 @@ class LinkRecoveryTest {
     swarm.table.remove(first, SUPPLANTED);
     pipe.ours().closed().toCompletableFuture().complete(SUPPLANTED);
 
-    new FramedEnd(accept(second).theirs()).skip("hello", "unacknowledged");
+    new TextStream(accept(second).theirs()).skip("hello", "unacknowledged");
     assertThat(swarm.tools.count("link.broken")).isZero();
   }
 
@@ -159,7 +159,7 @@ class LinkRecoveryTest {
     StubConnection connection = connect(PRIVATE);
     expect("up " + NAME);
     PipedSubstream remote = accept(connection).theirs();
-    new FramedEnd(remote).skip("hello");
+    new TextStream(remote).skip("hello");
 
     remote.reset(ErrorCode.SUPPLANTED);
     advance(Duration.ofSeconds(5));
@@ -170,7 +170,8 @@ class LinkRecoveryTest {
 
   @Test
   void linkIsSlowWhileItWaitsForAConnection() {
-    Link link = new Link(ALICE.peerId(), PROTOCOL, new LinkQueue(1_000, 10, (frame, cause) -> {}));
+    OutboundLink link =
+        new OutboundLink(ALICE.peerId(), PROTOCOL, new LinkQueue(1_000, 10, (frame, cause) -> {}));
     link.begin();
     link.resuming = true;
     assertThat(link.isSlow(0)).as("while it moves to another connection").isFalse();
@@ -184,7 +185,7 @@ class LinkRecoveryTest {
   void peerOnLoopbackIsDownAsSoonAsItsConnectionIsLost() throws InterruptedException {
     StubConnection connection = connect(LOOPBACK);
     expect("up " + NAME);
-    new FramedEnd(accept(connection).theirs()).skip("hello");
+    new TextStream(accept(connection).theirs()).skip("hello");
 
     swarm.table.remove(connection, LOST);
 
@@ -221,7 +222,7 @@ class LinkRecoveryTest {
   /** Lets the actor drain its mailbox and start its timers, then advances the time. */
   private void advance(Duration duration) throws InterruptedException {
     for (int round = 0; round < 4; round++) {
-      actor.tell(new Chat.Ring(0, "idle"));
+      actor.tell(new ChatModule.Ring(0, "idle"));
       expect("fired idle");
     }
     time.timePasses(duration);

@@ -12,11 +12,11 @@ import io.kaiku.node.carrier.Requests.Frames;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.ProtocolContext;
-import io.kaiku.node.testing.FramedEnd;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
 import io.kaiku.node.testing.StubConnection;
 import io.kaiku.node.testing.TestSwarm;
+import io.kaiku.node.testing.TextStream;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -31,7 +31,7 @@ class RequestsTest {
 
   @Test
   void asksAndReadsUntilTheEnd() throws InterruptedException {
-    FramedEnd far = new FramedEnd(ask(ONE, THREE_UNTIL_END));
+    TextStream far = new TextStream(ask(ONE, THREE_UNTIL_END));
 
     far.skip("question", "<end>");
     far.send("one");
@@ -46,7 +46,7 @@ class RequestsTest {
   @Test
   void readsNoFurtherThanItNeedsButWaitsNotForEver() throws InterruptedException {
     PipedSubstream asked = ask(ONE, ONE);
-    new FramedEnd(asked).send("one");
+    new TextStream(asked).send("one");
     assertThat(actor.heard).containsExactly("answered: one");
 
     swarm.tools.advanceMs(5_000);
@@ -70,14 +70,14 @@ class RequestsTest {
   @Test
   void answersBeyondTheirBoundsAreRefused() throws InterruptedException {
     PipedSubstream asked = ask(ONE, THREE_UNTIL_END);
-    FramedEnd many = new FramedEnd(asked);
+    TextStream many = new TextStream(asked);
     for (int i = 0; i < 4; i++) {
       many.send("x");
     }
-    FramedEnd large = new FramedEnd(ask(ONE, THREE_UNTIL_END));
+    TextStream large = new TextStream(ask(ONE, THREE_UNTIL_END));
     large.send("x".repeat(90));
     large.send("x".repeat(90));
-    new FramedEnd(ask(ONE, THREE_UNTIL_END)).sendRaw(Varint.encode(101));
+    new TextStream(ask(ONE, THREE_UNTIL_END)).sendRaw(Varint.encode(101));
 
     assertThat(actor.heard).hasSize(3).allMatch(heard -> heard.startsWith("failed: "));
     assertThat(actor.heard.get(0)).contains("more than 3 messages");
@@ -97,7 +97,7 @@ class RequestsTest {
   void answersAndCloses() throws InterruptedException {
     Requests<String> requests = serve(1, 10, ONE, ONE);
     PipedSubstream asked = way.inbound("/ask");
-    FramedEnd client = new FramedEnd(asked);
+    TextStream client = new TextStream(asked);
     client.send("hi");
     client.finish();
     assertThat(actor.heard).containsExactly("asked 1: hi");
@@ -112,13 +112,13 @@ class RequestsTest {
   @Test
   void toOpenCanBeToAsk() throws InterruptedException {
     Requests<String> requests = serve(2, 10, Frames.NONE, ONE);
-    FramedEnd client = new FramedEnd(way.inbound("/ask"));
+    TextStream client = new TextStream(way.inbound("/ask"));
     assertThat(actor.heard).containsExactly("asked 1: ");
     requests.reply(1, "me");
     client.skip("me", "<end>");
 
     PipedSubstream rude = way.inbound("/ask");
-    new FramedEnd(rude).send("listen!");
+    new TextStream(rude).send("listen!");
     assertThat(rude.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
 
@@ -162,7 +162,7 @@ class RequestsTest {
     assertThat(silent.ended()).isNotNull();
 
     PipedSubstream unanswered = way.inbound("/ask");
-    new FramedEnd(unanswered).send("hi");
+    new TextStream(unanswered).send("hi");
     actor.unheard.removeFirst().run();
     swarm.tools.advanceMs(5_000);
 
@@ -174,7 +174,7 @@ class RequestsTest {
   void aConversationIsOneQuestionAfterTheOther() throws InterruptedException {
     Requests<String> requests = converse();
     PipedSubstream asked = way.inbound("/ask");
-    FramedEnd client = new FramedEnd(asked);
+    TextStream client = new TextStream(asked);
     client.send("one");
     client.send("two");
     assertThat(actor.heard).containsExactly("asked 1: one");
@@ -199,12 +199,12 @@ class RequestsTest {
   void aConversationEndsWithAQuestionThatHasNoAnswerOrWithSilence() throws InterruptedException {
     Requests<String> requests = converse();
     PipedSubstream refused = way.inbound("/ask");
-    FramedEnd client = new FramedEnd(refused);
+    TextStream client = new TextStream(refused);
     client.send("one");
     requests.reply(1, "");
     client.skip("<end>");
     PipedSubstream silent = way.inbound("/ask");
-    new FramedEnd(silent).send("two");
+    new TextStream(silent).send("two");
     actor.unheard.forEach(Runnable::run);
     requests.reply(2, "answer");
 

@@ -78,7 +78,7 @@ class MachineMetricsTest {
     "0xffffffff, OTHER"
   })
   void codesThatAPeerMakesUpShareOneName(String code, String name) {
-    assertThat(MetricNames.of(new ErrorCode(Long.decode(code)))).isEqualTo(name);
+    assertThat(MetricNames.errorCodeTag(new ErrorCode(Long.decode(code)))).isEqualTo(name);
   }
 
   private void saw(In<Publish, Rpc, Timer> in) {

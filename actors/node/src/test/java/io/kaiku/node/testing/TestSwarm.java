@@ -8,10 +8,10 @@ import io.kaiku.node.PeerSettings;
 import io.kaiku.node.TransportFactory.Transports;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.swarm.Intake;
-import io.kaiku.node.swarm.PeerTable;
+import io.kaiku.node.swarm.ConnectionAdmission;
+import io.kaiku.node.swarm.ConnectionManager;
 import io.kaiku.node.swarm.Peerbook;
-import io.kaiku.node.swarm.SwarmHub;
+import io.kaiku.node.swarm.SwarmState;
 import io.kaiku.swarm.peers.Peerstore;
 import java.util.List;
 
@@ -20,9 +20,9 @@ public final class TestSwarm {
 
   public final TestTools tools = new TestTools();
   public final Identity self = Keys.of(1_000);
-  public final SwarmHub hub;
-  public final PeerTable table;
-  public final Intake intake;
+  public final SwarmState hub;
+  public final ConnectionManager table;
+  public final ConnectionAdmission intake;
 
   public TestSwarm() {
     this("");
@@ -41,7 +41,7 @@ public final class TestSwarm {
     Peerbook peerbook =
         new Peerbook(
             work -> work.apply(peerstore, tools.tools().clock().nowMs()), tools.tools().alarms());
-    hub = SwarmHub.of(peer, tools.tools(), peerbook, command -> {});
+    hub = SwarmState.of(peer, tools.tools(), peerbook, command -> {});
     table = hub.table();
     intake = hub.intake();
   }

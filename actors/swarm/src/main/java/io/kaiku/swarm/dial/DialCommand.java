@@ -10,57 +10,61 @@ public sealed interface DialCommand {
   /**
    * Reach somebody; joins a dial of the same target that is under way.
    *
-   * @param ticket a number of the caller's choice, not used before; it comes back in {@link
+   * @param requestId a number of the caller's choice, not used before; it comes back in {@link
    *     DialEvent.Succeeded} or {@link DialEvent.Failed}
    * @param addresses where to try, in any order; of those beyond {@link DialConfig#maxAddresses}
    *     none is tried
-   * @param own those of the addresses that the local user gave; names among them may lead into
-   *     private networks
-   * @param urgent tries addresses that failed a moment ago, too; for wishes of a person
+   * @param userAddresses those of the addresses that the local user gave; names among them may lead
+   *     into private networks
+   * @param ignoreBackoff tries addresses that failed a moment ago, too; for wishes of a person
    */
   record Dial(
-      long ticket, Target target, List<Multiaddr> addresses, List<Multiaddr> own, boolean urgent)
+      long requestId,
+      DialTarget target,
+      List<Multiaddr> addresses,
+      List<Multiaddr> userAddresses,
+      boolean ignoreBackoff)
       implements DialCommand {
     public Dial {
       addresses = List.copyOf(addresses);
-      own = List.copyOf(own);
+      userAddresses = List.copyOf(userAddresses);
     }
 
     /** Reaches a peer at the addresses that other peers told. */
     public static Dial peer(long ticket, PeerId peer, List<Multiaddr> addresses) {
-      return new Dial(ticket, new Target.Peer(peer), addresses, List.of(), false);
+      return new Dial(ticket, new DialTarget.Peer(peer), addresses, List.of(), false);
     }
 
     /**
      * Reaches whoever is at an address, or the peer at its end; tries it even if it just failed.
      */
     public static Dial address(long ticket, Multiaddr address) {
-      return new Dial(ticket, Target.of(address), List.of(address), List.of(address), true);
+      return new Dial(ticket, DialTarget.of(address), List.of(address), List.of(address), true);
     }
   }
 
   /** The caller no longer waits; the last one to leave ends the dial. No answer follows. */
-  record Cancel(long ticket) implements DialCommand {}
+  record Cancel(long requestId) implements DialCommand {}
 
   /** What a name stands for: an answer to {@link DialEvent.Resolve}. */
-  record Resolved(long resolution, List<Multiaddr> addresses) implements DialCommand {
+  record Resolved(long lookupId, List<Multiaddr> addresses) implements DialCommand {
     public Resolved {
       addresses = List.copyOf(addresses);
     }
   }
 
   /** A name stands for nothing: an answer to {@link DialEvent.Resolve}. */
-  record Unresolved(long resolution, String why) implements DialCommand {}
+  record ResolveFailed(long lookupId, String reason) implements DialCommand {}
 
   /** An attempt is an authenticated connection now; {@code remote} has proved who it is. */
-  record Established(long attempt, PeerId remote) implements DialCommand {}
+  record Established(long attemptId, PeerId remote) implements DialCommand {}
 
   /**
    * An attempt failed.
    *
    * @param actual who answered in place of the expected peer, for {@link AttemptError#WRONG_PEER}
    */
-  record AttemptFailed(long attempt, AttemptError error, String detail, Optional<PeerId> actual)
+  record AttemptFailed(long attemptId, AttemptError error, String detail, Optional<PeerId> actual)
       implements DialCommand {
 
     /** A failure of any kind but {@link AttemptError#WRONG_PEER}. */
@@ -70,5 +74,5 @@ public sealed interface DialCommand {
   }
 
   /** Forget that addresses of the target failed, for the network has changed. */
-  record ClearBackOff(Target target) implements DialCommand {}
+  record ClearBackoff(DialTarget target) implements DialCommand {}
 }

@@ -10,15 +10,15 @@ import java.util.OptionalLong;
 public sealed interface DialEvent {
   /**
    * Look a name up, one step; answer with {@link DialCommand.Resolved} or {@link
-   * DialCommand.Unresolved}. Addresses that are names again are asked for in their turn.
+   * DialCommand.ResolveFailed}. Addresses that are names again are asked for in their turn.
    *
    * @param name as it was given, with the peer at its end if it was there
    * @param maxAddresses how many addresses are of use; more are ignored
    */
-  record Resolve(long resolution, Multiaddr name, int maxAddresses) implements DialEvent {}
+  record Resolve(long lookupId, Multiaddr name, int maxAddresses) implements DialEvent {}
 
   /** The name is no longer of interest; an answer may come or not. */
-  record StopResolving(long resolution) implements DialEvent {}
+  record StopResolving(long lookupId) implements DialEvent {}
 
   /**
    * Dial one address; answer with {@link DialCommand.Established} or {@link
@@ -27,39 +27,41 @@ public sealed interface DialEvent {
    * @param address without the peer at its end
    * @param expected who must answer
    */
-  record Attempt(long attempt, Multiaddr address, Optional<PeerId> expected) implements DialEvent {}
+  record StartAttempt(long attemptId, Multiaddr address, Optional<PeerId> expected)
+      implements DialEvent {}
 
   /**
    * Cancel the attempt. If its connection is established nevertheless, say so as usual: {@link
-   * Discard} follows.
+   * CloseConnection} follows.
    */
-  record StopAttempt(long attempt) implements DialEvent {}
+  record StopAttempt(long attemptId) implements DialEvent {}
 
   /** Close the connection of this attempt: it came too late or leads to the wrong peer. */
-  record Discard(long attempt) implements DialEvent {}
+  record CloseConnection(long attemptId) implements DialEvent {}
 
   /**
    * Keep the connection of this attempt as one more to the peer: it has more merit than the one
    * that won, or another came in while it was being established, and closing it might close both
    * ends' only one.
    */
-  record Spare(long attempt, PeerId peer) implements DialEvent {}
+  record KeepConnection(long attemptId, PeerId peer) implements DialEvent {}
 
   /**
    * The tickets have their peer.
    *
-   * @param attempt the attempt that won; empty if a connection came in meanwhile
+   * @param attemptId the attempt that won; empty if a connection came in meanwhile
    */
-  record Succeeded(List<Long> tickets, PeerId peer, OptionalLong attempt) implements DialEvent {
+  record Succeeded(List<Long> requestIds, PeerId peer, OptionalLong attemptId)
+      implements DialEvent {
     public Succeeded {
-      tickets = List.copyOf(tickets);
+      requestIds = List.copyOf(requestIds);
     }
   }
 
   /** The tickets have failed. */
-  record Failed(List<Long> tickets, DialFailure failure) implements DialEvent {
+  record Failed(List<Long> requestIds, DialFailure failure) implements DialEvent {
     public Failed {
-      tickets = List.copyOf(tickets);
+      requestIds = List.copyOf(requestIds);
     }
   }
 

@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param retryAfterMs when another dial can do better, for {@link Kind#BACKING_OFF}; else 0
  */
 public record DialFailure(
-    Target target, Kind kind, List<AddressFailure> addresses, long retryAfterMs) {
+    DialTarget target, Kind kind, List<AddressFailure> addresses, long retryAfterMs) {
   private static final int MAX_LISTED = 16;
 
   public DialFailure {

@@ -13,7 +13,7 @@ import io.kaiku.swarm.dial.DialCommand.AttemptFailed;
 import io.kaiku.swarm.dial.DialCommand.Dial;
 import io.kaiku.swarm.dial.DialCommand.Established;
 import io.kaiku.swarm.dial.DialFailure.Kind;
-import io.kaiku.swarm.peers.Dialable;
+import io.kaiku.swarm.peers.DialableAddresses;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -51,13 +51,13 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private final DialConfig config;
   private final DialPolicy policy;
   private final Beliefs beliefs;
-  private final DialBeliefs lessons;
-  private final BackOffBook backOff;
-  private final Map<Target, PendingDial> dials = new LinkedHashMap<>();
-  private final Map<Long, PendingDial> byId = new HashMap<>();
+  private final DialSuccessEstimator lessons;
+  private final DialBackoff backOff;
+  private final Map<DialTarget, ActiveDial> dials = new LinkedHashMap<>();
+  private final Map<Long, ActiveDial> byId = new HashMap<>();
 
   /** What each caller waits for, by its ticket. */
-  private final Map<Long, PendingDial> callers = new HashMap<>();
+  private final Map<Long, ActiveDial> callers = new HashMap<>();
 
   private final Map<Long, Lookup> lookups = new HashMap<>();
   private final Map<Long, Attempt> attempts = new HashMap<>();
@@ -66,7 +66,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private final Map<Long, Spare> spares = new LinkedHashMap<>();
 
   /** Dials that have an address due but found no free attempt. */
-  private final Set<PendingDial> starved = new LinkedHashSet<>();
+  private final Set<ActiveDial> starved = new LinkedHashSet<>();
 
   private long lastId;
 
@@ -79,10 +79,10 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   public Dialer(PeerId self, DialConfig config, DialPolicy policy, Beliefs beliefs) {
     this.policy = policy;
     this.beliefs = beliefs;
-    this.lessons = new DialBeliefs(beliefs);
+    this.lessons = new DialSuccessEstimator(beliefs);
     this.self = self;
     this.config = config;
-    this.backOff = new BackOffBook(config.backOff());
+    this.backOff = new DialBackoff(config.backOff());
   }
 
   @Override
@@ -125,23 +125,23 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       case Dial dial -> dial(dial);
       case DialCommand.Cancel(long ticket) -> leave(ticket);
       case DialCommand.Resolved(long id, List<Multiaddr> found) -> resolved(id, found);
-      case DialCommand.Unresolved(long id, String why) -> unresolved(id, why);
+      case DialCommand.ResolveFailed(long id, String why) -> unresolved(id, why);
       case Established(long attempt, PeerId remote) -> established(attempt, remote);
       case AttemptFailed failed -> attemptFailed(failed);
-      case DialCommand.ClearBackOff(Target target) -> backOff.clear(target);
+      case DialCommand.ClearBackoff(DialTarget target) -> backOff.clear(target);
     }
   }
 
   private void fired(DialTimer timer) {
     switch (timer) {
       case DialTimer.NextAddress(long id) -> {
-        PendingDial dial = byId.get(id);
+        ActiveDial dial = byId.get(id);
         if (dial != null) {
           advance(dial);
         }
       }
-      case DialTimer.CallerDeadline(long ticket) -> giveUp(ticket);
-      case DialTimer.AttemptDeadline(long id) -> {
+      case DialTimer.RequestTimeout(long ticket) -> giveUp(ticket);
+      case DialTimer.AttemptTimeout(long id) -> {
         if (attempts.containsKey(id) || spares.containsKey(id)) {
           out.emit(new DialEvent.StopAttempt(id));
           String late = "no connection within " + config.attemptTimeout().toMillis() + " ms";
@@ -152,36 +152,36 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   private void dial(Dial wish) {
-    if (callers.containsKey(wish.ticket())) {
-      throw new IllegalArgumentException("ticket " + wish.ticket() + " is waiting already");
+    if (callers.containsKey(wish.requestId())) {
+      throw new IllegalArgumentException("ticket " + wish.requestId() + " is waiting already");
     }
-    PendingDial dial = dials.get(wish.target());
+    ActiveDial dial = dials.get(wish.target());
     Optional<Kind> refusal = refusal(wish.target(), dial);
     if (refusal.isPresent()) {
       DialFailure failure = new DialFailure(wish.target(), refusal.get(), List.of(), 0);
-      out.emit(new DialEvent.Failed(List.of(wish.ticket()), failure));
+      out.emit(new DialEvent.Failed(List.of(wish.requestId()), failure));
       return;
     }
     if (dial == null) {
-      dial = new PendingDial(++lastId, wish.target());
+      dial = new ActiveDial(++lastId, wish.target());
       dials.put(dial.target, dial);
       byId.put(dial.id, dial);
     }
-    callers.put(wish.ticket(), dial);
-    dial.tickets.add(wish.ticket());
-    out.after(config.timeout().toMillis(), new DialTimer.CallerDeadline(wish.ticket()));
-    if (wish.urgent() && !dial.urgent) {
+    callers.put(wish.requestId(), dial);
+    dial.tickets.add(wish.requestId());
+    out.after(config.timeout().toMillis(), new DialTimer.RequestTimeout(wish.requestId()));
+    if (wish.ignoreBackoff() && !dial.urgent) {
       dial.urgent = true;
       consider(dial, dial.takeLeftAlone(), 0);
     }
     backOff.given(dial.target, wish.addresses());
     wish.addresses().stream().limit(config.maxAddresses()).forEach(dial.given::add);
-    wish.own().stream().limit(config.maxAddresses()).forEach(dial.own::add);
+    wish.userAddresses().stream().limit(config.maxAddresses()).forEach(dial.own::add);
     consider(dial, wish.addresses(), 0);
     advance(dial);
   }
 
-  private Optional<Kind> refusal(Target target, @Nullable PendingDial dial) {
+  private Optional<Kind> refusal(DialTarget target, @Nullable ActiveDial dial) {
     if (target.expected().filter(self::equals).isPresent()) {
       return Optional.of(Kind.SELF);
     }
@@ -194,7 +194,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   /** The time of one caller is up; others may have come later and wait on. */
   private void giveUp(long ticket) {
-    PendingDial dial = callers.get(ticket);
+    ActiveDial dial = callers.get(ticket);
     if (dial != null) {
       DialFailure failure = new DialFailure(dial.target, Kind.DEADLINE, dial.failuresSoFar(), 0);
       leave(ticket);
@@ -203,7 +203,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   private void leave(long ticket) {
-    PendingDial dial = callers.remove(ticket);
+    ActiveDial dial = callers.remove(ticket);
     if (dial != null && dial.tickets.remove(ticket) && dial.tickets.isEmpty()) {
       stop(dial);
       feedStarved();
@@ -233,7 +233,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private void unresolved(long id, String why) {
     Lookup lookup = lookups.remove(id);
     if (lookup != null) {
-      PendingDial dial = lookup.dial;
+      ActiveDial dial = lookup.dial;
       dial.lookups.remove(id);
       backOff.failed(dial.target, lookup.name, false, nowMs);
       dial.failed(lookup.name, why);
@@ -247,20 +247,20 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     if (spare != null && spare.peer.equals(remote)) {
       lessons.succeeded(
           spare.attempt.dial.target, spare.attempt.address, spare.attempt.beganMs, nowMs);
-      out.emit(new DialEvent.Spare(id, remote));
+      out.emit(new DialEvent.KeepConnection(id, remote));
       feedStarved();
       return;
     }
     if (attempt == null) {
-      out.emit(new DialEvent.Discard(id));
+      out.emit(new DialEvent.CloseConnection(id));
       feedStarved();
       return;
     }
-    PendingDial dial = attempt.dial;
+    ActiveDial dial = attempt.dial;
     Optional<PeerId> expected = dial.target.expected();
     boolean wrong = expected.isPresent() && !expected.get().equals(remote);
     if (wrong || remote.equals(self)) {
-      out.emit(new DialEvent.Discard(id));
+      out.emit(new DialEvent.CloseConnection(id));
       String who = remote.equals(self) ? "we answered ourselves" : remote + " answered";
       attemptFailed(new AttemptFailed(id, AttemptError.WRONG_PEER, who, Optional.of(remote)));
       return;
@@ -277,7 +277,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   /** Attempts of more merit go on. Of the others only those count that began before the winner. */
   private void won(Attempt winner, PeerId peer) {
-    PendingDial dial = winner.dial;
+    ActiveDial dial = winner.dial;
     if (dial.target.expected().isEmpty()) {
       Odds odds = lessons.odds(dial.target, winner.address, nowMs);
       beliefs.decided(peer, new Beliefs.Decision(winner.beganMs, "dial " + winner.address, odds));
@@ -300,15 +300,15 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   private void attemptFailed(AttemptFailed failed) {
-    Spare spare = spares.remove(failed.attempt());
+    Spare spare = spares.remove(failed.attemptId());
     if (spare != null) {
       lessons.missed(spare.attempt.dial.target, spare.attempt.miss(failed), true, nowMs);
     }
-    Attempt attempt = attempts.remove(failed.attempt());
+    Attempt attempt = attempts.remove(failed.attemptId());
     if (attempt != null) {
-      PendingDial dial = attempt.dial;
+      ActiveDial dial = attempt.dial;
       Multiaddr address = attempt.address;
-      dial.attempts.remove(failed.attempt());
+      dial.attempts.remove(failed.attemptId());
       dial.failed(address, failed.detail());
       dial.misses.add(attempt.miss(failed));
       dial.self |= failed.error() == AttemptError.SELF;
@@ -316,7 +316,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       if (failed.error().backsOff()) {
         backOff.failed(dial.target, address, wrongPeer, nowMs);
       }
-      if (wrongPeer && dial.target instanceof Target.Peer(PeerId peer)) {
+      if (wrongPeer && dial.target instanceof DialTarget.Peer(PeerId peer)) {
         out.emit(new DialEvent.WrongPeer(peer, address, failed.actual()));
       }
       advance(dial);
@@ -326,9 +326,9 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   /** Another connection to the peer came in: whoever waits has it. */
   private void connected(PeerId peer) {
-    Target target = new Target.Peer(peer);
+    DialTarget target = new DialTarget.Peer(peer);
     backOff.clear(target);
-    PendingDial dial = dials.get(target);
+    ActiveDial dial = dials.get(target);
     if (dial == null) {
       return;
     }
@@ -343,16 +343,16 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
    *
    * @param depth how many names led to these addresses
    */
-  private void consider(PendingDial dial, Collection<Multiaddr> given, int depth) {
+  private void consider(ActiveDial dial, Collection<Multiaddr> given, int depth) {
     List<Multiaddr> addresses = new ArrayList<>();
     List<Multiaddr> names = new ArrayList<>();
     for (Multiaddr one : given) {
-      boolean isName = Dialable.isName(one);
+      boolean isName = DialableAddresses.hasDnsName(one);
       Multiaddr address = isName ? one : one.withoutPeerId();
       if (leadsElsewhere(dial, one, depth) || !dial.isNew(address, config.maxAddresses())) {
         continue;
       }
-      Optional<String> why = Dialable.whyNot(one, dial.target.expected());
+      Optional<String> why = DialableAddresses.undialableReason(one, dial.target.expected());
       long remainingMs = dial.urgent ? 0 : backOff.remainingMs(dial.target, address, nowMs);
       if (why.isPresent()) {
         dial.failed(one, why.get());
@@ -376,7 +376,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     }
   }
 
-  private List<DialPlan.Step> rank(Target target, List<Multiaddr> addresses) {
+  private List<DialPlan.Step> rank(DialTarget target, List<Multiaddr> addresses) {
     Map<Multiaddr, Odds> candidates = new LinkedHashMap<>();
     addresses.forEach(address -> candidates.put(address, lessons.odds(target, address, nowMs)));
     List<DialPlan.Step> steps =
@@ -393,7 +393,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   /** A dnsaddr often lists many peers; the others are no failure of this one. */
-  private static boolean leadsElsewhere(PendingDial dial, Multiaddr address, int depth) {
+  private static boolean leadsElsewhere(ActiveDial dial, Multiaddr address, int depth) {
     Optional<PeerId> expected = dial.target.expected();
     Optional<PeerId> end = address.peerId();
     return depth > 0 && expected.isPresent() && end.isPresent() && !end.equals(expected);
@@ -403,20 +403,22 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
    * What is of use among the addresses behind a name: all of them if the local user gave it; if
    * another peer told it, those in private networks only where that is allowed.
    */
-  private List<Multiaddr> behind(PendingDial dial, Multiaddr name, List<Multiaddr> found) {
+  private List<Multiaddr> behind(ActiveDial dial, Multiaddr name, List<Multiaddr> found) {
     if (dial.own.contains(name)) {
       found.stream().limit(config.maxAddresses()).forEach(dial.own::add);
       return found;
     }
     return config.names().allowPrivate()
         ? found
-        : found.stream().filter(address -> !DialPlan.isLocal(Dialable.firstHop(address))).toList();
+        : found.stream()
+            .filter(address -> !DialPlan.isLocal(DialableAddresses.firstHop(address)))
+            .toList();
   }
 
   /**
    * Starts what is due, and at least something if nothing is under way; fails if nothing is left.
    */
-  private void advance(PendingDial dial) {
+  private void advance(ActiveDial dial) {
     if (dial.isExhausted()) {
       Kind kind = dial.backOffMs > 0 && !dial.tried ? Kind.BACKING_OFF : Kind.ALL_FAILED;
       kind = dial.self ? Kind.SELF : kind;
@@ -445,21 +447,21 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     }
   }
 
-  private void start(PendingDial dial) {
+  private void start(ActiveDial dial) {
     long id = ++lastId;
     Multiaddr address = dial.takeNext();
     attempts.put(id, new Attempt(dial, address, nowMs));
     dial.attempts.put(id, address);
     dial.tried = true;
-    out.emit(new DialEvent.Attempt(id, address, dial.target.expected()));
-    out.after(config.attemptTimeout().toMillis(), new DialTimer.AttemptDeadline(id));
+    out.emit(new DialEvent.StartAttempt(id, address, dial.target.expected()));
+    out.after(config.attemptTimeout().toMillis(), new DialTimer.AttemptTimeout(id));
   }
 
   private void feedStarved() {
-    ArrayDeque<PendingDial> hungry = new ArrayDeque<>(starved);
+    ArrayDeque<ActiveDial> hungry = new ArrayDeque<>(starved);
     starved.clear();
     while (!hungry.isEmpty() && attemptCount() < config.concurrency().attempts()) {
-      PendingDial dial = hungry.remove();
+      ActiveDial dial = hungry.remove();
       if (byId.containsKey(dial.id)) {
         advance(dial);
       }
@@ -471,7 +473,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     return attempts.size() + spares.size();
   }
 
-  private void succeed(PendingDial dial, PeerId peer, OptionalLong attempt) {
+  private void succeed(ActiveDial dial, PeerId peer, OptionalLong attempt) {
     List<Long> tickets = List.copyOf(dial.tickets);
     dial.misses.forEach(miss -> lessons.missed(dial.target, miss, true, nowMs));
     backOff.clear(dial.target);
@@ -479,7 +481,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     out.emit(new DialEvent.Succeeded(tickets, peer, attempt));
   }
 
-  private void fail(PendingDial dial, Kind kind) {
+  private void fail(ActiveDial dial, Kind kind) {
     List<Long> tickets = List.copyOf(dial.tickets);
     long retryAfterMs = kind == Kind.BACKING_OFF ? dial.backOffMs : 0;
     dial.misses.forEach(miss -> lessons.missed(dial.target, miss, false, nowMs));
@@ -492,7 +494,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   /** Ends a dial and cancels all that it has under way. */
-  private void stop(PendingDial dial) {
+  private void stop(ActiveDial dial) {
     dials.remove(dial.target);
     byId.remove(dial.id);
     starved.remove(dial);
@@ -508,11 +510,11 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     }
   }
 
-  private record Lookup(PendingDial dial, Multiaddr name, int depth) {}
+  private record Lookup(ActiveDial dial, Multiaddr name, int depth) {}
 
-  private record Attempt(PendingDial dial, Multiaddr address, long beganMs) {
-    DialBeliefs.Miss miss(AttemptFailed failed) {
-      return new DialBeliefs.Miss(address, failed.error(), beganMs);
+  private record Attempt(ActiveDial dial, Multiaddr address, long beganMs) {
+    DialSuccessEstimator.Miss miss(AttemptFailed failed) {
+      return new DialSuccessEstimator.Miss(address, failed.error(), beganMs);
     }
   }
 

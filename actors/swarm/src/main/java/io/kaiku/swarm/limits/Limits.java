@@ -105,7 +105,7 @@ public final class Limits {
   private final Map<Object, Scope> scopes = new HashMap<>();
 
   /** Inbound connections in their handshake, by the place that they come from. */
-  private final Map<Optional<IpPrefix>, Set<Place>> shakingHands = new LinkedHashMap<>();
+  private final Map<Optional<IpPrefix>, Set<ConnectionScope>> shakingHands = new LinkedHashMap<>();
 
   /** Limits of which nothing is used. */
   public Limits(LimitsConfig config) {
@@ -119,15 +119,15 @@ public final class Limits {
    * Has other limits hold from now on; what is held beyond them stays. Which networks are free does
    * not change.
    */
-  public synchronized void change(LimitsConfig changed) {
+  public synchronized void reconfigure(LimitsConfig changed) {
     config = changed;
     prefixes.change(changed.prefixes());
   }
 
   /**
    * Asks for an inbound connection, before its handshake costs anything. It is half-open and takes
-   * nothing but one of the places for such until {@link Place#attach}; but where nothing would be
-   * left for it then, it is refused now.
+   * nothing but one of the places for such until {@link ConnectionScope#setPeer}; but where nothing
+   * would be left for it then, it is refused now.
    *
    * <p>When there are too many, the oldest of the place that has most gives way: an honest
    * handshake takes milliseconds, so what is oldest there is most likely nobody's.
@@ -136,10 +136,10 @@ public final class Limits {
    * @param giveWay called at most once, if it must end because another half-open connection needs
    *     the place more; nothing is held for it then
    */
-  public Place inbound(Optional<InetAddress> remote, Runnable giveWay, long nowMs)
+  public ConnectionScope openInbound(Optional<InetAddress> remote, Runnable giveWay, long nowMs)
       throws RefusedException {
-    Place place = new Place(Direction.INBOUND, remote, giveWay);
-    Place loser = null;
+    ConnectionScope place = new ConnectionScope(Direction.INBOUND, remote, giveWay);
+    ConnectionScope loser = null;
     synchronized (this) {
       system.check(Thing.CONNECTIONS, Direction.INBOUND);
       if (remote.isPresent()) {
@@ -164,14 +164,14 @@ public final class Limits {
   }
 
   /** Asks for an outbound connection, whose peer is to be attached. */
-  public synchronized Place outbound() throws RefusedException {
-    Place place = new Place(Direction.OUTBOUND, Optional.empty(), () -> {});
+  public synchronized ConnectionScope openOutbound() throws RefusedException {
+    ConnectionScope place = new ConnectionScope(Direction.OUTBOUND, Optional.empty(), () -> {});
     halfOpen.check(Thing.CONNECTIONS, Direction.OUTBOUND);
     place.begin();
     return place;
   }
 
-  private @Nullable Place oldestOfMost() {
+  private @Nullable ConnectionScope oldestOfMost() {
     return shakingHands.values().stream()
         .reduce((most, next) -> next.size() > most.size() ? next : most)
         .map(most -> most.iterator().next())
@@ -179,7 +179,7 @@ public final class Limits {
   }
 
   /** What one connection holds, with its substreams. After {@link #close} calls do nothing. */
-  public final class Place {
+  public final class ConnectionScope {
     private final Direction direction;
     private final Optional<InetAddress> remote;
     private final Runnable giveWay;
@@ -188,7 +188,7 @@ public final class Limits {
     private @Nullable PeerId peer;
     private boolean closed;
 
-    Place(Direction direction, Optional<InetAddress> remote, Runnable giveWay) {
+    ConnectionScope(Direction direction, Optional<InetAddress> remote, Runnable giveWay) {
       this.direction = direction;
       this.remote = remote;
       this.giveWay = giveWay;
@@ -208,7 +208,7 @@ public final class Limits {
      * counts for the peer, for its address and for the system. If that is refused, nothing changes;
      * the connection should be closed.
      */
-    public void attach(PeerId proved, long nowMs) throws RefusedException {
+    public void setPeer(PeerId proved, long nowMs) throws RefusedException {
       synchronized (Limits.this) {
         if (closed) {
           return;
@@ -231,7 +231,7 @@ public final class Limits {
      *
      * @return gives it back, once
      */
-    public Runnable open(Direction streamDirection, String protocol) throws RefusedException {
+    public Runnable openStream(Direction streamDirection, String protocol) throws RefusedException {
       synchronized (Limits.this) {
         if (closed) {
           return () -> {};
@@ -333,7 +333,7 @@ public final class Limits {
   public record Use(String thing, long held, long most) {}
 
   /** What the whole local peer holds, and may hold. */
-  public synchronized List<Use> uses() {
+  public synchronized List<Use> systemUsage() {
     return Arrays.stream(Thing.values())
         .map(
             thing ->
@@ -346,16 +346,16 @@ public final class Limits {
    * How much is used of each limit, by the end of its configuration key, such as {@code
    * peer.connections}: that of the scope of its kind that holds most.
    */
-  public synchronized Map<String, Use> fullest() {
+  public synchronized Map<String, Use> highestUsage() {
     Map<String, Use> uses = new TreeMap<>();
-    fullest(uses, system);
-    fullest(uses, halfOpen);
-    scopes.values().forEach(scope -> fullest(uses, scope));
+    highestUsage(uses, system);
+    highestUsage(uses, halfOpen);
+    scopes.values().forEach(scope -> highestUsage(uses, scope));
     uses.put("prefix.connections", prefixes.fullest());
     return uses;
   }
 
-  private void fullest(Map<String, Use> uses, Scope scope) {
+  private void highestUsage(Map<String, Use> uses, Scope scope) {
     for (Thing thing : Thing.values()) {
       int most = thing.of(config.of(scope.kind)).total();
       if (most < Integer.MAX_VALUE) {

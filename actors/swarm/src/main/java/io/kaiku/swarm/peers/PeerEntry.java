@@ -31,7 +31,7 @@ final class PeerEntry {
 
   final PeerId peer;
 
-  /** Where it stands, and as how many bytes it was counted: for {@link PeerShelves}. */
+  /** Where it stands, and as how many bytes it was counted: for {@link EvictionLists}. */
   Worth shelf = Worth.HEARD_OF;
 
   int countedBytes;

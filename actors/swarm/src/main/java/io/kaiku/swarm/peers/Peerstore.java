@@ -21,13 +21,13 @@ import java.util.function.UnaryOperator;
 public final class Peerstore {
   private final PeerId self;
   private final PeerstoreConfig config;
-  private final PeerShelves shelves;
+  private final EvictionLists shelves;
 
   /** An empty peerstore of the peer {@code self}. */
   public Peerstore(PeerId self, PeerstoreConfig config) {
     this.self = self;
     this.config = config;
-    this.shelves = new PeerShelves(config);
+    this.shelves = new EvictionLists(config);
   }
 
   /**
@@ -224,7 +224,7 @@ public final class Peerstore {
     }
     int kept = 0;
     for (Multiaddr address : addresses) {
-      if (Dialable.whyNot(address, Optional.of(entry.peer)).isEmpty()
+      if (DialableAddresses.undialableReason(address, Optional.of(entry.peer)).isEmpty()
           && entry.put(new KnownAddress(address.withoutPeerId(), how, expiry(how, nowMs)))) {
         kept++;
       }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.swarm.TestPeers;
+import io.kaiku.swarm.FakePeerIds;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class DialPlanTest {
-  private static final PeerId RELAY = TestPeers.peer(5);
+  private static final PeerId RELAY = FakePeerIds.peer(5);
 
   record Case(String name, List<String> steps) {
     Case(String name, String... steps) {

@@ -1,6 +1,6 @@
 package io.kaiku.swarm.dial;
 
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
@@ -22,12 +22,12 @@ class DialPolicyTest {
   @Test
   void theLocalNetworkComesFirstAndIsKeptIfItIsLate() {
     dial(WAN, LAN);
-    long local = driver.last(DialEvent.Attempt.class).attempt();
+    long local = driver.last(DialEvent.StartAttempt.class).attemptId();
     driver.pass(100);
     assertThat(driver.tried()).containsExactly(LAN.toString(), WAN.toString());
     succeed();
     driver.tell(new DialCommand.Established(local, peer(1)));
-    assertThat(driver.seen(DialEvent.Spare.class)).hasSize(1);
+    assertThat(driver.seen(DialEvent.KeepConnection.class)).hasSize(1);
   }
 
   @Test
@@ -84,6 +84,7 @@ class DialPolicyTest {
 
   private void succeed() {
     driver.tell(
-        new DialCommand.Established(driver.last(DialEvent.Attempt.class).attempt(), peer(1)));
+        new DialCommand.Established(
+            driver.last(DialEvent.StartAttempt.class).attemptId(), peer(1)));
   }
 }

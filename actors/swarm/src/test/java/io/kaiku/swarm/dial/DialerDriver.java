@@ -1,6 +1,6 @@
 package io.kaiku.swarm.dial;
 
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.peer;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.belief.Beliefs;
@@ -91,11 +91,13 @@ final class DialerDriver {
 
   /** The addresses tried so far. */
   List<String> tried() {
-    return seen(DialEvent.Attempt.class).stream().map(a -> a.address().toString()).toList();
+    return seen(DialEvent.StartAttempt.class).stream().map(a -> a.address().toString()).toList();
   }
 
   void failLast(AttemptError error, String detail) {
-    tell(DialCommand.AttemptFailed.of(last(DialEvent.Attempt.class).attempt(), error, detail));
+    tell(
+        DialCommand.AttemptFailed.of(
+            last(DialEvent.StartAttempt.class).attemptId(), error, detail));
   }
 
   private void handle(In<DialCommand, Void, DialTimer> in) {

@@ -1,7 +1,7 @@
 package io.kaiku.swarm.dial;
 
-import static io.kaiku.swarm.TestPeers.peer;
-import static io.kaiku.swarm.TestPeers.publicAddress;
+import static io.kaiku.swarm.FakePeerIds.peer;
+import static io.kaiku.swarm.FakePeerIds.publicAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
@@ -45,7 +45,7 @@ class DialerFuzzTest {
     private final DialConfig config;
     private final DialerDriver driver;
     private final TreeSet<Long> waiting = new TreeSet<>();
-    private final TreeMap<Long, DialEvent.Attempt> attempts = new TreeMap<>();
+    private final TreeMap<Long, DialEvent.StartAttempt> attempts = new TreeMap<>();
     private final TreeMap<Long, DialEvent.Resolve> resolutions = new TreeMap<>();
     private final TreeSet<Long> stopped = new TreeSet<>();
     private final TreeMap<Long, PeerId> established = new TreeMap<>();
@@ -89,10 +89,10 @@ class DialerFuzzTest {
       for (int i = random.nextInt(6); i > 0; i--) {
         addresses.add(randomAddress());
       }
-      Target target =
+      DialTarget target =
           random.nextInt(5) == 0 && !addresses.isEmpty()
-              ? new Target.Anyone(addresses.getFirst())
-              : new Target.Peer(peer(random.nextInt(PEERS)));
+              ? new DialTarget.AnyPeerAt(addresses.getFirst())
+              : new DialTarget.Peer(peer(random.nextInt(PEERS)));
       waiting.add(++ticket);
       driver.tell(new Dial(ticket, target, addresses, List.of(), random.nextInt(4) == 0));
     }
@@ -113,7 +113,7 @@ class DialerFuzzTest {
     }
 
     private void answerAttempt(long id) {
-      DialEvent.Attempt attempt = attempts.remove(id);
+      DialEvent.StartAttempt attempt = attempts.remove(id);
       if (random.nextInt(3) > 0) {
         AttemptError error = List.of(AttemptError.values()).get(random.nextInt(6));
         driver.tell(new AttemptFailed(id, error, "no luck", Optional.empty()));
@@ -130,7 +130,7 @@ class DialerFuzzTest {
     private void answerResolution(long id) {
       resolutions.remove(id);
       if (random.nextBoolean()) {
-        driver.tell(new DialCommand.Unresolved(id, "no such name"));
+        driver.tell(new DialCommand.ResolveFailed(id, "no such name"));
       } else {
         List<Multiaddr> found = new ArrayList<>();
         for (int i = random.nextInt(12); i > 0; i--) {
@@ -145,19 +145,20 @@ class DialerFuzzTest {
       for (; handled < driver.events.size(); handled++) {
         DialEvent event = driver.events.get(handled);
         switch (event) {
-          case DialEvent.Attempt attempt -> attempts.put(attempt.attempt(), attempt);
+          case DialEvent.StartAttempt attempt -> attempts.put(attempt.attemptId(), attempt);
           case DialEvent.StopAttempt(long id) -> assertThat(stopped.add(id)).as("%s", id).isTrue();
-          case DialEvent.Resolve resolve -> resolutions.put(resolve.resolution(), resolve);
+          case DialEvent.Resolve resolve -> resolutions.put(resolve.lookupId(), resolve);
           case DialEvent.StopResolving stop -> {}
-          case DialEvent.Discard(long id) -> assertThat(established.remove(id)).isNotNull();
-          case DialEvent.Spare(long id, PeerId peer) ->
+          case DialEvent.CloseConnection(long id) -> assertThat(established.remove(id)).isNotNull();
+          case DialEvent.KeepConnection(long id, PeerId peer) ->
               assertThat(established.remove(id)).isEqualTo(peer);
           case DialEvent.Succeeded won -> {
-            won.tickets().forEach(this::answered);
-            won.attempt().ifPresent(id -> assertThat(established.remove(id)).isEqualTo(won.peer()));
+            won.requestIds().forEach(this::answered);
+            won.attemptId()
+                .ifPresent(id -> assertThat(established.remove(id)).isEqualTo(won.peer()));
           }
           case DialEvent.Failed failed -> {
-            failed.tickets().forEach(this::answered);
+            failed.requestIds().forEach(this::answered);
             assertThat(failed.failure().message()).hasSizeBetween(20, 6_000);
           }
           case DialEvent.WrongPeer wrong -> assertThat(wrong.expected()).isNotNull();
@@ -186,7 +187,7 @@ class DialerFuzzTest {
       driver.pass(config.timeout().toMillis());
       settle();
       assertThat(waiting).isEmpty();
-      for (Map.Entry<Long, DialEvent.Attempt> late : Map.copyOf(attempts).entrySet()) {
+      for (Map.Entry<Long, DialEvent.StartAttempt> late : Map.copyOf(attempts).entrySet()) {
         established.put(late.getKey(), peer(1));
         driver.tell(new Established(late.getKey(), peer(1)));
         attempts.remove(late.getKey());

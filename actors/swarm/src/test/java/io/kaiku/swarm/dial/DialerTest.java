@@ -1,8 +1,8 @@
 package io.kaiku.swarm.dial;
 
-import static io.kaiku.swarm.TestPeers.address;
-import static io.kaiku.swarm.TestPeers.peer;
-import static io.kaiku.swarm.TestPeers.publicAddress;
+import static io.kaiku.swarm.FakePeerIds.address;
+import static io.kaiku.swarm.FakePeerIds.peer;
+import static io.kaiku.swarm.FakePeerIds.publicAddress;
 import static io.kaiku.swarm.dial.DialerDriver.SELF;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -13,10 +13,10 @@ import io.kaiku.swarm.dial.DialCommand.AttemptFailed;
 import io.kaiku.swarm.dial.DialCommand.Cancel;
 import io.kaiku.swarm.dial.DialCommand.Dial;
 import io.kaiku.swarm.dial.DialCommand.Established;
-import io.kaiku.swarm.dial.DialEvent.Attempt;
-import io.kaiku.swarm.dial.DialEvent.Discard;
+import io.kaiku.swarm.dial.DialEvent.CloseConnection;
 import io.kaiku.swarm.dial.DialEvent.Failed;
-import io.kaiku.swarm.dial.DialEvent.Spare;
+import io.kaiku.swarm.dial.DialEvent.KeepConnection;
+import io.kaiku.swarm.dial.DialEvent.StartAttempt;
 import io.kaiku.swarm.dial.DialEvent.StopAttempt;
 import io.kaiku.swarm.dial.DialEvent.Succeeded;
 import io.kaiku.swarm.dial.DialEvent.WrongPeer;
@@ -42,13 +42,13 @@ class DialerTest {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(7, BOB, List.of(ONE.withPeerId(BOB))));
 
-    Attempt attempt = driver.last(Attempt.class);
+    StartAttempt attempt = driver.last(StartAttempt.class);
     assertThat(attempt.address()).isEqualTo(ONE);
     assertThat(attempt.expected()).contains(BOB);
 
-    driver.tell(new Established(attempt.attempt(), BOB));
+    driver.tell(new Established(attempt.attemptId(), BOB));
     assertThat(driver.last(Succeeded.class))
-        .isEqualTo(new Succeeded(List.of(7L), BOB, OptionalLong.of(attempt.attempt())));
+        .isEqualTo(new Succeeded(List.of(7L), BOB, OptionalLong.of(attempt.attemptId())));
     assertThat(driver.dialer.stats()).isEqualTo(new Dialer.Stats(0, 0, 0, 0, 0));
   }
 
@@ -59,9 +59,9 @@ class DialerTest {
     driver.tell(Dial.peer(2, BOB, List.of(ONE)));
     driver.tell(Dial.address(3, ONE.withPeerId(BOB)));
 
-    assertThat(driver.seen(Attempt.class)).hasSize(1);
-    driver.tell(new Established(driver.last(Attempt.class).attempt(), BOB));
-    assertThat(driver.last(Succeeded.class).tickets()).containsExactly(1L, 2L, 3L);
+    assertThat(driver.seen(StartAttempt.class)).hasSize(1);
+    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
+    assertThat(driver.last(Succeeded.class).requestIds()).containsExactly(1L, 2L, 3L);
   }
 
   @Test
@@ -81,7 +81,7 @@ class DialerTest {
     driver.tell(Dial.peer(1, BOB, List.of(TWO, ONE)));
     assertThat(driver.tried()).containsExactly(ONE.toString());
     driver.pass(249);
-    assertThat(driver.seen(Attempt.class)).hasSize(1);
+    assertThat(driver.seen(StartAttempt.class)).hasSize(1);
     driver.pass(1);
     assertThat(driver.tried()).containsExactly(ONE.toString(), TWO.toString());
   }
@@ -99,15 +99,15 @@ class DialerTest {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
     driver.pass(250);
-    long loser = driver.seen(Attempt.class).get(0).attempt();
-    long winner = driver.seen(Attempt.class).get(1).attempt();
+    long loser = driver.seen(StartAttempt.class).get(0).attemptId();
+    long winner = driver.seen(StartAttempt.class).get(1).attemptId();
 
     driver.tell(new Established(winner, BOB));
-    assertThat(driver.last(Succeeded.class).attempt()).hasValue(winner);
+    assertThat(driver.last(Succeeded.class).attemptId()).hasValue(winner);
     assertThat(driver.seen(StopAttempt.class)).containsExactly(new StopAttempt(loser));
 
     driver.tell(new Established(loser, BOB));
-    assertThat(driver.seen(Discard.class)).containsExactly(new Discard(loser));
+    assertThat(driver.seen(CloseConnection.class)).containsExactly(new CloseConnection(loser));
   }
 
   @Test
@@ -181,15 +181,15 @@ class DialerTest {
     driver.pass(6_000);
 
     Failed first = driver.last(Failed.class);
-    assertThat(first.tickets()).containsExactly(1L);
+    assertThat(first.requestIds()).containsExactly(1L);
     assertThat(first.failure().kind()).isEqualTo(Kind.DEADLINE);
     assertThat(first.failure().message())
         .contains(THREE + ": no answer yet")
         .contains("kaiku.swarm.dial.timeout");
     assertThat(driver.dialer.stats().attempts()).as("the other caller waits on").isEqualTo(1);
 
-    driver.tell(new Established(driver.last(Attempt.class).attempt(), BOB));
-    assertThat(driver.last(Succeeded.class).tickets()).containsExactly(2L);
+    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
+    assertThat(driver.last(Succeeded.class).requestIds()).containsExactly(2L);
   }
 
   @Test
@@ -210,9 +210,9 @@ class DialerTest {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(ONE)));
     driver.tell(Dial.address(2, TWO));
-    driver.tell(new Established(driver.last(Attempt.class).attempt(), BOB));
+    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
     assertThat(driver.seen(Succeeded.class))
-        .extracting(Succeeded::tickets)
+        .extracting(Succeeded::requestIds)
         .containsExactly(List.of(2L), List.of(1L));
   }
 
@@ -238,7 +238,7 @@ class DialerTest {
   void anAddressWithTheWrongPeerIsWrongForThatPeerOnly() {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    long attempt = driver.last(Attempt.class).attempt();
+    long attempt = driver.last(StartAttempt.class).attemptId();
     driver.tell(
         new AttemptFailed(attempt, AttemptError.WRONG_PEER, "eve answered", Optional.of(EVE)));
 
@@ -248,16 +248,16 @@ class DialerTest {
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.BACKING_OFF);
 
     driver.tell(Dial.peer(3, EVE, List.of(ONE)));
-    assertThat(driver.last(Attempt.class).expected()).contains(EVE);
+    assertThat(driver.last(StartAttempt.class).expected()).contains(EVE);
   }
 
   @Test
   void aConnectionToTheWrongPeerIsDiscardedEvenIfTheShellLetItThrough() {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.tell(new Established(driver.last(Attempt.class).attempt(), EVE));
+    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), EVE));
 
-    assertThat(driver.seen(Discard.class)).hasSize(1);
+    assertThat(driver.seen(CloseConnection.class)).hasSize(1);
     assertThat(driver.last(WrongPeer.class).actual()).contains(EVE);
     assertThat(driver.seen(Succeeded.class)).isEmpty();
   }
@@ -269,8 +269,8 @@ class DialerTest {
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.SELF);
 
     driver.tell(Dial.address(2, ONE));
-    driver.tell(new Established(driver.last(Attempt.class).attempt(), SELF));
-    assertThat(driver.seen(Discard.class)).hasSize(1);
+    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), SELF));
+    assertThat(driver.seen(CloseConnection.class)).hasSize(1);
     assertThat(driver.last(Failed.class).failure().message()).contains("we answered ourselves");
   }
 
@@ -278,8 +278,8 @@ class DialerTest {
   void whoeverAnswersAtAnAddressWithoutPeerIsWelcome() {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.address(1, ONE));
-    assertThat(driver.last(Attempt.class).expected()).isEmpty();
-    driver.tell(new Established(driver.last(Attempt.class).attempt(), EVE));
+    assertThat(driver.last(StartAttempt.class).expected()).isEmpty();
+    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), EVE));
     assertThat(driver.last(Succeeded.class).peer()).isEqualTo(EVE);
   }
 
@@ -297,7 +297,7 @@ class DialerTest {
   void whatNobodyCanBeReachedAtIsNotDialed(String undialable) {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(address(undialable))));
-    assertThat(driver.seen(Attempt.class)).isEmpty();
+    assertThat(driver.seen(StartAttempt.class)).isEmpty();
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.NO_ADDRESS);
     assertThat(driver.last(Failed.class).failure().message()).contains(undialable);
   }
@@ -306,7 +306,7 @@ class DialerTest {
   void anAddressOfAnotherPeerIsNotDialed() {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(ONE.withPeerId(EVE))));
-    assertThat(driver.seen(Attempt.class)).isEmpty();
+    assertThat(driver.seen(StartAttempt.class)).isEmpty();
     assertThat(driver.last(Failed.class).failure().message()).contains("leads to the peer " + EVE);
   }
 
@@ -315,9 +315,9 @@ class DialerTest {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, IntStream.range(0, 50).mapToObj(i -> publicAddress(i)).toList()));
     driver.pass(1_000);
-    assertThat(driver.seen(Attempt.class)).hasSize(8);
+    assertThat(driver.seen(StartAttempt.class)).hasSize(8);
     driver.failLast(AttemptError.UNREACHABLE, "refused");
-    assertThat(driver.seen(Attempt.class)).hasSize(9);
+    assertThat(driver.seen(StartAttempt.class)).hasSize(9);
   }
 
   @Test
@@ -326,10 +326,10 @@ class DialerTest {
     for (int i = 0; i < 5; i++) {
       driver.tell(Dial.peer(i, peer(10 + i), List.of(publicAddress(i))));
     }
-    assertThat(driver.seen(Attempt.class)).hasSize(2);
+    assertThat(driver.seen(StartAttempt.class)).hasSize(2);
     for (int i = 0; i < 5; i++) {
-      Attempt attempt = driver.seen(Attempt.class).get(i);
-      driver.tell(new Established(attempt.attempt(), attempt.expected().orElseThrow()));
+      StartAttempt attempt = driver.seen(StartAttempt.class).get(i);
+      driver.tell(new Established(attempt.attemptId(), attempt.expected().orElseThrow()));
     }
     assertThat(driver.seen(Succeeded.class)).hasSize(5);
   }
@@ -346,7 +346,7 @@ class DialerTest {
 
     driver.tell(Dial.peer(4, peer(11), List.of(ONE)));
     driver.tell(Dial.peer(5, peer(11), List.of(ONE)));
-    assertThat(driver.last(Failed.class).tickets()).containsExactly(5L);
+    assertThat(driver.last(Failed.class).requestIds()).containsExactly(5L);
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.TOO_MANY_WAITERS);
   }
 
@@ -362,7 +362,7 @@ class DialerTest {
   void anInboundConnectionAnswersTheCallersAndSparesWhatIsUnderWay() {
     DialerDriver driver = new DialerDriver();
     driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
-    long attempt = driver.last(Attempt.class).attempt();
+    long attempt = driver.last(StartAttempt.class).attemptId();
 
     driver.connected(BOB, true);
     assertThat(driver.seen(Succeeded.class)).as("a limited one is no answer").isEmpty();
@@ -372,9 +372,9 @@ class DialerTest {
     assertThat(driver.seen(StopAttempt.class)).as("its other end may hold on to it").isEmpty();
 
     driver.tell(new Established(attempt, BOB));
-    assertThat(driver.seen(Spare.class)).containsExactly(new Spare(attempt, BOB));
+    assertThat(driver.seen(KeepConnection.class)).containsExactly(new KeepConnection(attempt, BOB));
     driver.pass(60_000);
-    assertThat(driver.seen(Attempt.class)).as("TWO is never tried").hasSize(1);
+    assertThat(driver.seen(StartAttempt.class)).as("TWO is never tried").hasSize(1);
     assertThat(driver.dialer.stats().attempts()).isZero();
   }
 

@@ -1,6 +1,6 @@
 package io.kaiku.swarm.dial;
 
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
@@ -84,11 +84,11 @@ class DialingSimTest {
   @Test
   void intervalsCoverTheTruth() {
     SplittableRandom random = new SplittableRandom(1);
-    DialBeliefs beliefs = new DialBeliefs(new Beliefs());
+    DialSuccessEstimator beliefs = new DialSuccessEstimator(new Beliefs());
     int covered = 0;
     long nowMs = 0;
     for (int i = 0; i < 1_000; i++) {
-      Target target = new Target.Peer(peer(i));
+      DialTarget target = new DialTarget.Peer(peer(i));
       Multiaddr address = Multiaddr.of("/ip4/45." + i / 250 + "." + i % 250 + ".1/tcp/4001");
       double rate = random.nextDouble();
       for (int dials = random.nextInt(1, 21); dials > 0; dials--) {
@@ -97,7 +97,10 @@ class DialingSimTest {
           beliefs.succeeded(target, address, nowMs, nowMs);
         } else {
           beliefs.missed(
-              target, new DialBeliefs.Miss(address, AttemptError.TIMEOUT, nowMs), true, nowMs);
+              target,
+              new DialSuccessEstimator.Miss(address, AttemptError.TIMEOUT, nowMs),
+              true,
+              nowMs);
         }
       }
       Odds odds = beliefs.odds(target, address, nowMs);
@@ -209,14 +212,14 @@ class DialingSimTest {
     /** QUIC takes one round trip and TCP two; one in a hundred loses a packet, and a second. */
     private void connect(int ticket, Site site, SplittableRandom luck) {
       long beganMs = driver.nowMs;
-      TreeMap<Long, DialEvent.Attempt> answers = new TreeMap<>();
+      TreeMap<Long, DialEvent.StartAttempt> answers = new TreeMap<>();
       List<Multiaddr> dialed = new ArrayList<>();
       driver.events.clear();
       driver.tell(DialCommand.Dial.peer(ticket, site.peer, List.copyOf(site.addresses.keySet())));
       for (; answers.floorKey(driver.nowMs) == null; driver.pass(1)) {
         for (DialEvent event : driver.events) {
           assertThat(event).isNotInstanceOf(DialEvent.Failed.class);
-          if (event instanceof DialEvent.Attempt attempt) {
+          if (event instanceof DialEvent.StartAttempt attempt) {
             boolean works = site.addresses.getOrDefault(attempt.address(), false);
             double takesMs =
                 site.rttMs
@@ -235,8 +238,8 @@ class DialingSimTest {
         }
         driver.events.clear();
       }
-      DialEvent.Attempt winner = answers.firstEntry().getValue();
-      driver.tell(new DialCommand.Established(winner.attempt(), site.peer));
+      DialEvent.StartAttempt winner = answers.firstEntry().getValue();
+      driver.tell(new DialCommand.Established(winner.attemptId(), site.peer));
       holes.forEach(hole -> dialed.forEach(at -> hole.dialed(at, at.equals(winner.address()))));
       figures.connectMs.accept((double) (driver.nowMs - beganMs));
       figures.wasted.accept(dialed.size() - 1);

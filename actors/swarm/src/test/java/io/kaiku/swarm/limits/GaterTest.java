@@ -1,7 +1,7 @@
 package io.kaiku.swarm.limits;
 
-import static io.kaiku.swarm.TestPeers.address;
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.address;
+import static io.kaiku.swarm.FakePeerIds.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.IpPrefix;

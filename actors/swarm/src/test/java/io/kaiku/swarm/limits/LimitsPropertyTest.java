@@ -1,6 +1,6 @@
 package io.kaiku.swarm.limits;
 
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.peer;
 import static io.kaiku.swarm.limits.LimitsTest.assertNothingHeld;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -45,7 +45,7 @@ class LimitsPropertyTest {
     final Direction direction;
     final InetAddress ip;
     final List<Stream> streams = new ArrayList<>();
-    Limits.Place place;
+    Limits.ConnectionScope place;
     PeerId peer;
 
     Link(Direction direction, InetAddress ip) {
@@ -108,8 +108,8 @@ class LimitsPropertyTest {
       try {
         link.place =
             direction == Direction.OUTBOUND
-                ? limits.outbound()
-                : limits.inbound(Optional.of(link.ip), () -> gaveWay(link), nowMs);
+                ? limits.openOutbound()
+                : limits.openInbound(Optional.of(link.ip), () -> gaveWay(link), nowMs);
         links.add(link);
       } catch (RefusedException full) {
         assertThat(full).hasMessageContaining("kaiku.swarm.limits.");
@@ -127,7 +127,7 @@ class LimitsPropertyTest {
           fits(ScopeKind.PEER, true, link.direction, held(peer::equals))
               && fits(ScopeKind.SYSTEM, true, link.direction, held(known -> true));
       try {
-        link.place.attach(peer, nowMs);
+        link.place.setPeer(peer, nowMs);
         assertThat(fits).isTrue();
         link.peer = peer;
       } catch (RefusedException full) {
@@ -145,7 +145,8 @@ class LimitsPropertyTest {
               && fits(ScopeKind.PROTOCOL, false, direction, streams(links, protocol))
               && fits(ScopeKind.PROTOCOL_PEER, false, direction, streams(of(link.peer), protocol));
       try {
-        link.streams.add(new Stream(direction, protocol, link.place.open(direction, protocol)));
+        link.streams.add(
+            new Stream(direction, protocol, link.place.openStream(direction, protocol)));
         assertThat(fits).isTrue();
       } catch (RefusedException full) {
         assertThat(fits).isFalse();

@@ -1,6 +1,6 @@
 package io.kaiku.swarm.limits;
 
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -27,11 +27,11 @@ class LimitsTest {
   @Test
   void aConnectionIsHalfOpenUntilItsPeerIsKnown() throws RefusedException {
     Limits limits = new Limits(unlimited());
-    Limits.Place connection = inbound(limits);
+    Limits.ConnectionScope connection = inbound(limits);
     assertThat(limits.halfOpen()).containsExactly(1, 0, 0, 0);
     assertThat(limits.system()).containsOnly(0);
 
-    connection.attach(BOB, 0);
+    connection.setPeer(BOB, 0);
     assertThat(limits.halfOpen()).containsOnly(0);
     assertThat(limits.system()).containsExactly(1, 0, 0, 0);
     assertThat(limits.heldBy(BOB)).containsExactly(1, 0, 0, 0);
@@ -43,8 +43,8 @@ class LimitsTest {
   @Test
   void aSubstreamCountsForAllItBelongsTo() throws RefusedException {
     Limits limits = new Limits(unlimited());
-    Limits.Place connection = attached(limits, BOB);
-    Runnable leave = connection.open(Direction.OUTBOUND, ECHO);
+    Limits.ConnectionScope connection = attached(limits, BOB);
+    Runnable leave = connection.openStream(Direction.OUTBOUND, ECHO);
     assertThat(limits.heldBy(ECHO)).containsExactly(0, 0, 0, 1);
     assertThat(limits.heldBy(BOB)).containsExactly(1, 0, 0, 1);
     assertThat(limits.system()).containsExactly(1, 0, 0, 1);
@@ -63,9 +63,9 @@ class LimitsTest {
             unlimited().with(ScopeKind.PEER, new ScopeLimit(new Counts(8), new Counts(100))));
     attached(limits, peer(2));
     attached(limits, BOB);
-    attached(limits, BOB).open(Direction.OUTBOUND, ECHO);
+    attached(limits, BOB).openStream(Direction.OUTBOUND, ECHO);
 
-    assertThat(limits.fullest())
+    assertThat(limits.highestUsage())
         .containsEntry("peer.connections", new Limits.Use("connections", 2, 8))
         .containsEntry("peer.streams", new Limits.Use("substreams", 1, 100))
         .doesNotContainKey("protocol.streams");
@@ -74,13 +74,13 @@ class LimitsTest {
   @Test
   void closingIsIdempotentAndWhatIsClosedHoldsNothing() throws RefusedException {
     Limits limits = new Limits(unlimited());
-    Limits.Place connection = attached(limits, BOB);
-    Runnable leave = connection.open(Direction.INBOUND, ECHO);
+    Limits.ConnectionScope connection = attached(limits, BOB);
+    Runnable leave = connection.openStream(Direction.INBOUND, ECHO);
     connection.close();
     leave.run();
     connection.close();
-    connection.open(Direction.INBOUND, "/another/1.0.0").run();
-    connection.attach(peer(9), 0);
+    connection.openStream(Direction.INBOUND, "/another/1.0.0").run();
+    connection.setPeer(peer(9), 0);
     assertNothingHeld(limits);
   }
 
@@ -90,9 +90,9 @@ class LimitsTest {
   void everyLimitNamesItsKey(ScopeKind kind) throws RefusedException {
     Limits limits =
         new Limits(unlimited().with(kind, new ScopeLimit(Counts.UNLIMITED, new Counts(1))));
-    Limits.Place connection = attached(limits, BOB);
-    connection.open(Direction.INBOUND, ECHO);
-    RefusedException refusal = refused(() -> connection.open(Direction.INBOUND, ECHO));
+    Limits.ConnectionScope connection = attached(limits, BOB);
+    connection.openStream(Direction.INBOUND, ECHO);
+    RefusedException refusal = refused(() -> connection.openStream(Direction.INBOUND, ECHO));
 
     String key = "kaiku.swarm.limits." + kind.key() + ".streams.inbound";
     assertThat(refusal.rule()).isEqualTo(key);
@@ -112,17 +112,17 @@ class LimitsTest {
     List<String> gone = new ArrayList<>();
     halfOpen(limits, "/ip4/8.8.8.8", () -> gone.add("honest"));
     halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("first"));
-    Limits.Place proved = halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("proved"));
-    proved.attach(BOB, 0);
+    Limits.ConnectionScope proved = halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("proved"));
+    proved.setPeer(BOB, 0);
     halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("second"));
     halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("third"));
     assertThat(gone).isEmpty();
 
-    Limits.Place newcomer = halfOpen(limits, "/ip4/7.7.7.7", () -> gone.add("newcomer"));
+    Limits.ConnectionScope newcomer = halfOpen(limits, "/ip4/7.7.7.7", () -> gone.add("newcomer"));
     halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("fourth"));
 
     assertThat(gone).containsExactly("first", "second");
-    newcomer.attach(peer(2), 0);
+    newcomer.setPeer(peer(2), 0);
     assertThat(limits.halfOpen()).containsExactly(3, 0, 0, 0);
   }
 
@@ -144,9 +144,9 @@ class LimitsTest {
     for (int i = 0; i < 3; i++) {
       attached(limits, peer(i));
     }
-    limits.outbound().attach(peer(3), 0);
-    Limits.Place fifth = limits.outbound();
-    assertThat(refused(() -> fifth.attach(peer(4), 0)).rule())
+    limits.openOutbound().setPeer(peer(3), 0);
+    Limits.ConnectionScope fifth = limits.openOutbound();
+    assertThat(refused(() -> fifth.setPeer(peer(4), 0)).rule())
         .isEqualTo("kaiku.swarm.limits.system.connections.total");
     assertThat(refused(() -> inbound(limits)).rule())
         .isEqualTo("kaiku.swarm.limits.system.connections.inbound");
@@ -155,17 +155,17 @@ class LimitsTest {
   @Test
   void aPeerHasSoManyConnectionsAndARefusedOneStaysHalfOpenUntilClosed() throws RefusedException {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
-    List<Limits.Place> eight = new ArrayList<>();
+    List<Limits.ConnectionScope> eight = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
       eight.add(attached(limits, BOB));
     }
-    Limits.Place ninth = inbound(limits);
-    assertThat(refused(() -> ninth.attach(BOB, 0)))
+    Limits.ConnectionScope ninth = inbound(limits);
+    assertThat(refused(() -> ninth.setPeer(BOB, 0)))
         .hasMessageContaining("the peer " + BOB)
         .hasMessageContaining("8 inbound connections");
     assertThat(limits.halfOpen()).containsExactly(1, 0, 0, 0);
     ninth.close();
-    eight.forEach(Limits.Place::close);
+    eight.forEach(Limits.ConnectionScope::close);
     assertNothingHeld(limits);
   }
 
@@ -173,24 +173,24 @@ class LimitsTest {
   void aProtocolHasALimitForEachPeer() throws RefusedException {
     ScopeLimit two = new ScopeLimit(Counts.UNLIMITED, new Counts(2, 1, 3));
     Limits limits = new Limits(unlimited().with(ScopeKind.PROTOCOL_PEER, two));
-    Limits.Place bob = attached(limits, BOB);
+    Limits.ConnectionScope bob = attached(limits, BOB);
     String ping = "/ipfs/ping/1.0.0";
-    bob.open(Direction.INBOUND, ping);
-    bob.open(Direction.INBOUND, ping);
-    assertThat(refused(() -> bob.open(Direction.INBOUND, ping)).rule())
+    bob.openStream(Direction.INBOUND, ping);
+    bob.openStream(Direction.INBOUND, ping);
+    assertThat(refused(() -> bob.openStream(Direction.INBOUND, ping)).rule())
         .isEqualTo("kaiku.swarm.limits.protocol-peer.streams.inbound");
-    bob.open(Direction.INBOUND, ECHO);
-    attached(limits, peer(2)).open(Direction.INBOUND, ping);
+    bob.openStream(Direction.INBOUND, ECHO);
+    attached(limits, peer(2)).openStream(Direction.INBOUND, ping);
   }
 
   @Test
   void aFloodOfSubstreamsIsBounded() throws RefusedException {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
-    Limits.Place connection = attached(limits, BOB);
+    Limits.ConnectionScope connection = attached(limits, BOB);
     int granted = 0;
     for (int i = 0; i < 100_000; i++) {
       try {
-        connection.open(Direction.INBOUND, ECHO + i % 4);
+        connection.openStream(Direction.INBOUND, ECHO + i % 4);
         granted++;
       } catch (RefusedException full) {
         assertThat(full.reason().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
@@ -204,12 +204,12 @@ class LimitsTest {
   @Test
   void misuseIsAnError() throws RefusedException {
     Limits limits = new Limits(unlimited());
-    Limits.Place connection = inbound(limits);
-    assertThatThrownBy(() -> connection.open(Direction.INBOUND, ECHO))
+    Limits.ConnectionScope connection = inbound(limits);
+    assertThatThrownBy(() -> connection.openStream(Direction.INBOUND, ECHO))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("half-open");
-    connection.attach(BOB, 0);
-    assertThatThrownBy(() -> connection.attach(BOB, 0)).isInstanceOf(IllegalStateException.class);
+    connection.setPeer(BOB, 0);
+    assertThatThrownBy(() -> connection.setPeer(BOB, 0)).isInstanceOf(IllegalStateException.class);
   }
 
   @Test
@@ -241,18 +241,19 @@ class LimitsTest {
     return config.of(ScopeKind.SYSTEM).connections().total();
   }
 
-  private static Limits.Place inbound(Limits limits) throws RefusedException {
-    return limits.inbound(Optional.empty(), () -> {}, 0);
+  private static Limits.ConnectionScope inbound(Limits limits) throws RefusedException {
+    return limits.openInbound(Optional.empty(), () -> {}, 0);
   }
 
-  private static Limits.Place halfOpen(Limits limits, String from, Runnable giveWay)
+  private static Limits.ConnectionScope halfOpen(Limits limits, String from, Runnable giveWay)
       throws RefusedException {
-    return limits.inbound(Multiaddr.of(from).ip(), giveWay, 0);
+    return limits.openInbound(Multiaddr.of(from).ip(), giveWay, 0);
   }
 
-  private static Limits.Place attached(Limits limits, PeerId peer) throws RefusedException {
-    Limits.Place connection = inbound(limits);
-    connection.attach(peer, 0);
+  private static Limits.ConnectionScope attached(Limits limits, PeerId peer)
+      throws RefusedException {
+    Limits.ConnectionScope connection = inbound(limits);
+    connection.setPeer(peer, 0);
     return connection;
   }
 

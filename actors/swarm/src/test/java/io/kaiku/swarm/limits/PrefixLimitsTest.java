@@ -1,6 +1,6 @@
 package io.kaiku.swarm.limits;
 
-import static io.kaiku.swarm.TestPeers.peer;
+import static io.kaiku.swarm.FakePeerIds.peer;
 import static io.kaiku.swarm.limits.LimitsTest.refused;
 import static io.kaiku.swarm.limits.LimitsTest.unlimited;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -28,11 +28,11 @@ class PrefixLimitsTest {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
     int most = LimitsConfig.scaled(512L << 20, 16_384).prefixes().connections();
     for (int start = 0; start < 3; start++) {
-      List<Limits.Place> open = new ArrayList<>();
+      List<Limits.ConnectionScope> open = new ArrayList<>();
       for (int i = 0; i < most; i++) {
         open.add(connected(limits, ip, start));
       }
-      open.forEach(Limits.Place::close);
+      open.forEach(Limits.ConnectionScope::close);
     }
   }
 
@@ -41,7 +41,7 @@ class PrefixLimitsTest {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
     int most =
         LimitsConfig.scaled(512L << 20, 16_384).of(ScopeKind.SYSTEM).connections().inbound() / 2;
-    List<Limits.Place> open = new ArrayList<>();
+    List<Limits.ConnectionScope> open = new ArrayList<>();
     for (int i = 0; i < most; i++) {
       open.add(connected(limits, "/ip4/8.8.8.8", 0));
     }
@@ -132,14 +132,15 @@ class PrefixLimitsTest {
         .hasMessageContaining("per-second");
   }
 
-  private static Limits.Place inbound(Limits limits, String ip, long nowMs)
+  private static Limits.ConnectionScope inbound(Limits limits, String ip, long nowMs)
       throws RefusedException {
-    return limits.inbound(ip(ip), () -> {}, nowMs);
+    return limits.openInbound(ip(ip), () -> {}, nowMs);
   }
 
-  private Limits.Place connected(Limits limits, String ip, long nowMs) throws RefusedException {
-    Limits.Place place = inbound(limits, ip, nowMs);
-    place.attach(peer(peers++), nowMs);
+  private Limits.ConnectionScope connected(Limits limits, String ip, long nowMs)
+      throws RefusedException {
+    Limits.ConnectionScope place = inbound(limits, ip, nowMs);
+    place.setPeer(peer(peers++), nowMs);
     return place;
   }
 

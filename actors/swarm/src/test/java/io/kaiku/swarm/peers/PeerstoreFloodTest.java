@@ -1,7 +1,7 @@
 package io.kaiku.swarm.peers;
 
-import static io.kaiku.swarm.TestPeers.peer;
-import static io.kaiku.swarm.TestPeers.publicAddress;
+import static io.kaiku.swarm.FakePeerIds.peer;
+import static io.kaiku.swarm.FakePeerIds.publicAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;

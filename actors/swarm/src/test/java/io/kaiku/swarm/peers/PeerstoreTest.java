@@ -1,8 +1,8 @@
 package io.kaiku.swarm.peers;
 
-import static io.kaiku.swarm.TestPeers.address;
-import static io.kaiku.swarm.TestPeers.peer;
-import static io.kaiku.swarm.TestPeers.publicAddress;
+import static io.kaiku.swarm.FakePeerIds.address;
+import static io.kaiku.swarm.FakePeerIds.peer;
+import static io.kaiku.swarm.FakePeerIds.publicAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -9,7 +9,7 @@ import java.util.List;
  * The side that proposes: header and first proposal in one piece, then the next proposal for each
  * {@code na}.
  */
-public final class MultistreamInitiator extends Negotiation {
+public final class MultistreamInitiator extends MultistreamNegotiation {
   private final List<String> protocols;
   private int proposed;
 

@@ -13,7 +13,7 @@ import java.util.function.Predicate;
  * /libp2p/simultaneous-connect} is a proposal that nobody speaks. More than {@link #MAX_REFUSALS}
  * proposals that are not spoken end the negotiation.
  */
-public final class MultistreamResponder extends Negotiation {
+public final class MultistreamResponder extends MultistreamNegotiation {
   /** How many proposals are refused before the negotiation is. */
   public static final int MAX_REFUSALS = 32;
 

@@ -92,7 +92,7 @@ public final class ChaChaPoly {
   /** Native code would copy an array three times, and get memory for it twice. */
   private void openOutside(byte[] text) throws GeneralSecurityException {
     if (outside.capacity() < text.length) {
-      outside = ByteBuffer.allocateDirect(NoiseFrames.MAX_MESSAGE);
+      outside = ByteBuffer.allocateDirect(NoiseFrameDecoder.MAX_MESSAGE);
     }
     outside.clear().put(text).flip();
     int size = opening.doFinal(outside, outside.duplicate());

@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
  * "Encryption and I/O").
  */
 final class NoiseChannel implements SecureChannel {
-  private static final int MAX_PLAINTEXT = NoiseFrames.MAX_MESSAGE - ChaChaPoly.TAG_SIZE;
-  private static final int OVERHEAD = NoiseFrames.LENGTH_SIZE + ChaChaPoly.TAG_SIZE;
+  private static final int MAX_PLAINTEXT = NoiseFrameDecoder.MAX_MESSAGE - ChaChaPoly.TAG_SIZE;
+  private static final int OVERHEAD = NoiseFrameDecoder.LENGTH_SIZE + ChaChaPoly.TAG_SIZE;
 
   private final CipherState sending;
   private final CipherState receiving;
-  private final NoiseFrames frames = new NoiseFrames(Fault.MALFORMED_RECORD);
+  private final NoiseFrameDecoder frames = new NoiseFrameDecoder(Fault.MALFORMED_RECORD);
   private boolean broken;
 
   NoiseChannel(CipherState sending, CipherState receiving) {
@@ -48,7 +48,7 @@ final class NoiseChannel implements SecureChannel {
         int size = Math.min(parts.remaining(), MAX_PLAINTEXT);
         target.writeShort(size + ChaChaPoly.TAG_SIZE);
         parts.read(target, size);
-        sending.seal(target, end + NoiseFrames.LENGTH_SIZE, size);
+        sending.seal(target, end + NoiseFrameDecoder.LENGTH_SIZE, size);
         end += size + OVERHEAD;
         target.writerIndex(end);
       }
@@ -63,7 +63,7 @@ final class NoiseChannel implements SecureChannel {
   public @Nullable Bytes open(ByteBuf ciphertext, List<Bytes> out) throws WireException {
     requireUnbroken();
     try {
-      byte[] message = frames.next(ciphertext, ChaChaPoly.TAG_SIZE, NoiseFrames.MAX_MESSAGE);
+      byte[] message = frames.next(ciphertext, ChaChaPoly.TAG_SIZE, NoiseFrameDecoder.MAX_MESSAGE);
       if (message == null) {
         return null;
       }

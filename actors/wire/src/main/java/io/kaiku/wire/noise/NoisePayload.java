@@ -44,7 +44,7 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
           .build();
 
   /** A handshake message with a payload that is within the limits is no longer. */
-  static final int MAX_MESSAGE = MAX_BYTES + 2 * DhKeys.SIZE + 2 * ChaChaPoly.TAG_SIZE;
+  static final int MAX_MESSAGE = MAX_BYTES + 2 * DhKeyPair.SIZE + 2 * ChaChaPoly.TAG_SIZE;
 
   /** The payload in which an identity vouches for a static key. */
   static NoisePayload vouching(Identity identity, String network, Bytes staticKey) {

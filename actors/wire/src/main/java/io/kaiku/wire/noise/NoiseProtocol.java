@@ -7,10 +7,10 @@ import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.SecurityProtocol;
 import io.kaiku.wire.SecurityProtocol.Handshake;
-import io.kaiku.wire.SecurityProtocol.Secured;
+import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
-import io.kaiku.wire.WireException.PeerIdMismatch;
+import io.kaiku.wire.WireException.UnexpectedPeer;
 import io.netty.buffer.ByteBuf;
 import java.util.List;
 import java.util.Optional;
@@ -31,7 +31,7 @@ public final class NoiseProtocol implements SecurityProtocol {
   private final RandomGenerator random;
   private final ChaChaPoly cipher;
   private final X25519 curve = new X25519();
-  private final DhKeys staticKeys;
+  private final DhKeyPair staticKeys;
   private final NoisePayload payload;
 
   /**
@@ -43,7 +43,7 @@ public final class NoiseProtocol implements SecurityProtocol {
       Identity identity, String network, ChaChaPoly cipher, RandomGenerator random) {
     this.random = random;
     this.cipher = cipher;
-    this.staticKeys = DhKeys.generate(curve, random);
+    this.staticKeys = DhKeyPair.generate(curve, random);
     this.payload = NoisePayload.vouching(identity, network, staticKeys.publicKey());
   }
 
@@ -53,7 +53,7 @@ public final class NoiseProtocol implements SecurityProtocol {
   }
 
   @Override
-  public Handshake begin(Role role, Optional<PeerId> expected, List<String> muxers) {
+  public Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {
     return new NoiseHandshake(role, expected, muxers);
   }
 
@@ -63,21 +63,21 @@ public final class NoiseProtocol implements SecurityProtocol {
    */
   private final class NoiseHandshake implements Handshake {
     /** Of the first message, which carries no payload. */
-    private static final int FIRST_MESSAGE = DhKeys.SIZE;
+    private static final int FIRST_MESSAGE = DhKeyPair.SIZE;
 
     /** Of the third message with an empty payload, the shortest that is encrypted. */
-    private static final int MIN_ENCRYPTED = DhKeys.SIZE + 2 * ChaChaPoly.TAG_SIZE;
+    private static final int MIN_ENCRYPTED = DhKeyPair.SIZE + 2 * ChaChaPoly.TAG_SIZE;
 
     private final Role role;
     private final NoiseXX noise;
     private final NoisePayload ownPayload;
     private final Optional<PeerId> expected;
-    private final NoiseFrames frames = new NoiseFrames(Fault.MALFORMED_HANDSHAKE);
+    private final NoiseFrameDecoder frames = new NoiseFrameDecoder(Fault.MALFORMED_HANDSHAKE);
 
     NoiseHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {
       this.role = role;
       this.noise =
-          new NoiseXX(role, Bytes.EMPTY, staticKeys, DhKeys.generate(curve, random), cipher);
+          new NoiseXX(role, Bytes.EMPTY, staticKeys, DhKeyPair.generate(curve, random), cipher);
       this.ownPayload = payload.offering(muxers);
       this.expected = expected;
     }
@@ -94,7 +94,7 @@ public final class NoiseProtocol implements SecurityProtocol {
     }
 
     @Override
-    public @Nullable Secured receive(ByteBuf in, List<Bytes> out) throws WireException {
+    public @Nullable HandshakeResult receive(ByteBuf in, List<Bytes> out) throws WireException {
       return switch (role) {
         case INITIATOR -> {
           Bytes second = nextMessage(in, MIN_ENCRYPTED, NoisePayload.MAX_MESSAGE);
@@ -104,7 +104,7 @@ public final class NoiseProtocol implements SecurityProtocol {
       };
     }
 
-    private @Nullable Secured respond(ByteBuf in, List<Bytes> out) throws WireException {
+    private @Nullable HandshakeResult respond(ByteBuf in, List<Bytes> out) throws WireException {
       if (noise.isAtStart()) {
         Bytes first = nextMessage(in, FIRST_MESSAGE, FIRST_MESSAGE);
         if (first == null) {
@@ -120,17 +120,18 @@ public final class NoiseProtocol implements SecurityProtocol {
     /**
      * Checks who it is before anything else, so that our own third message goes to that peer only.
      */
-    private Secured finish(Bytes message, List<Bytes> out) throws WireException {
+    private HandshakeResult finish(Bytes message, List<Bytes> out) throws WireException {
       NoisePayload payload = NoisePayload.decode(noise.read(message));
       PublicKey key = payload.verified(noise.remoteStatic());
       PeerId peer = PeerId.of(key);
       if (expected.isPresent() && !expected.get().equals(peer)) {
-        throw new PeerIdMismatch(expected.get(), peer);
+        throw new UnexpectedPeer(expected.get(), peer);
       }
       if (!noise.isComplete()) {
         out.add(framed(noise.write(ownPayload.encode())));
       }
-      return new Secured(peer, key, channel(), agreedMuxer(payload.muxers()), payload.network());
+      return new HandshakeResult(
+          peer, key, channel(), agreedMuxer(payload.muxers()), payload.network());
     }
 
     private NoiseChannel channel() {
@@ -159,10 +160,10 @@ public final class NoiseProtocol implements SecurityProtocol {
     }
 
     private static Bytes framed(Bytes message) {
-      byte[] frame = new byte[NoiseFrames.LENGTH_SIZE + message.size()];
+      byte[] frame = new byte[NoiseFrameDecoder.LENGTH_SIZE + message.size()];
       frame[0] = (byte) (message.size() >>> Byte.SIZE);
       frame[1] = (byte) message.size();
-      message.copyTo(frame, NoiseFrames.LENGTH_SIZE);
+      message.copyTo(frame, NoiseFrameDecoder.LENGTH_SIZE);
       return Bytes.wrap(frame);
     }
   }

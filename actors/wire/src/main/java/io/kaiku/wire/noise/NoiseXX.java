@@ -34,8 +34,8 @@ final class NoiseXX {
           List.of(Token.S, Token.SE));
 
   private final Role role;
-  private final DhKeys ownStatic;
-  private final DhKeys ownEphemeral;
+  private final DhKeyPair ownStatic;
+  private final DhKeyPair ownEphemeral;
   private final SymmetricState symmetric;
   private Bytes remoteStatic = Bytes.EMPTY;
   private Bytes remoteEphemeral = Bytes.EMPTY;
@@ -45,7 +45,8 @@ final class NoiseXX {
    * @param prologue what both sides must agree on before they begin; empty on TCP
    * @param ownEphemeral used for this handshake only
    */
-  NoiseXX(Role role, Bytes prologue, DhKeys ownStatic, DhKeys ownEphemeral, ChaChaPoly cipher) {
+  NoiseXX(
+      Role role, Bytes prologue, DhKeyPair ownStatic, DhKeyPair ownEphemeral, ChaChaPoly cipher) {
     this.role = role;
     this.ownStatic = ownStatic;
     this.ownEphemeral = ownEphemeral;
@@ -77,12 +78,12 @@ final class NoiseXX {
     for (Token token : PATTERN.get(messages)) {
       switch (token) {
         case E -> {
-          remoteEphemeral = first(rest, DhKeys.SIZE);
-          rest = rest.slice(DhKeys.SIZE);
+          remoteEphemeral = first(rest, DhKeyPair.SIZE);
+          rest = rest.slice(DhKeyPair.SIZE);
           symmetric.mixHash(remoteEphemeral);
         }
         case S -> {
-          int size = DhKeys.SIZE + symmetric.overhead();
+          int size = DhKeyPair.SIZE + symmetric.overhead();
           remoteStatic = symmetric.decryptAndHash(first(rest, size));
           rest = rest.slice(size);
         }

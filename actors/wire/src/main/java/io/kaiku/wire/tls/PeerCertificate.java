@@ -82,7 +82,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
    * @param key of the peer
    * @param network that it says it belongs to; empty if it names none
    */
-  public record Proven(PublicKey key, String network) {}
+  public record VerifiedIdentity(PublicKey key, String network) {}
 
   /**
    * A certificate with a key of its own.
@@ -149,7 +149,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
    *
    * @throws WireException if that is not certain
    */
-  public static Proven verify(X509Certificate[] chain, Instant now) throws WireException {
+  public static VerifiedIdentity verify(X509Certificate[] chain, Instant now) throws WireException {
     if (chain.length != 1) {
       throw refused("one certificate proves who a peer is, not " + chain.length);
     }
@@ -169,7 +169,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
       if (signedKey.size() != 2 || !key.verify(signed, octets(signedKey, 1))) {
         throw refused("the identity key did not sign the certificate's key");
       }
-      return new Proven(key, network(extensions));
+      return new VerifiedIdentity(key, network(extensions));
     } catch (MalformedException
         | GeneralSecurityException
         | IOException

@@ -48,14 +48,14 @@ public sealed interface YamuxEvent {
   record Ended(YamuxStream stream, End end, boolean lost) implements YamuxEvent {}
 
   /** An {@link YamuxSession#open} that was refused for want of room would succeed now. */
-  record MayOpen() implements YamuxEvent {}
+  record CanOpen() implements YamuxEvent {}
 
   /**
    * A ping was answered.
    *
    * @param rttNanos from the ping's transmission to its answer
    */
-  record Ponged(long rttNanos) implements YamuxEvent {}
+  record PingAcknowledged(long rttNanos) implements YamuxEvent {}
 
   /** The peer takes no more substreams and lets those that are open finish. */
   record GoingAway() implements YamuxEvent {}

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class YamuxSession {
   /** What a peer did that is against the rules, or more than it may, while the session went on. */
-  public enum Offence {
+  public enum Violation {
     /** An inbound substream was reset because a limit was reached. */
     REFUSED_SUBSTREAM("it opened more substreams than it may"),
     /** A substream was reset because data came after its end. */
@@ -48,7 +48,7 @@ public final class YamuxSession {
 
     private final String text;
 
-    Offence(String text) {
+    Violation(String text) {
       this.text = text;
     }
 
@@ -65,8 +65,8 @@ public final class YamuxSession {
   private static final long MAX_CREDIT = 0xFFFF_FFFFL;
 
   final YamuxConfig config;
-  final SharedMemory memory;
-  final RttProbe rtt = new RttProbe();
+  final MemoryReservation memory;
+  final RttEstimator rtt = new RttEstimator();
 
   /** Payload received and not yet consumed. */
   long unreadBytes;
@@ -74,10 +74,10 @@ public final class YamuxSession {
   /** Payload written and not yet transmitted. */
   long queuedBytes;
 
-  private final Outbound outbound;
+  private final FrameScheduler outbound;
   private final Map<Integer, YamuxStream> streams = new HashMap<>();
   private final ArrayDeque<YamuxEvent> events = new ArrayDeque<>(0);
-  private final Map<Offence, Long> offences = new EnumMap<>(Offence.class);
+  private final Map<Violation, Long> offences = new EnumMap<>(Violation.class);
   private final int peerParity;
   private long nextId;
   private int inbound;
@@ -107,8 +107,8 @@ public final class YamuxSession {
    */
   public YamuxSession(Role role, YamuxConfig config, ReceiveBudget shared) {
     this.config = config;
-    this.memory = new SharedMemory(shared, config.windows().connectionBudget());
-    this.outbound = new Outbound(this);
+    this.memory = new MemoryReservation(shared, config.windows().connectionBudget());
+    this.outbound = new FrameScheduler(this);
     this.nextId = role == Role.INITIATOR ? 1 : 2;
     this.peerParity = role == Role.INITIATOR ? 0 : 1;
   }
@@ -170,11 +170,11 @@ public final class YamuxSession {
    * Opens a substream, which can be written to at once; the peer hears of it with the next
    * transmission.
    *
-   * @return null when a limit is reached: {@link YamuxEvent.MayOpen} follows, unless the session
-   *     {@link #takesStreams} no more
+   * @return null when a limit is reached: {@link YamuxEvent.CanOpen} follows, unless the session
+   *     {@link #canOpenStreams} no more
    */
   public @Nullable YamuxStream open(long nowNanos) {
-    if (!takesStreams()) {
+    if (!canOpenStreams()) {
       return null;
     }
     if (!hasRoom()) {
@@ -189,20 +189,20 @@ public final class YamuxSession {
   }
 
   /** Whether substreams may be opened at all: the peer has not gone away. */
-  public boolean takesStreams() {
+  public boolean canOpenStreams() {
     return !isEnded() && !peerGoingAway && nextId <= MAX_ID;
   }
 
   /**
-   * Sends a ping, or joins the one in flight; {@link YamuxEvent.Ponged} follows. Yamux, "Type
-   * Field".
+   * Sends a ping, or joins the one in flight; {@link YamuxEvent.PingAcknowledged} follows. Yamux,
+   * "Type Field".
    */
   public void ping() {
     rtt.request();
   }
 
   /** Counts the ping in flight as lost: the next {@link #ping} sends another. */
-  public void giveUpPing() {
+  public void markPingLost() {
     rtt.giveUp();
   }
 
@@ -246,11 +246,11 @@ public final class YamuxSession {
   }
 
   /** What offences were committed since the last time that this was asked, and how often. */
-  public Map<Offence, Long> takeOffences() {
+  public Map<Violation, Long> drainViolations() {
     if (offences.isEmpty()) {
       return Collections.emptyMap();
     }
-    Map<Offence, Long> taken = new EnumMap<>(offences);
+    Map<Violation, Long> taken = new EnumMap<>(offences);
     offences.clear();
     return taken;
   }
@@ -300,13 +300,13 @@ public final class YamuxSession {
   /** So much is queued that each substream may only queue a little more. */
   boolean isCrowded() {
     return queuedBytes >= config.sending().connectionQueueBytes()
-        || !memory.admits(unreadBytes, queuedBytes);
+        || !memory.tryReserve(unreadBytes, queuedBytes);
   }
 
   /** Something was consumed or sent. */
   void shrunk() {
     if (!isEnded()) {
-      memory.shrunk(unreadBytes, queuedBytes);
+      memory.releaseUnused(unreadBytes, queuedBytes);
     }
   }
 
@@ -445,7 +445,7 @@ public final class YamuxSession {
     }
     YamuxConfig.Limits limits = config.limits();
     if (unacknowledgedInbound >= limits.ackBacklog() || inbound >= limits.maxInboundStreams()) {
-      count(Offence.REFUSED_SUBSTREAM);
+      count(Violation.REFUSED_SUBSTREAM);
       int code = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
       reply(FrameHeader.WINDOW_UPDATE, RST, id, code);
       return null;
@@ -470,13 +470,13 @@ public final class YamuxSession {
    */
   private boolean announced(YamuxStream stream, int length, long nowNanos) {
     if (stream.remoteFinished) {
-      count(Offence.DATA_AFTER_END);
+      count(Violation.DATA_AFTER_END);
       reset(stream, ErrorCode.PROTOCOL_VIOLATION, "the peer sent data after it had finished");
       return false;
     }
     long unread = unreadBytes + length;
-    if (unread > config.limits().maxUnreadBytes() || !memory.admits(unread, queuedBytes)) {
-      count(Offence.UNREAD_LIMIT);
+    if (unread > config.limits().maxUnreadBytes() || !memory.tryReserve(unread, queuedBytes)) {
+      count(Violation.UNREAD_LIMIT);
       reset(
           stream,
           ErrorCode.RESOURCE_LIMIT_EXCEEDED,
@@ -513,9 +513,9 @@ public final class YamuxSession {
     } else if (flags == ACK) {
       long rttNanos = rtt.answered(value, nowNanos);
       if (rttNanos > 0) {
-        emit(new YamuxEvent.Ponged(rttNanos));
+        emit(new YamuxEvent.PingAcknowledged(rttNanos));
       } else if (rttNanos < 0) {
-        count(Offence.UNASKED_PONG);
+        count(Violation.UNASKED_PONG);
       }
     } else {
       violated("a ping that is neither request nor answer");
@@ -561,7 +561,7 @@ public final class YamuxSession {
   private void tellMayOpen() {
     if (openRefused && !isEnded() && hasRoom()) {
       openRefused = false;
-      emit(new YamuxEvent.MayOpen());
+      emit(new YamuxEvent.CanOpen());
     }
   }
 
@@ -588,7 +588,7 @@ public final class YamuxSession {
       unreadBytes -= stream.window.unread();
     }
     memory.ungrow(stream.window.grown());
-    memory.shrunk(unreadBytes, queuedBytes);
+    memory.releaseUnused(unreadBytes, queuedBytes);
     emit(new YamuxEvent.Ended(stream, how, lost));
   }
 
@@ -654,14 +654,14 @@ public final class YamuxSession {
       case YamuxEvent.RemoteFinished(YamuxStream stream) -> stream.isHeard();
       case YamuxEvent.Writable(YamuxStream stream) -> stream.isHeard();
       case YamuxEvent.Ended ended -> ended.stream().known;
-      case YamuxEvent.MayOpen mayOpen -> true;
-      case YamuxEvent.Ponged ponged -> true;
+      case YamuxEvent.CanOpen mayOpen -> true;
+      case YamuxEvent.PingAcknowledged ponged -> true;
       case YamuxEvent.GoingAway goingAway -> true;
       case YamuxEvent.SessionEnded ended -> true;
     };
   }
 
-  private void count(Offence offence) {
+  private void count(Violation offence) {
     offences.merge(offence, 1L, Long::sum);
   }
 

@@ -76,7 +76,7 @@ public final class YamuxStream implements MuxStream {
 
   /** Says who hears what happens to it, in place of whoever did. */
   @Override
-  public void attach(Receiver newReceiver) {
+  public void setReceiver(Receiver newReceiver) {
     receiver = newReceiver;
   }
 
@@ -94,7 +94,7 @@ public final class YamuxStream implements MuxStream {
    * Queues bytes for the other side, and acknowledges an inbound substream.
    *
    * @return {@link #isWritable}
-   * @throws IllegalStateException after {@link #finish}, or when it is not writable
+   * @throws IllegalStateException after {@link #closeWrite}, or when it is not writable
    */
   @Override
   public boolean write(Bytes data) {
@@ -129,7 +129,7 @@ public final class YamuxStream implements MuxStream {
    * Writes no more: the other side sees the end after what is queued. Yamux, "Closing a stream".
    */
   @Override
-  public void finish() {
+  public void closeWrite() {
     if (!isEnded()) {
       finishing = true;
       session.write(this);

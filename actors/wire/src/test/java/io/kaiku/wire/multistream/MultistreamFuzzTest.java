@@ -1,12 +1,12 @@
 package io.kaiku.wire.multistream;
 
-import static io.kaiku.wire.multistream.Talk.HEADER;
-import static io.kaiku.wire.multistream.Talk.line;
+import static io.kaiku.wire.multistream.NegotiationDriver.HEADER;
+import static io.kaiku.wire.multistream.NegotiationDriver.line;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.multistream.Negotiation.Selected;
+import io.kaiku.wire.multistream.MultistreamNegotiation.Selected;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -41,7 +41,7 @@ class MultistreamFuzzTest {
       random.nextBytes(data);
       Bytes input = Bytes.join(HEADER, line("/x"), line("ls"), line(ECHO), Bytes.wrap(data));
 
-      Talk talk = new Talk(new MultistreamResponder(ECHO::equals));
+      NegotiationDriver talk = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
       Selected selected = talk.hear(input, 1 + random.nextInt(input.size()));
 
       assertThat(selected).as("seed %d", seed).isNotNull();
@@ -49,7 +49,8 @@ class MultistreamFuzzTest {
     }
   }
 
-  private static void hearAll(Negotiation negotiation, Bytes input, SplittableRandom random) {
+  private static void hearAll(
+      MultistreamNegotiation negotiation, Bytes input, SplittableRandom random) {
     List<Bytes> out = new ArrayList<>();
     negotiation.start(out);
     try {

@@ -1,8 +1,8 @@
 package io.kaiku.wire.multistream;
 
-import static io.kaiku.wire.multistream.Talk.HEADER;
-import static io.kaiku.wire.multistream.Talk.NA;
-import static io.kaiku.wire.multistream.Talk.line;
+import static io.kaiku.wire.multistream.NegotiationDriver.HEADER;
+import static io.kaiku.wire.multistream.NegotiationDriver.NA;
+import static io.kaiku.wire.multistream.NegotiationDriver.line;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -11,7 +11,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
-import io.kaiku.wire.multistream.Negotiation.Selected;
+import io.kaiku.wire.multistream.MultistreamNegotiation.Selected;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,15 +24,15 @@ class MultistreamTest {
 
   @Test
   void aLineIsItsLengthAsAVarintThenTextAndNewline() {
-    assertThat(Negotiation.encode("na"))
+    assertThat(MultistreamNegotiation.encode("na"))
         .isEqualTo(Bytes.fromHex("036e610a")); // from the specification
-    assertThat(Negotiation.encode("x".repeat(199))).isEqualTo(line("x".repeat(199)));
+    assertThat(MultistreamNegotiation.encode("x".repeat(199))).isEqualTo(line("x".repeat(199)));
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 5, 19, 20, 21, 1000})
   void theResponderEchoesWhatItSpeaksAndHandsOnTheRest(int piece) throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
 
     Selected selected = responder.hear(Bytes.join(HEADER, line(ECHO), DATA), piece);
 
@@ -42,7 +42,7 @@ class MultistreamTest {
 
   @Test
   void theResponderAnswersAHeaderThatComesAlone() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     assertThat(responder.said()).isEqualTo(Bytes.EMPTY);
     assertThat(responder.hear(HEADER)).isNull();
     assertThat(responder.said()).isEqualTo(HEADER);
@@ -51,7 +51,7 @@ class MultistreamTest {
 
   @Test
   void theResponderRefusesUntilSomethingFits() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     assertThat(responder.hear(Bytes.join(HEADER, line("/x"), line("na"), line(PING)))).isNull();
     assertThat(responder.said()).isEqualTo(Bytes.join(HEADER, NA, NA, NA));
     assertThat(responder.hear(line(ECHO))).isNotNull();
@@ -59,7 +59,7 @@ class MultistreamTest {
 
   @Test
   void simultaneousOpenIsNotAvailable() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     responder.hear(Bytes.join(HEADER, line("/libp2p/simultaneous-connect"), line(ECHO)));
     assertThat(responder.said()).isEqualTo(Bytes.join(HEADER, NA, line(ECHO)));
   }
@@ -67,7 +67,8 @@ class MultistreamTest {
   @Test
   void theTableIsAskedAtEachProposal() throws WireException {
     StringBuilder spoken = new StringBuilder();
-    Talk responder = new Talk(new MultistreamResponder(p -> p.contentEquals(spoken)));
+    NegotiationDriver responder =
+        new NegotiationDriver(new MultistreamResponder(p -> p.contentEquals(spoken)));
     assertThat(responder.hear(HEADER.concat(line(ECHO)))).isNull();
     spoken.append(ECHO);
     assertThat(responder.hear(line(ECHO))).isNotNull();
@@ -75,7 +76,7 @@ class MultistreamTest {
 
   @Test
   void anEmptyListIsGivenOnce() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     responder.hear(Bytes.join(HEADER, line("ls"), line("ls")));
 
     assertThat(responder.said()).isEqualTo(Bytes.join(HEADER, Bytes.fromHex("010a"), NA));
@@ -83,7 +84,8 @@ class MultistreamTest {
 
   @Test
   void theInitiatorProposesAtOnceThenOnePerRefusal() throws WireException {
-    Talk initiator = new Talk(new MultistreamInitiator(List.of("/a", "/b", "/c")));
+    NegotiationDriver initiator =
+        new NegotiationDriver(new MultistreamInitiator(List.of("/a", "/b", "/c")));
     assertThat(initiator.said()).isEqualTo(HEADER.concat(line("/a")));
     assertThat(initiator.hear(HEADER)).isNull();
     assertThat(initiator.said()).isEqualTo(Bytes.EMPTY);
@@ -95,7 +97,7 @@ class MultistreamTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 5, 19, 20, 21, 1000})
   void theInitiatorHandsOnTheRest(int piece) throws WireException {
-    Talk initiator = new Talk(new MultistreamInitiator(List.of(ECHO)));
+    NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
     assertThat(initiator.hear(Bytes.join(HEADER, line(ECHO), DATA), piece))
         .isEqualTo(new Selected(ECHO, DATA));
   }
@@ -103,15 +105,16 @@ class MultistreamTest {
   /** Of a protocol that the other side is known to speak. */
   @Test
   void dataMayFollowTheProposalAtOnce() throws WireException {
-    Talk initiator = new Talk(new MultistreamInitiator(List.of(ECHO)));
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     assertThat(responder.hear(initiator.said().concat(DATA))).isEqualTo(new Selected(ECHO, DATA));
     assertThat(initiator.hear(responder.said().concat(DATA))).isEqualTo(new Selected(ECHO, DATA));
   }
 
   @Test
   void aProtocolNobodySpeaksFails() {
-    Talk initiator = new Talk(new MultistreamInitiator(List.of("/a", "/b")));
+    NegotiationDriver initiator =
+        new NegotiationDriver(new MultistreamInitiator(List.of("/a", "/b")));
     WireException failure = failure(initiator, Bytes.join(HEADER, NA, NA));
     assertThat(failure.fault()).isEqualTo(Fault.NO_COMMON_PROTOCOL);
     assertThat(failure.code()).isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
@@ -120,7 +123,7 @@ class MultistreamTest {
 
   @Test
   void thirtyTwoProposalsAreRefusedAndNoMore() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     responder.hear(HEADER);
     for (int i = 0; i < 32; i++) {
       assertThat(responder.hear(line("/unknown/" + i))).isNull();
@@ -133,7 +136,7 @@ class MultistreamTest {
 
   @Test
   void theThirtyThirdProposalMayStillFit() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder(ECHO::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
     responder.hear(HEADER);
     for (int i = 0; i < 32; i++) {
       responder.hear(line("/unknown/" + i));
@@ -163,10 +166,11 @@ class MultistreamTest {
     for (int piece : new int[] {1, 3, 100}) {
       for (Bytes before : List.of(Bytes.EMPTY, HEADER)) {
         Bytes all = before.concat(bad);
-        Talk responder = new Talk(new MultistreamResponder(p -> true));
+        NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(p -> true));
         assertMalformed(
             catchThrowableOfType(WireException.class, () -> responder.hear(all, piece)));
-        Talk initiator = new Talk(new MultistreamInitiator(List.of(ECHO)));
+        NegotiationDriver initiator =
+            new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
         assertMalformed(
             catchThrowableOfType(WireException.class, () -> initiator.hear(all, piece)));
       }
@@ -176,10 +180,10 @@ class MultistreamTest {
   @Test
   void aLineMayHave1024BytesAndNoMore() throws WireException {
     String longest = "/" + "x".repeat(1022);
-    Talk responder = new Talk(new MultistreamResponder(longest::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(longest::equals));
     assertThat(responder.hear(HEADER.concat(line(longest)))).isNotNull();
 
-    Talk other = new Talk(new MultistreamResponder(p -> true));
+    NegotiationDriver other = new NegotiationDriver(new MultistreamResponder(p -> true));
     Bytes tooLong = line(longest + "x");
     // refused as soon as the length is known
     assertMalformed(failure(other, HEADER.concat(tooLong.slice(0, 2))));
@@ -187,27 +191,29 @@ class MultistreamTest {
 
   @Test
   void aProtocolMayBeOneByteLong() throws WireException {
-    Talk responder = new Talk(new MultistreamResponder("x"::equals));
+    NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder("x"::equals));
     assertThat(responder.hear(HEADER.concat(line("x")))).isEqualTo(new Selected("x", Bytes.EMPTY));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"/multistream/2.0.0", "/multistream/1.0.0 ", "/noise", "na"})
   void anotherHeaderFails(String header) {
-    assertMalformed(failure(new Talk(new MultistreamResponder(p -> true)), line(header)));
-    assertMalformed(failure(new Talk(new MultistreamInitiator(List.of(ECHO))), line(header)));
+    assertMalformed(
+        failure(new NegotiationDriver(new MultistreamResponder(p -> true)), line(header)));
+    assertMalformed(
+        failure(new NegotiationDriver(new MultistreamInitiator(List.of(ECHO))), line(header)));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {PING, "ls", "/multistream/1.0.0", "/echo/1.0.1", "NA"})
   void anAnswerThatIsNeitherEchoNorRefusalFails(String answer) {
-    Talk initiator = new Talk(new MultistreamInitiator(List.of(ECHO)));
+    NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
     assertMalformed(failure(initiator, HEADER.concat(line(answer))));
   }
 
   @Test
   void whatThePeerWroteIsHarmlessInTheMessage() {
-    Talk initiator = new Talk(new MultistreamInitiator(List.of(ECHO)));
+    NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
     String nasty = "\u001b[2J\r" + "é".repeat(300);
     WireException failure = failure(initiator, HEADER.concat(line(nasty)));
     assertThat(failure.getMessage())
@@ -230,7 +236,7 @@ class MultistreamTest {
     assertThatIllegalArgumentException().isThrownBy(() -> new MultistreamInitiator(List.of()));
   }
 
-  private static WireException failure(Talk talk, Bytes bytes) {
+  private static WireException failure(NegotiationDriver talk, Bytes bytes) {
     return catchThrowableOfType(WireException.class, () -> talk.hear(bytes));
   }
 

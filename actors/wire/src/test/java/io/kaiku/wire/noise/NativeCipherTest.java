@@ -86,8 +86,8 @@ class NativeCipherTest {
   @Test
   void theSharedSecretIsTheSame() throws WireException {
     byte[] scalar = random(X25519.SIZE);
-    DhKeys own = new DhKeys(new X25519(() -> provider), scalar);
-    DhKeys same = new DhKeys(new X25519(() -> null), scalar);
+    DhKeyPair own = new DhKeyPair(new X25519(() -> provider), scalar);
+    DhKeyPair same = new DhKeyPair(new X25519(() -> null), scalar);
     assertThat(own.publicKey()).isEqualTo(same.publicKey());
     for (int i = 0; i < 100; i++) {
       Bytes other = Bytes.wrap(random(X25519.SIZE));
@@ -97,8 +97,8 @@ class NativeCipherTest {
 
   @Test
   void aPointOfLowOrderIsRefused() {
-    DhKeys own = DhKeys.generate(new X25519(() -> provider), random);
-    Bytes zero = Bytes.wrap(new byte[DhKeys.SIZE]);
+    DhKeyPair own = DhKeyPair.generate(new X25519(() -> provider), random);
+    Bytes zero = Bytes.wrap(new byte[DhKeyPair.SIZE]);
     assertThatExceptionOfType(WireException.class)
         .isThrownBy(() -> own.agree(zero))
         .withMessageContaining("low order");

@@ -6,8 +6,8 @@ import com.sun.management.ThreadMXBean;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.noise.Handshakes.Ours;
-import io.kaiku.wire.noise.Handshakes.Peer;
+import io.kaiku.wire.noise.NoiseFixture.Ours;
+import io.kaiku.wire.noise.NoiseFixture.Peer;
 import java.lang.management.ManagementFactory;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -81,14 +81,14 @@ class NoiseFuzzTest {
   private static void meet(SplittableRandom random) {
     Role ours = random.nextBoolean() ? Role.INITIATOR : Role.RESPONDER;
     try {
-      Handshakes.meet(ours, Optional.empty(), peer -> payload(peer, random));
+      NoiseFixture.meet(ours, Optional.empty(), peer -> payload(peer, random));
     } catch (WireException declared) {
       assertThat(declared.getMessage()).isNotBlank();
     }
   }
 
   private static Bytes payload(Peer peer, SplittableRandom random) {
-    Bytes good = peer.vouched(Handshakes.identity(9)).offering(Handshakes.MUXERS).encode();
+    Bytes good = peer.vouched(NoiseFixture.identity(9)).offering(NoiseFixture.MUXERS).encode();
     return switch (random.nextInt(3)) {
       case 0 -> mutated(good, random);
       case 1 -> nonsense(random.nextInt(12_000), random);

@@ -1,17 +1,17 @@
 package io.kaiku.wire.noise;
 
-import static io.kaiku.wire.noise.Handshakes.MUXERS;
-import static io.kaiku.wire.noise.Handshakes.identity;
-import static io.kaiku.wire.noise.Handshakes.meet;
+import static io.kaiku.wire.noise.NoiseFixture.MUXERS;
+import static io.kaiku.wire.noise.NoiseFixture.identity;
+import static io.kaiku.wire.noise.NoiseFixture.meet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.net.Role;
-import io.kaiku.wire.SecurityProtocol.Secured;
+import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.noise.Handshakes.Ours;
+import io.kaiku.wire.noise.NoiseFixture.Ours;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
@@ -66,7 +66,7 @@ class NoiseHandshakeTest {
   @ParameterizedTest
   @EnumSource(Role.class)
   void eachSideSaysItsNetwork(Role ours) throws WireException {
-    Secured named =
+    HandshakeResult named =
         meet(
             ours,
             Optional.empty(),
@@ -80,10 +80,10 @@ class NoiseHandshakeTest {
   @Test
   void ourNetworkTravelsInTheHandshake() throws WireException {
     Ours responder = new Ours(Role.RESPONDER);
-    Handshakes.Peer peer = new Handshakes.Peer(Role.INITIATOR);
+    NoiseFixture.Peer peer = new NoiseFixture.Peer(Role.INITIATOR);
     responder.hear(peer.write(Bytes.EMPTY));
     assertThat(NoisePayload.decode(peer.read(responder.takeUnsent())).network())
-        .isEqualTo(Handshakes.NETWORK);
+        .isEqualTo(NoiseFixture.NETWORK);
   }
 
   @Test
@@ -111,7 +111,7 @@ class NoiseHandshakeTest {
   @ParameterizedTest
   @EnumSource(Role.class)
   void theExpectedPeerWillDo(Role ours) throws WireException {
-    Secured secured = meet(ours, Optional.of(PEER.peerId()), p -> p.vouched(PEER).encode());
+    HandshakeResult secured = meet(ours, Optional.of(PEER.peerId()), p -> p.vouched(PEER).encode());
     assertThat(secured.remotePeer()).isEqualTo(PEER.peerId());
   }
 
@@ -120,12 +120,13 @@ class NoiseHandshakeTest {
   void aKeyWithALeadingZeroIsAsGoodAsAnyOther() throws WireException {
     Identity zero =
         Stream.iterate(0L, seed -> seed + 1)
-            .map(Handshakes::identity)
+            .map(NoiseFixture::identity)
             .filter(i -> i.publicKey().data().at(0) == 0)
             .findFirst()
             .orElseThrow();
     for (Role ours : Role.values()) {
-      Secured secured = meet(ours, Optional.of(zero.peerId()), p -> p.vouched(zero).encode());
+      HandshakeResult secured =
+          meet(ours, Optional.of(zero.peerId()), p -> p.vouched(zero).encode());
       assertThat(secured.remotePeer()).isEqualTo(zero.peerId());
     }
   }
@@ -135,7 +136,7 @@ class NoiseHandshakeTest {
     for (Role ours : Role.values()) {
       Bytes retired = Bytes.fromHex("1a03010203"); // field 3, three bytes
       Bytes unknown = Bytes.fromHex("480f"); // field 9, a varint
-      Secured secured =
+      HandshakeResult secured =
           meet(ours, Optional.empty(), p -> Bytes.join(retired, p.vouched(PEER).encode(), unknown));
       assertThat(secured.remotePeer()).isEqualTo(PEER.peerId());
       assertThat(secured.muxer()).isEmpty();
@@ -150,7 +151,8 @@ class NoiseHandshakeTest {
     Bytes extensions = Bytes.join(hash, muxer, hash, experimental);
     Bytes field = Bytes.wrap(new byte[] {0x22, (byte) extensions.size()}).concat(extensions);
     for (Role ours : Role.values()) {
-      Secured secured = meet(ours, Optional.empty(), p -> p.vouched(PEER).encode().concat(field));
+      HandshakeResult secured =
+          meet(ours, Optional.empty(), p -> p.vouched(PEER).encode().concat(field));
       assertThat(secured.muxer()).contains("/yamux/1.0.0");
     }
   }
@@ -187,8 +189,8 @@ class NoiseHandshakeTest {
     NoiseProtocol noise =
         new NoiseProtocol(identity(1), "", new ChaChaPoly(), new SplittableRandom(3));
     List<Bytes> said = new ArrayList<>();
-    noise.begin(Role.INITIATOR, Optional.empty(), MUXERS).start(said);
-    noise.begin(Role.INITIATOR, Optional.empty(), MUXERS).start(said);
+    noise.newHandshake(Role.INITIATOR, Optional.empty(), MUXERS).start(said);
+    noise.newHandshake(Role.INITIATOR, Optional.empty(), MUXERS).start(said);
     assertThat(said).hasSize(2).doesNotHaveDuplicates();
   }
 }

@@ -90,10 +90,10 @@ final class NoiseThroughput {
   }
 
   private void handshakes() throws WireException {
-    Identity dialer = Handshakes.identity(1);
+    Identity dialer = NoiseFixture.identity(1);
     NoiseProtocol dials = new NoiseProtocol(dialer, "", cipher, new SplittableRandom(1));
     NoiseProtocol listens =
-        new NoiseProtocol(Handshakes.identity(2), "", cipher, new SplittableRandom(2));
+        new NoiseProtocol(NoiseFixture.identity(2), "", cipher, new SplittableRandom(2));
     double best = Double.MAX_VALUE;
     for (int round = 0; round < ROUNDS; round++) {
       int count = 1_000;
@@ -107,8 +107,9 @@ final class NoiseThroughput {
   }
 
   private static void handshake(NoiseProtocol dials, NoiseProtocol listens) throws WireException {
-    Handshake dialer = dials.begin(Role.INITIATOR, Optional.empty(), Handshakes.MUXERS);
-    Handshake listener = listens.begin(Role.RESPONDER, Optional.empty(), Handshakes.MUXERS);
+    Handshake dialer = dials.newHandshake(Role.INITIATOR, Optional.empty(), NoiseFixture.MUXERS);
+    Handshake listener =
+        listens.newHandshake(Role.RESPONDER, Optional.empty(), NoiseFixture.MUXERS);
     List<Bytes> out = new ArrayList<>();
     dialer.start(out);
     listener.receive(Unpooled.wrappedBuffer(out.remove(0).toArray()), out);

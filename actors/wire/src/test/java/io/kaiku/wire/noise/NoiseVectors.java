@@ -145,8 +145,8 @@ class NoiseVectors {
       return new NoiseXX(
           role,
           Bytes.fromHex(prologue),
-          new DhKeys(new X25519(), Bytes.fromHex(staticKey).toArray()),
-          new DhKeys(new X25519(), Bytes.fromHex(ephemeral).toArray()),
+          new DhKeyPair(new X25519(), Bytes.fromHex(staticKey).toArray()),
+          new DhKeyPair(new X25519(), Bytes.fromHex(ephemeral).toArray()),
           new ChaChaPoly());
     }
   }

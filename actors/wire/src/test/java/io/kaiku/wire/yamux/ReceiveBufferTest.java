@@ -43,7 +43,7 @@ class ReceiveBufferTest {
   @Test
   void wholeChunksAreNotCopied() {
     ReceiveBuffer buffer = new ReceiveBuffer();
-    Bytes chunk = Lone.zeros(CHUNK);
+    Bytes chunk = SessionDriver.zeros(CHUNK);
     Bytes most = chunk.slice(12);
     buffer.add(most);
 
@@ -55,8 +55,8 @@ class ReceiveBufferTest {
     ReceiveBuffer buffer = new ReceiveBuffer();
     long held = 0;
     for (int i = 0; i < 1_000; i++) {
-      buffer.add(Lone.zeros(CHUNK).slice(i, i + 1));
-      buffer.add(Lone.zeros(CHUNK).slice(0, 9_000));
+      buffer.add(SessionDriver.zeros(CHUNK).slice(i, i + 1));
+      buffer.add(SessionDriver.zeros(CHUNK).slice(0, 9_000));
     }
     for (Bytes next = buffer.poll(); next != null; next = buffer.poll()) {
       held += next.array().length + 64;
@@ -83,9 +83,9 @@ class ReceiveBufferTest {
   @Test
   void clearingTellsWhatWasDropped() {
     ReceiveBuffer buffer = new ReceiveBuffer();
-    buffer.add(Lone.zeros(10));
-    buffer.add(Lone.zeros(10_000));
-    buffer.add(Lone.zeros(10));
+    buffer.add(SessionDriver.zeros(10));
+    buffer.add(SessionDriver.zeros(10_000));
+    buffer.add(SessionDriver.zeros(10));
 
     assertThat(buffer.clear()).isEqualTo(10_020);
     assertThat(buffer.poll()).isNull();

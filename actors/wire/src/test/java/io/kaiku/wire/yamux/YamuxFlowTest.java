@@ -1,7 +1,7 @@
 package io.kaiku.wire.yamux;
 
-import static io.kaiku.wire.yamux.Lone.FIN;
-import static io.kaiku.wire.yamux.Lone.SYN;
+import static io.kaiku.wire.yamux.SessionDriver.FIN;
+import static io.kaiku.wire.yamux.SessionDriver.SYN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,39 +18,41 @@ class YamuxFlowTest {
 
   @Test
   void sendingStopsAtThePeersWindowAndGoesOnWithCredit() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.write(Lone.zeros(WINDOW + 100));
+    stream.write(SessionDriver.zeros(WINDOW + 100));
 
     assertThat(payload(lone.sent())).isEqualTo(WINDOW);
     assertThat(lone.session.wantsTransmit()).isFalse();
 
-    lone.hear(Frame.window(0, 1, 60));
-    assertThat(lone.sent()).containsExactly(Frame.data(0, 1, Lone.zeros(60)));
-    stream.finish();
+    lone.hear(ReferenceFrame.window(0, 1, 60));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.data(0, 1, SessionDriver.zeros(60)));
+    stream.closeWrite();
     assertThat(lone.sent()).as("the end waits for the data before it").isEmpty();
-    lone.hear(Frame.window(0, 1, 1_000));
+    lone.hear(ReferenceFrame.window(0, 1, 1_000));
     assertThat(lone.sent())
-        .containsExactly(Frame.data(0, 1, Lone.zeros(40)), Frame.data(FIN, 1, Bytes.EMPTY));
+        .containsExactly(
+            ReferenceFrame.data(0, 1, SessionDriver.zeros(40)),
+            ReferenceFrame.data(FIN, 1, Bytes.EMPTY));
   }
 
   @Test
   void onlyPayloadCountsAgainstTheWindow() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     for (int i = 0; i < WINDOW / 1_024; i++) {
-      stream.write(Lone.zeros(1_024));
+      stream.write(SessionDriver.zeros(1_024));
       assertThat(payload(lone.sent())).isEqualTo(1_024);
     }
-    stream.write(Lone.zeros(1));
+    stream.write(SessionDriver.zeros(1));
     assertThat(lone.sent()).isEmpty();
   }
 
   @Test
   void aWindowThatComesWithTheOpeningCounts() {
-    Lone lone = Lone.server();
-    YamuxStream stream = lone.hear(Frame.window(SYN, 1, 1_000_000)).opened();
-    stream.write(Lone.zeros(2_000_000));
+    SessionDriver lone = SessionDriver.server();
+    YamuxStream stream = lone.hear(ReferenceFrame.window(SYN, 1, 1_000_000)).opened();
+    stream.write(SessionDriver.zeros(2_000_000));
 
     assertThat(payload(lone.sent())).isEqualTo(WINDOW + 1_000_000);
   }
@@ -62,12 +64,12 @@ class YamuxFlowTest {
             new YamuxConfig.Sending(1_000, 4_000, 1 << 20),
             YamuxConfig.Windows.defaults(),
             YamuxConfig.Limits.defaults());
-    Lone lone = Lone.client(config);
+    SessionDriver lone = SessionDriver.client(config);
     YamuxStream stream = lone.established();
-    assertThat(stream.write(Lone.zeros(3_999))).isTrue();
-    assertThat(stream.write(Lone.zeros(1))).isFalse();
+    assertThat(stream.write(SessionDriver.zeros(3_999))).isTrue();
+    assertThat(stream.write(SessionDriver.zeros(1))).isFalse();
     assertThat(stream.isWritable()).isFalse();
-    assertThatThrownBy(() -> stream.write(Lone.zeros(1)))
+    assertThatThrownBy(() -> stream.write(SessionDriver.zeros(1)))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("Writable");
 
@@ -81,10 +83,10 @@ class YamuxFlowTest {
 
   @Test
   void tinyWritesPauseTheWriterByTheirNumber() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     int writes = 1;
-    while (stream.write(Lone.zeros(1))) {
+    while (stream.write(SessionDriver.zeros(1))) {
       writes++;
     }
     assertThat(writes).isEqualTo(4_096);
@@ -95,8 +97,8 @@ class YamuxFlowTest {
 
   @Test
   void aCrowdedConnectionLeavesEachSubstreamALittle() {
-    Lone lone =
-        Lone.client(
+    SessionDriver lone =
+        SessionDriver.client(
             new YamuxConfig(
                 new YamuxConfig.Sending(65_507, 200_000, 300_000),
                 YamuxConfig.Windows.defaults(),
@@ -104,28 +106,28 @@ class YamuxFlowTest {
     YamuxStream first = lone.established();
     YamuxStream second = lone.established();
     YamuxStream third = lone.established();
-    first.write(Lone.zeros(200_000));
-    second.write(Lone.zeros(100_000));
+    first.write(SessionDriver.zeros(200_000));
+    second.write(SessionDriver.zeros(100_000));
 
-    assertThat(third.write(Lone.zeros(16 * 1024 - 1))).isTrue();
-    assertThat(third.write(Lone.zeros(1))).isFalse();
+    assertThat(third.write(SessionDriver.zeros(16 * 1024 - 1))).isTrue();
+    assertThat(third.write(SessionDriver.zeros(1))).isFalse();
     assertThat(lone.session.queuedBytes).isEqualTo(300_000 + 16 * 1024);
 
     lone.sent();
     assertThat(lone.events()).contains(new YamuxEvent.Writable(third));
     assertThat(lone.session.queuedBytes).isZero();
-    assertThat(third.write(Lone.zeros(100_000))).isTrue();
+    assertThat(third.write(SessionDriver.zeros(100_000))).isTrue();
     third.reset(ErrorCode.NO_ERROR);
     assertThat(lone.session.queuedBytes).isZero();
   }
 
   @Test
   void dataIsNotCutToCrumbsToFillATransmission() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream first = lone.established();
     YamuxStream second = lone.established();
-    first.write(Lone.zeros(10_000));
-    second.write(Lone.zeros(10_000));
+    first.write(SessionDriver.zeros(10_000));
+    second.write(SessionDriver.zeros(10_000));
     List<Bytes> out = new ArrayList<>();
 
     assertThat(lone.session.transmit(13_000, out, 0)).isEqualTo(10_012);
@@ -134,83 +136,85 @@ class YamuxFlowTest {
 
   @Test
   void aSmallMessageWaitsForOneFrameOfEachOther() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream first = lone.established();
     YamuxStream second = lone.established();
     YamuxStream small = lone.established();
-    first.write(Lone.zeros(WINDOW));
-    second.write(Lone.zeros(WINDOW));
+    first.write(SessionDriver.zeros(WINDOW));
+    second.write(SessionDriver.zeros(WINDOW));
     small.write(Bytes.utf8("quick"));
 
-    assertThat(lone.sent().stream().limit(6).map(Frame::id))
+    assertThat(lone.sent().stream().limit(6).map(ReferenceFrame::id))
         .containsExactly(1L, 3L, 5L, 1L, 3L, 1L);
   }
 
   @Test
   void repliesAndWindowsGoBeforeData() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream bulk = lone.established();
     YamuxStream reader = lone.established();
-    bulk.write(Lone.zeros(WINDOW));
-    lone.hear(Frame.data(0, reader.id(), Lone.zeros(WINDOW)), Frame.ping(SYN, 4));
+    bulk.write(SessionDriver.zeros(WINDOW));
+    lone.hear(
+        ReferenceFrame.data(0, reader.id(), SessionDriver.zeros(WINDOW)),
+        ReferenceFrame.ping(SYN, 4));
     reader.consumed(WINDOW, 0);
 
-    List<Frame> sent = lone.sent();
+    List<ReferenceFrame> sent = lone.sent();
 
-    assertThat(sent.get(0)).isEqualTo(Frame.ping(Lone.ACK, 4));
-    assertThat(sent.subList(1, 3)).contains(Frame.window(0, reader.id(), WINDOW));
+    assertThat(sent.get(0)).isEqualTo(ReferenceFrame.ping(SessionDriver.ACK, 4));
+    assertThat(sent.subList(1, 3)).contains(ReferenceFrame.window(0, reader.id(), WINDOW));
     assertThat(sent.get(3).id()).isEqualTo(bulk.id());
   }
 
   @Test
   void creditFollowsConsumptionNotArrival() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(0, 1, Lone.zeros(WINDOW)));
+    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(WINDOW)));
     assertThat(windows(lone)).isEmpty();
 
     stream.consumed(WINDOW / 2, 0);
-    assertThat(windows(lone)).containsExactly(Frame.window(0, 1, WINDOW / 2));
+    assertThat(windows(lone)).containsExactly(ReferenceFrame.window(0, 1, WINDOW / 2));
     assertThat(stream.window.unread()).isEqualTo(WINDOW / 2);
     assertThat(stream.window.size()).isEqualTo(WINDOW);
   }
 
   @Test
   void creditIsGivenByHalvesWhileThePeerHasEnough() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(0, 1, Lone.zeros(WINDOW / 2)));
+    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(WINDOW / 2)));
 
     stream.consumed(WINDOW / 2 - 1, 10 * SECOND);
     assertThat(windows(lone)).isEmpty();
     stream.consumed(1, 10 * SECOND);
-    assertThat(windows(lone)).containsExactly(Frame.window(0, 1, WINDOW / 2));
+    assertThat(windows(lone)).containsExactly(ReferenceFrame.window(0, 1, WINDOW / 2));
   }
 
   @Test
   void aPeerThatRunsDryIsCreditedInSmallerSteps() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(0, 1, Lone.zeros(WINDOW)));
+    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(WINDOW)));
 
     stream.consumed(64 * 1024 - 1, 0);
     assertThat(windows(lone)).isEmpty();
     stream.consumed(1, 0);
-    assertThat(windows(lone)).containsExactly(Frame.window(0, 1, 64 * 1024));
+    assertThat(windows(lone)).containsExactly(ReferenceFrame.window(0, 1, 64 * 1024));
   }
 
   @Test
   void aPeerThatRunsDryIsCreditedEverySecond() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(0, 1, Lone.zeros(WINDOW)));
+    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(WINDOW)));
 
     lone.nowNanos = SECOND - 1;
     stream.consumed(10, lone.nowNanos);
     assertThat(windows(lone)).isEmpty();
     lone.nowNanos = SECOND;
     stream.consumed(10, lone.nowNanos);
-    assertThat(windows(lone)).containsExactly(Frame.window(0, 1, 20));
+    assertThat(windows(lone)).containsExactly(ReferenceFrame.window(0, 1, 20));
     lone.nowNanos = SECOND + 5;
     stream.consumed(10, lone.nowNanos);
     assertThat(windows(lone)).isEmpty();
@@ -218,9 +222,9 @@ class YamuxFlowTest {
 
   @Test
   void nobodyIsCreditedAfterTheEnd() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(FIN, 1, Lone.zeros(WINDOW)));
+    lone.hear(ReferenceFrame.data(FIN, 1, SessionDriver.zeros(WINDOW)));
     stream.consumed(WINDOW, 0);
 
     assertThat(windows(lone)).isEmpty();
@@ -228,9 +232,9 @@ class YamuxFlowTest {
 
   @Test
   void moreThanWasReceivedCannotBeConsumed() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(0, 1, Lone.zeros(10)));
+    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(10)));
 
     assertThatThrownBy(() -> stream.consumed(11, 0)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> stream.consumed(-1, 0)).isInstanceOf(IllegalArgumentException.class);
@@ -256,11 +260,14 @@ class YamuxFlowTest {
         .hasMessageContaining("maxUnreadBytes");
   }
 
-  private static List<Frame> windows(Lone lone) {
+  private static List<ReferenceFrame> windows(SessionDriver lone) {
     return lone.sent().stream().filter(frame -> frame.type() == 1).toList();
   }
 
-  private static long payload(List<Frame> frames) {
-    return frames.stream().filter(frame -> frame.type() == 0).mapToLong(Frame::length).sum();
+  private static long payload(List<ReferenceFrame> frames) {
+    return frames.stream()
+        .filter(frame -> frame.type() == 0)
+        .mapToLong(ReferenceFrame::length)
+        .sum();
   }
 }

@@ -1,9 +1,9 @@
 package io.kaiku.wire.yamux;
 
-import static io.kaiku.wire.yamux.Lone.ACK;
-import static io.kaiku.wire.yamux.Lone.FIN;
-import static io.kaiku.wire.yamux.Lone.RST;
-import static io.kaiku.wire.yamux.Lone.SYN;
+import static io.kaiku.wire.yamux.SessionDriver.ACK;
+import static io.kaiku.wire.yamux.SessionDriver.FIN;
+import static io.kaiku.wire.yamux.SessionDriver.RST;
+import static io.kaiku.wire.yamux.SessionDriver.SYN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
@@ -49,24 +49,24 @@ class YamuxFramesTest {
   @ParameterizedTest
   @MethodSource("everyFrameInEveryState")
   void aFrameDoesWhatItsFlagsSay(State state, int type, int flags) {
-    Lone lone = Lone.server();
+    SessionDriver lone = SessionDriver.server();
     long id = prepare(lone, state);
     lone.events();
     lone.sent();
 
-    lone.hear(new Frame(0, type, flags, id, 0, Bytes.EMPTY));
+    lone.hear(new ReferenceFrame(0, type, flags, id, 0, Bytes.EMPTY));
 
     assertThat(kinds(lone.events())).isEqualTo(expected(state, flags));
     boolean broken = expected(state, flags).contains("SessionEnded");
-    assertThat(lone.sent()).isEqualTo(broken ? List.of(Frame.goAway(1)) : List.of());
+    assertThat(lone.sent()).isEqualTo(broken ? List.of(ReferenceFrame.goAway(1)) : List.of());
   }
 
-  private static long prepare(Lone lone, State state) {
+  private static long prepare(SessionDriver lone, State state) {
     return switch (state) {
       case NEVER_OPENED_BY_PEER -> 77;
       case NEVER_OPENED_BY_US -> 78;
       case INBOUND_UNACCEPTED -> {
-        lone.hear(Frame.window(SYN, 1, 0));
+        lone.hear(ReferenceFrame.window(SYN, 1, 0));
         yield 1;
       }
       case INBOUND -> inbound(lone).id();
@@ -74,11 +74,11 @@ class YamuxFramesTest {
       case OUTBOUND_UNACKNOWLEDGED -> lone.open().id();
       case REMOTE_FINISHED -> {
         inbound(lone);
-        lone.hear(Frame.window(FIN, 1, 0));
+        lone.hear(ReferenceFrame.window(FIN, 1, 0));
         yield 1;
       }
       case LOCAL_FINISHED -> {
-        inbound(lone).finish();
+        inbound(lone).closeWrite();
         yield 1;
       }
       case RESET -> {
@@ -88,8 +88,8 @@ class YamuxFramesTest {
     };
   }
 
-  private static YamuxStream inbound(Lone lone) {
-    YamuxStream stream = lone.hear(Frame.window(SYN, 1, 0)).opened();
+  private static YamuxStream inbound(SessionDriver lone) {
+    YamuxStream stream = lone.hear(ReferenceFrame.window(SYN, 1, 0)).opened();
     stream.accept();
     lone.sent();
     return stream;
@@ -143,9 +143,9 @@ class YamuxFramesTest {
 
   @Test
   void everyFlagOfTheFirstFrameCounts() {
-    Lone lone = Lone.server();
+    SessionDriver lone = SessionDriver.server();
 
-    lone.hear(Frame.data(SYN | FIN, 1, HELLO));
+    lone.hear(ReferenceFrame.data(SYN | FIN, 1, HELLO));
 
     YamuxStream stream = lone.opened();
     assertThat(lone.events())
@@ -155,8 +155,8 @@ class YamuxFramesTest {
 
   @Test
   void theEndFollowsThePayloadThatItCameWith() {
-    Lone lone = Lone.server();
-    Bytes frame = Frame.data(SYN | FIN, 1, HELLO).encoded();
+    SessionDriver lone = SessionDriver.server();
+    Bytes frame = ReferenceFrame.data(SYN | FIN, 1, HELLO).encoded();
 
     lone.hear(frame.slice(0, frame.size() - 1));
     YamuxStream stream = lone.opened();
@@ -172,14 +172,14 @@ class YamuxFramesTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 5, 11, 12, 13, 1_000})
   void theCutOfTheBytesDoesNotMatter(int cut) {
-    Lone lone = Lone.server();
+    SessionDriver lone = SessionDriver.server();
     Bytes all =
-        Frame.encode(
-            Frame.window(SYN, 1, 10),
-            Frame.data(0, 1, HELLO),
-            Frame.ping(SYN, 0xFFFF_FFFFL),
-            Frame.data(FIN, 1, HELLO),
-            Frame.data(SYN, 3, Lone.zeros(500)));
+        ReferenceFrame.encode(
+            ReferenceFrame.window(SYN, 1, 10),
+            ReferenceFrame.data(0, 1, HELLO),
+            ReferenceFrame.ping(SYN, 0xFFFF_FFFFL),
+            ReferenceFrame.data(FIN, 1, HELLO),
+            ReferenceFrame.data(SYN, 3, SessionDriver.zeros(500)));
 
     for (int at = 0; at < all.size(); at += cut) {
       lone.hear(all.slice(at, Math.min(all.size(), at + cut)));
@@ -187,10 +187,10 @@ class YamuxFramesTest {
 
     List<YamuxEvent> events = lone.events();
     assertThat(received(events, 1)).isEqualTo(Bytes.utf8("hellohello"));
-    assertThat(received(events, 3)).isEqualTo(Lone.zeros(500));
+    assertThat(received(events, 3)).isEqualTo(SessionDriver.zeros(500));
     assertThat(kinds(events).stream().filter(kind -> !kind.equals("Received")))
         .containsExactly("Opened", "RemoteFinished", "Opened");
-    assertThat(lone.sent()).contains(Frame.ping(ACK, 0xFFFF_FFFFL));
+    assertThat(lone.sent()).contains(ReferenceFrame.ping(ACK, 0xFFFF_FFFFL));
   }
 
   private static Bytes received(List<YamuxEvent> events, long id) {
@@ -206,8 +206,8 @@ class YamuxFramesTest {
 
   @Test
   void aPayloadIsASliceOfTheChunkItCameIn() {
-    Lone lone = Lone.server();
-    Bytes chunk = Frame.data(SYN, 1, HELLO).encoded();
+    SessionDriver lone = SessionDriver.server();
+    Bytes chunk = ReferenceFrame.data(SYN, 1, HELLO).encoded();
 
     lone.hear(chunk);
 
@@ -221,79 +221,81 @@ class YamuxFramesTest {
 
   @Test
   void aPingIsAnsweredWithItsValue() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
 
-    lone.hear(Frame.ping(SYN, 0x8000_0001L), Frame.ping(SYN, 7));
+    lone.hear(ReferenceFrame.ping(SYN, 0x8000_0001L), ReferenceFrame.ping(SYN, 7));
 
-    assertThat(lone.sent()).containsExactly(Frame.ping(ACK, 0x8000_0001L), Frame.ping(ACK, 7));
+    assertThat(lone.sent())
+        .containsExactly(ReferenceFrame.ping(ACK, 0x8000_0001L), ReferenceFrame.ping(ACK, 7));
   }
 
   @Test
   void ourPingMeasuresFromItsTransmission() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     lone.session.ping();
     lone.nowNanos = 500;
-    Frame ping = lone.sent().getFirst();
-    assertThat(ping).isEqualTo(Frame.ping(SYN, ping.length()));
+    ReferenceFrame ping = lone.sent().getFirst();
+    assertThat(ping).isEqualTo(ReferenceFrame.ping(SYN, ping.length()));
 
     lone.session.ping();
     assertThat(lone.sent()).as("a second request joins the ping in flight").isEmpty();
 
     lone.nowNanos = 2_000;
     assertThat(lone.session.pingWaitingNanos(lone.nowNanos)).isEqualTo(1_500);
-    lone.hear(Frame.ping(ACK, ping.length() + 1));
+    lone.hear(ReferenceFrame.ping(ACK, ping.length() + 1));
     assertThat(lone.events()).as("an answer to nothing").isEmpty();
-    lone.hear(Frame.ping(ACK, ping.length()));
-    assertThat(lone.events()).containsExactly(new YamuxEvent.Ponged(1_500));
+    lone.hear(ReferenceFrame.ping(ACK, ping.length()));
+    assertThat(lone.events()).containsExactly(new YamuxEvent.PingAcknowledged(1_500));
     assertThat(lone.session.pingWaitingNanos(lone.nowNanos)).isZero();
 
-    lone.hear(Frame.ping(ACK, ping.length()));
+    lone.hear(ReferenceFrame.ping(ACK, ping.length()));
     assertThat(lone.events()).as("the same answer again").isEmpty();
   }
 
   @Test
   void aPingThatIsGivenUpIsFollowedByAnotherAndItsLateAnswerIsNoOffence() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     lone.session.ping();
-    Frame lost = lone.sent().getFirst();
+    ReferenceFrame lost = lone.sent().getFirst();
     lone.nowNanos = 100;
-    lone.session.giveUpPing();
+    lone.session.markPingLost();
     lone.session.ping();
-    Frame next = lone.sent().getFirst();
+    ReferenceFrame next = lone.sent().getFirst();
     assertThat(next.length()).isNotEqualTo(lost.length());
     assertThat(lone.session.pingWaitingNanos(500)).as("since the first").isEqualTo(500);
 
-    lone.hear(Frame.ping(ACK, lost.length()));
+    lone.hear(ReferenceFrame.ping(ACK, lost.length()));
     assertThat(lone.events()).isEmpty();
-    assertThat(lone.take(YamuxSession.Offence.UNASKED_PONG)).isZero();
+    assertThat(lone.take(YamuxSession.Violation.UNASKED_PONG)).isZero();
     lone.nowNanos = 150;
-    lone.hear(Frame.ping(ACK, next.length()));
-    assertThat(lone.events()).containsExactly(new YamuxEvent.Ponged(50));
+    lone.hear(ReferenceFrame.ping(ACK, next.length()));
+    assertThat(lone.events()).containsExactly(new YamuxEvent.PingAcknowledged(50));
 
-    lone.hear(Frame.ping(ACK, lost.length()));
-    assertThat(lone.take(YamuxSession.Offence.UNASKED_PONG)).isOne();
+    lone.hear(ReferenceFrame.ping(ACK, lost.length()));
+    assertThat(lone.take(YamuxSession.Violation.UNASKED_PONG)).isOne();
   }
 
   @Test
   void aTransmissionHoldsWholeFramesOfTheSizeOffered() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.write(Lone.zeros(200_000));
+    stream.write(SessionDriver.zeros(200_000));
 
     List<Bytes> out = new ArrayList<>();
     assertThat(lone.session.transmit(65_519, out, 0)).isEqualTo(65_519);
 
-    assertThat(Frame.decode(Bytes.join(out.toArray(Bytes[]::new))))
-        .containsExactly(Frame.data(0, stream.id(), Lone.zeros(65_507)));
+    assertThat(ReferenceFrame.decode(Bytes.join(out.toArray(Bytes[]::new))))
+        .containsExactly(ReferenceFrame.data(0, stream.id(), SessionDriver.zeros(65_507)));
   }
 
   @Test
   void smallWritesShareAFrame() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     stream.write(Bytes.utf8("one "));
     stream.write(Bytes.utf8("frame"));
 
-    assertThat(lone.sent()).containsExactly(Frame.data(0, stream.id(), Bytes.utf8("one frame")));
+    assertThat(lone.sent())
+        .containsExactly(ReferenceFrame.data(0, stream.id(), Bytes.utf8("one frame")));
   }
 }

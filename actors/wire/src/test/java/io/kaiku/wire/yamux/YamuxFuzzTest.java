@@ -47,7 +47,8 @@ class YamuxFuzzTest {
   private record Outcome(YamuxSession session, List<String> said, long payload) {}
 
   private static Outcome drive(Bytes bytes, int cut) {
-    YamuxSession session = new YamuxSession(Role.RESPONDER, YamuxConfig.defaults(), Lone.UNLIMITED);
+    YamuxSession session =
+        new YamuxSession(Role.RESPONDER, YamuxConfig.defaults(), SessionDriver.UNLIMITED);
     openTwo(session);
     List<String> said = new ArrayList<>();
     long payload = 0;
@@ -67,7 +68,7 @@ class YamuxFuzzTest {
 
   private static void openTwo(YamuxSession session) {
     session.open(0).write(Bytes.utf8("hello"));
-    session.open(0).finish();
+    session.open(0).closeWrite();
     session.transmit(1 << 20, new ArrayList<>(), 0);
   }
 
@@ -87,7 +88,7 @@ class YamuxFuzzTest {
       }
       parts.add(Bytes.wrap(header));
       int length = Bytes.wrap(header).beInt(8);
-      parts.add(Lone.zeros(header[1] == 0 && length > 0 && length < 300_000 ? length : 0));
+      parts.add(SessionDriver.zeros(header[1] == 0 && length > 0 && length < 300_000 ? length : 0));
     }
     return Bytes.join(parts.toArray(Bytes[]::new));
   }

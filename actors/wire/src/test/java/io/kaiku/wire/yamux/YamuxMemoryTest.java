@@ -11,7 +11,7 @@ class YamuxMemoryTest {
   private static final int KIB = 1024;
 
   private final Pool pool = new Pool();
-  private final Lone lone = Lone.sharing(pool);
+  private final SessionDriver lone = SessionDriver.sharing(pool);
 
   @Test
   void whatIsUnreadIsTakenAndGivenBack() {
@@ -26,7 +26,7 @@ class YamuxMemoryTest {
   @Test
   void whatComesOnTopIsTakenOnTop() {
     YamuxStream stream = received(100 * KIB);
-    lone.hear(Frame.data(0, 1, Lone.zeros(100 * KIB)));
+    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(100 * KIB)));
     assertThat(pool.taken).isBetween(184L * KIB, 256L * KIB);
 
     stream.consumed(200 * KIB, 0);
@@ -36,7 +36,7 @@ class YamuxMemoryTest {
 
   @Test
   void aLittleIsFree() {
-    received(SharedMemory.FREE);
+    received(MemoryReservation.FREE);
     assertThat(pool.taken).isZero();
   }
 
@@ -44,17 +44,17 @@ class YamuxMemoryTest {
   void whatFindsNoRoomResetsItsSubstream() {
     pool.left = 200 * KIB;
     received(100 * KIB);
-    lone.hear(Frame.data(Lone.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
+    lone.hear(ReferenceFrame.data(SessionDriver.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
 
     assertThat(lone.sent())
         .filteredOn(frame -> frame.id() == 3)
         .singleElement()
         .satisfies(
             frame -> {
-              assertThat(frame.flags()).isEqualTo(Lone.RST);
+              assertThat(frame.flags()).isEqualTo(SessionDriver.RST);
               assertThat(frame.length()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED.value());
             });
-    assertThat(lone.take(YamuxSession.Offence.UNREAD_LIMIT)).isEqualTo(1);
+    assertThat(lone.take(YamuxSession.Violation.UNREAD_LIMIT)).isEqualTo(1);
     assertThat(lone.session.isEnded()).isFalse();
   }
 
@@ -63,7 +63,7 @@ class YamuxMemoryTest {
     received(200 * KIB).reset(ErrorCode.NO_ERROR);
     assertThat(pool.taken).isZero();
 
-    lone.hear(Frame.data(Lone.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
+    lone.hear(ReferenceFrame.data(SessionDriver.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
     assertThat(pool.taken).isPositive();
     lone.session.transportClosed("the test is over");
 
@@ -88,7 +88,7 @@ class YamuxMemoryTest {
 
   /** The substream 1, of which so many bytes have come. */
   private YamuxStream received(int bytes) {
-    lone.hear(Frame.data(Lone.SYN, 1, Bytes.wrap(new byte[bytes])));
+    lone.hear(ReferenceFrame.data(SessionDriver.SYN, 1, Bytes.wrap(new byte[bytes])));
     YamuxStream stream = lone.opened();
     stream.accept();
     lone.events();

@@ -32,9 +32,9 @@ class YamuxPropertyTest {
   @MethodSource("seeds")
   void whatIsWrittenArrivesInOrderAndEndsAsItWasEnded(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
-    Operator client = new Operator(Role.INITIATOR, random);
-    Operator server = new Operator(Role.RESPONDER, random);
-    Operator.connect(client, server);
+    RandomWorkload client = new RandomWorkload(Role.INITIATOR, random);
+    RandomWorkload server = new RandomWorkload(Role.RESPONDER, random);
+    RandomWorkload.connect(client, server);
     long nowNanos = 0;
 
     for (int i = 0; i < ACTS; i++) {
@@ -52,7 +52,7 @@ class YamuxPropertyTest {
     server.checkConcluded();
   }
 
-  private static void settle(Operator client, Operator server) {
+  private static void settle(RandomWorkload client, RandomWorkload server) {
     boolean moved = true;
     while (moved) {
       moved = client.flush();
@@ -61,7 +61,7 @@ class YamuxPropertyTest {
     assertThat(client.session.wantsTransmit() || server.session.wantsTransmit()).isFalse();
   }
 
-  private static void conclude(Operator client, Operator server) {
+  private static void conclude(RandomWorkload client, RandomWorkload server) {
     boolean busy = true;
     for (int round = 0; busy; round++) {
       assertThat(round).as("rounds until all substreams have ended").isLessThan(1_000);

@@ -1,8 +1,8 @@
 package io.kaiku.wire.yamux;
 
-import static io.kaiku.wire.yamux.Lone.ACK;
-import static io.kaiku.wire.yamux.Lone.FIN;
-import static io.kaiku.wire.yamux.Lone.SYN;
+import static io.kaiku.wire.yamux.SessionDriver.ACK;
+import static io.kaiku.wire.yamux.SessionDriver.FIN;
+import static io.kaiku.wire.yamux.SessionDriver.SYN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
@@ -18,16 +18,16 @@ class YamuxSessionTest {
 
   @Test
   void aPeerThatGoesAwayLetsSubstreamsFinish() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.goAway(0));
+    lone.hear(ReferenceFrame.goAway(0));
 
     assertThat(lone.events()).containsExactly(new YamuxEvent.GoingAway());
     assertThat(lone.session.open(0)).isNull();
 
-    stream.finish();
+    stream.closeWrite();
     lone.sent();
-    lone.hear(Frame.window(FIN, 1, 0));
+    lone.hear(ReferenceFrame.window(FIN, 1, 0));
     assertThat(lone.events())
         .endsWith(
             new YamuxEvent.Ended(stream, End.FINISHED, false),
@@ -40,12 +40,12 @@ class YamuxSessionTest {
 
   @Test
   void aGoAwayWithACodeEndsEverythingWithThatCode() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream first = lone.established();
     YamuxStream second = lone.established();
     second.write(HELLO);
 
-    lone.hear(Frame.goAway(0x1006), Frame.data(0, 1, HELLO));
+    lone.hear(ReferenceFrame.goAway(0x1006), ReferenceFrame.data(0, 1, HELLO));
 
     End end = new End(End.By.PEER, ErrorCode.SHUTDOWN, "");
     assertThat(lone.events())
@@ -59,24 +59,24 @@ class YamuxSessionTest {
 
   @Test
   void closingTellsThePeerTheCodeAndNothingElse() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     stream.write(HELLO);
     lone.session.ping();
-    lone.hear(Frame.ping(SYN, 1));
+    lone.hear(ReferenceFrame.ping(SYN, 1));
 
     lone.session.close(ErrorCode.GATED, "blocked by the operator");
     lone.session.close(ErrorCode.NO_ERROR, "again");
 
     End end = new End(End.By.US, ErrorCode.GATED, "blocked by the operator");
-    assertThat(lone.sent()).containsExactly(Frame.goAway(0x1007));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(0x1007));
     assertThat(lone.events())
         .containsExactly(new YamuxEvent.Ended(stream, end, true), new YamuxEvent.SessionEnded(end));
   }
 
   @Test
   void aLostTransportEndsWhatIsOpen() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     stream.write(HELLO);
 
@@ -91,9 +91,9 @@ class YamuxSessionTest {
 
   @Test
   void aTransportThatClosesAfterAGoAwayWasClosedByThePeer() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     lone.established();
-    lone.hear(Frame.goAway(0));
+    lone.hear(ReferenceFrame.goAway(0));
     lone.session.transportClosed("end of input");
 
     assertThat(lone.events().getLast())
@@ -103,17 +103,17 @@ class YamuxSessionTest {
 
   @Test
   void openingWaitsForTheBacklog() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     List<YamuxStream> opened = new ArrayList<>();
     for (int i = 0; i < 256; i++) {
       opened.add(lone.open());
     }
     assertThat(lone.session.open(0)).isNull();
-    assertThat(lone.session.takesStreams()).isTrue();
+    assertThat(lone.session.canOpenStreams()).isTrue();
     assertThat(lone.sent()).hasSize(256);
 
-    lone.hear(Frame.window(ACK, 1, 0));
-    assertThat(lone.events()).containsExactly(new YamuxEvent.MayOpen());
+    lone.hear(ReferenceFrame.window(ACK, 1, 0));
+    assertThat(lone.events()).containsExactly(new YamuxEvent.CanOpen());
     opened.add(lone.open());
 
     opened.get(1).reset(ErrorCode.NO_ERROR);
@@ -121,8 +121,8 @@ class YamuxSessionTest {
     assertThat(lone.session.open(0)).isNull();
     lone.events();
 
-    lone.hear(Frame.data(0, 5, HELLO));
-    assertThat(lone.events()).as("data acknowledges, too").contains(new YamuxEvent.MayOpen());
+    lone.hear(ReferenceFrame.data(0, 5, HELLO));
+    assertThat(lone.events()).as("data acknowledges, too").contains(new YamuxEvent.CanOpen());
   }
 
   @Test
@@ -132,13 +132,13 @@ class YamuxSessionTest {
             YamuxConfig.Sending.defaults(),
             YamuxConfig.Windows.defaults(),
             new YamuxConfig.Limits(256, 1_000, 2, 100, 128L << 20));
-    Lone lone = Lone.client(config);
+    SessionDriver lone = SessionDriver.client(config);
     YamuxStream stream = lone.established();
     lone.established();
 
     assertThat(lone.session.open(0)).isNull();
     stream.reset(ErrorCode.NO_ERROR);
-    assertThat(lone.events()).contains(new YamuxEvent.MayOpen());
+    assertThat(lone.events()).contains(new YamuxEvent.CanOpen());
     lone.open();
   }
 }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** One substream is never read while 99 others flow. */
 class YamuxStalledReaderTest {
-  private static final Bytes BLOCK = Lone.zeros(20_000);
+  private static final Bytes BLOCK = SessionDriver.zeros(20_000);
   private static final int STALLED = 1;
   private static final int QUEUE = YamuxConfig.defaults().sending().streamQueueBytes();
 
@@ -19,10 +19,10 @@ class YamuxStalledReaderTest {
   @Test
   void onlyTheSubstreamThatNobodyReadsStalls() {
     YamuxConfig config = YamuxConfig.defaults();
-    Pair pair =
-        new Pair(
+    SessionPair pair =
+        new SessionPair(
             config,
-            new Pair.Link(5 * Pair.MILLISECOND, 200L << 20),
+            new SessionPair.Link(5 * SessionPair.MILLISECOND, 200L << 20),
             YamuxStalledReaderTest::write,
             this::read);
     YamuxStream stalled = pair.client.open();
@@ -31,9 +31,9 @@ class YamuxStalledReaderTest {
       fill(pair.client.open());
     }
 
-    pair.runFor(Pair.SECOND);
+    pair.runFor(SessionPair.SECOND);
     Map<Long, Long> before = new HashMap<>(read);
-    pair.runFor(2 * Pair.SECOND);
+    pair.runFor(2 * SessionPair.SECOND);
 
     assertThat(stalled.id()).isEqualTo(STALLED);
     assertThat(stalled.isWritable()).isFalse();
@@ -55,24 +55,24 @@ class YamuxStalledReaderTest {
 
   @Test
   void theStalledSubstreamGoesOnWhenItIsRead() {
-    Pair pair =
-        new Pair(
+    SessionPair pair =
+        new SessionPair(
             YamuxConfig.defaults(),
-            new Pair.Link(5 * Pair.MILLISECOND, 200L << 20),
+            new SessionPair.Link(5 * SessionPair.MILLISECOND, 200L << 20),
             YamuxStalledReaderTest::write,
             this::read);
     YamuxStream writer = pair.client.open();
     fill(writer);
-    pair.runFor(10 * Pair.SECOND);
+    pair.runFor(10 * SessionPair.SECOND);
     YamuxStream reader = readers.get((long) STALLED);
 
     reader.consumed(reader.window.unread(), pair.nowNanos);
     pair.runUntil(
-        () -> reader.window.unread() == YamuxConfig.INITIAL_WINDOW, 12 * Pair.MILLISECOND);
+        () -> reader.window.unread() == YamuxConfig.INITIAL_WINDOW, 12 * SessionPair.MILLISECOND);
     assertThat(writer.isWritable()).isFalse();
   }
 
-  private static void write(YamuxEvent event, Pair.End end) {
+  private static void write(YamuxEvent event, SessionPair.End end) {
     if (event instanceof YamuxEvent.Writable(YamuxStream stream)) {
       fill(stream);
     }
@@ -84,7 +84,7 @@ class YamuxStalledReaderTest {
     }
   }
 
-  private void read(YamuxEvent event, Pair.End end) {
+  private void read(YamuxEvent event, SessionPair.End end) {
     if (event instanceof YamuxEvent.Opened(YamuxStream stream)) {
       stream.accept();
       readers.put(stream.id(), stream);

@@ -1,9 +1,9 @@
 package io.kaiku.wire.yamux;
 
-import static io.kaiku.wire.yamux.Lone.ACK;
-import static io.kaiku.wire.yamux.Lone.FIN;
-import static io.kaiku.wire.yamux.Lone.RST;
-import static io.kaiku.wire.yamux.Lone.SYN;
+import static io.kaiku.wire.yamux.SessionDriver.ACK;
+import static io.kaiku.wire.yamux.SessionDriver.FIN;
+import static io.kaiku.wire.yamux.SessionDriver.RST;
+import static io.kaiku.wire.yamux.SessionDriver.SYN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,8 +19,8 @@ class YamuxStreamTest {
 
   @Test
   void aClientOpensOddAndAServerEvenSubstreams() {
-    Lone client = Lone.client();
-    Lone server = Lone.server();
+    SessionDriver client = SessionDriver.client();
+    SessionDriver server = SessionDriver.server();
 
     assertThat(List.of(client.open().id(), client.open().id())).containsExactly(1L, 3L);
     assertThat(List.of(server.open().id(), server.open().id())).containsExactly(2L, 4L);
@@ -28,81 +28,84 @@ class YamuxStreamTest {
 
   @Test
   void anOpeningRidesOnItsFirstData() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     lone.open().write(HELLO);
 
-    assertThat(lone.sent()).containsExactly(Frame.data(SYN, 1, HELLO));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.data(SYN, 1, HELLO));
   }
 
   @Test
   void anOpeningWithoutDataIsSentAtOnce() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     lone.open();
 
-    assertThat(lone.sent()).containsExactly(Frame.window(SYN, 1, 0));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.window(SYN, 1, 0));
   }
 
   @Test
   void anAcknowledgementRidesOnTheAnswer() {
-    Lone lone = Lone.server();
-    YamuxStream stream = lone.hear(Frame.window(SYN, 1, 0)).opened();
+    SessionDriver lone = SessionDriver.server();
+    YamuxStream stream = lone.hear(ReferenceFrame.window(SYN, 1, 0)).opened();
     assertThat(lone.sent()).isEmpty();
 
     stream.accept();
     stream.write(HELLO);
 
-    assertThat(lone.sent()).containsExactly(Frame.data(ACK, 1, HELLO));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.data(ACK, 1, HELLO));
   }
 
   @Test
   void anAcceptanceWithoutDataIsAcknowledgedOnce() {
-    Lone lone = Lone.server();
-    YamuxStream stream = lone.hear(Frame.data(SYN, 1, HELLO)).opened();
+    SessionDriver lone = SessionDriver.server();
+    YamuxStream stream = lone.hear(ReferenceFrame.data(SYN, 1, HELLO)).opened();
 
     stream.accept();
     stream.accept();
 
-    assertThat(lone.sent()).contains(Frame.window(ACK, 1, 0));
+    assertThat(lone.sent()).contains(ReferenceFrame.window(ACK, 1, 0));
     assertThat(lone.sent()).isEmpty();
   }
 
   @Test
   void theEndNeverSharesAFrameWithAnOpening() {
-    Lone client = Lone.client();
+    SessionDriver client = SessionDriver.client();
     YamuxStream stream = client.open();
     stream.write(HELLO);
-    stream.finish();
+    stream.closeWrite();
     assertThat(client.sent())
-        .containsExactly(Frame.data(SYN, 1, HELLO), Frame.data(FIN, 1, Bytes.EMPTY));
+        .containsExactly(
+            ReferenceFrame.data(SYN, 1, HELLO), ReferenceFrame.data(FIN, 1, Bytes.EMPTY));
 
     YamuxStream empty = client.open();
-    empty.finish();
+    empty.closeWrite();
     assertThat(client.sent())
-        .containsExactly(Frame.window(SYN, 3, 0), Frame.data(FIN, 3, Bytes.EMPTY));
+        .containsExactly(
+            ReferenceFrame.window(SYN, 3, 0), ReferenceFrame.data(FIN, 3, Bytes.EMPTY));
   }
 
   @Test
   void theEndHasAFrameToItself() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     stream.write(HELLO);
-    stream.finish();
+    stream.closeWrite();
 
     assertThat(lone.sent())
-        .containsExactly(Frame.data(0, 1, HELLO), Frame.data(FIN, 1, Bytes.EMPTY));
+        .containsExactly(
+            ReferenceFrame.data(0, 1, HELLO), ReferenceFrame.data(FIN, 1, Bytes.EMPTY));
   }
 
   @Test
   void halfClosedSubstreamsCarryTheOtherDirection() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.finish();
+    stream.closeWrite();
     lone.sent();
 
-    lone.hear(Frame.data(0, 1, HELLO));
+    lone.hear(ReferenceFrame.data(0, 1, HELLO));
     assertThat(lone.events()).containsExactly(new YamuxEvent.Received(stream, HELLO));
 
-    lone.hear(Frame.data(FIN, 1, HELLO));
+    lone.hear(ReferenceFrame.data(FIN, 1, HELLO));
     assertThat(lone.events())
         .containsExactly(
             new YamuxEvent.Received(stream, HELLO),
@@ -113,26 +116,27 @@ class YamuxStreamTest {
 
   @Test
   void aRemoteHalfCloseLeavesUsWriting() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.window(FIN, 1, 0));
+    lone.hear(ReferenceFrame.window(FIN, 1, 0));
     assertThat(lone.events()).containsExactly(new YamuxEvent.RemoteFinished(stream));
 
     stream.write(HELLO);
-    stream.finish();
+    stream.closeWrite();
     assertThat(lone.events()).isEmpty();
     assertThat(lone.sent())
-        .containsExactly(Frame.data(0, 1, HELLO), Frame.data(FIN, 1, Bytes.EMPTY));
+        .containsExactly(
+            ReferenceFrame.data(0, 1, HELLO), ReferenceFrame.data(FIN, 1, Bytes.EMPTY));
     assertThat(lone.events()).containsExactly(new YamuxEvent.Ended(stream, End.FINISHED, false));
   }
 
   @Test
   void bytesThatArrivedBeforeTheEndMayBeConsumedAfterIt() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.finish();
+    stream.closeWrite();
     lone.sent();
-    lone.hear(Frame.data(FIN, 1, HELLO));
+    lone.hear(ReferenceFrame.data(FIN, 1, HELLO));
     assertThat(lone.session.unreadBytes).isEqualTo(5);
 
     stream.consumed(5, 0);
@@ -143,11 +147,11 @@ class YamuxStreamTest {
 
   @Test
   void whatIsUnreadAfterAnEndIsNotHeldForAReaderWhoResets() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.finish();
+    stream.closeWrite();
     lone.sent();
-    lone.hear(Frame.data(0, 1, HELLO), Frame.data(FIN, 1, HELLO));
+    lone.hear(ReferenceFrame.data(0, 1, HELLO), ReferenceFrame.data(FIN, 1, HELLO));
 
     stream.reset(ErrorCode.NO_ERROR);
 
@@ -157,30 +161,30 @@ class YamuxStreamTest {
 
   @Test
   void nothingIsWrittenAfterTheEnd() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.finish();
-    stream.finish();
+    stream.closeWrite();
+    stream.closeWrite();
 
     assertThatThrownBy(() -> stream.write(HELLO))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("finished");
-    assertThat(lone.sent()).containsExactly(Frame.data(FIN, 1, Bytes.EMPTY));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.data(FIN, 1, Bytes.EMPTY));
   }
 
   @Test
   void ourResetCarriesItsCodeAndDropsWhatIsQueued() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
     stream.write(HELLO);
     stream.reset(ErrorCode.RATE_LIMITED);
 
-    assertThat(lone.sent()).containsExactly(Frame.window(RST, 1, 0x1002));
+    assertThat(lone.sent()).containsExactly(ReferenceFrame.window(RST, 1, 0x1002));
     assertThat(lone.events())
         .containsExactly(
             new YamuxEvent.Ended(stream, new End(End.By.US, ErrorCode.RATE_LIMITED, ""), false));
     assertThat(stream.write(HELLO)).isFalse();
-    stream.finish();
+    stream.closeWrite();
     stream.accept();
     stream.consumed(3, 0);
     stream.reset(ErrorCode.NO_ERROR);
@@ -190,7 +194,7 @@ class YamuxStreamTest {
 
   @Test
   void aSubstreamThatWasNeverAnnouncedIsNeverReset() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.open();
     stream.write(HELLO);
     stream.reset(ErrorCode.NO_ERROR);
@@ -200,9 +204,9 @@ class YamuxStreamTest {
 
   @Test
   void afterOurResetOnlyTheEndIsTold() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    lone.hear(Frame.data(FIN, 1, HELLO));
+    lone.hear(ReferenceFrame.data(FIN, 1, HELLO));
     stream.reset(ErrorCode.NO_ERROR);
 
     assertThat(lone.events())
@@ -214,13 +218,13 @@ class YamuxStreamTest {
 
   @Test
   void thePeersResetTellsItsCodeAndIsNoWindow() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
-    stream.write(Lone.zeros(YamuxConfig.INITIAL_WINDOW + 1));
+    stream.write(SessionDriver.zeros(YamuxConfig.INITIAL_WINDOW + 1));
     lone.sent();
     lone.events();
 
-    lone.hear(Frame.window(RST, 1, 0xFFFF_FFFFL));
+    lone.hear(ReferenceFrame.window(RST, 1, 0xFFFF_FFFFL));
 
     assertThat(lone.events())
         .containsExactly(
@@ -232,10 +236,10 @@ class YamuxStreamTest {
 
   @Test
   void dataThatArrivedBeforeTheResetIsDelivered() {
-    Lone lone = Lone.client();
+    SessionDriver lone = SessionDriver.client();
     YamuxStream stream = lone.established();
 
-    lone.hear(Frame.data(0, 1, HELLO), Frame.data(RST, 1, HELLO));
+    lone.hear(ReferenceFrame.data(0, 1, HELLO), ReferenceFrame.data(RST, 1, HELLO));
 
     assertThat(lone.events())
         .containsExactly(
@@ -246,9 +250,12 @@ class YamuxStreamTest {
 
   @Test
   void aSubstreamResetBeforeTheDriverHeardOfItIsNeverMentioned() {
-    Lone lone = Lone.server();
+    SessionDriver lone = SessionDriver.server();
 
-    lone.hear(Frame.data(SYN, 1, HELLO), Frame.window(RST, 1, 0), Frame.data(SYN | RST, 3, HELLO));
+    lone.hear(
+        ReferenceFrame.data(SYN, 1, HELLO),
+        ReferenceFrame.window(RST, 1, 0),
+        ReferenceFrame.data(SYN | RST, 3, HELLO));
 
     assertThat(lone.events()).isEmpty();
     assertThat(lone.session.streams()).isZero();
@@ -257,9 +264,9 @@ class YamuxStreamTest {
 
   @Test
   void whatArrivedBeforeTheSessionEndedIsDelivered() {
-    Lone lone = Lone.server();
+    SessionDriver lone = SessionDriver.server();
 
-    lone.hear(Frame.data(SYN | FIN, 1, HELLO), Frame.goAway(0x1006));
+    lone.hear(ReferenceFrame.data(SYN | FIN, 1, HELLO), ReferenceFrame.goAway(0x1006));
 
     YamuxStream stream = lone.opened();
     assertThat(lone.events())
@@ -269,13 +276,15 @@ class YamuxStreamTest {
 
   @Test
   void framesThatCrossedOurResetAreDropped() {
-    Lone lone = Lone.server();
-    lone.hear(Frame.window(SYN, 1, 0)).opened().reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+    SessionDriver lone = SessionDriver.server();
+    lone.hear(ReferenceFrame.window(SYN, 1, 0)).opened().reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     lone.sent();
     lone.events();
 
     lone.hear(
-        Frame.data(0, 1, Lone.zeros(200_000)), Frame.window(0, 1, 7), Frame.window(FIN, 1, 0));
+        ReferenceFrame.data(0, 1, SessionDriver.zeros(200_000)),
+        ReferenceFrame.window(0, 1, 7),
+        ReferenceFrame.window(FIN, 1, 0));
 
     assertThat(lone.events()).isEmpty();
     assertThat(lone.sent()).isEmpty();
@@ -284,16 +293,16 @@ class YamuxStreamTest {
 
   @Test
   void aResetInTheMiddleOfAPayloadDropsTheRest() {
-    Lone lone = Lone.server();
-    Bytes frame = Frame.data(SYN | FIN, 1, Lone.zeros(1_000)).encoded();
+    SessionDriver lone = SessionDriver.server();
+    Bytes frame = ReferenceFrame.data(SYN | FIN, 1, SessionDriver.zeros(1_000)).encoded();
     lone.hear(frame.slice(0, 500));
     lone.opened().reset(ErrorCode.NO_ERROR);
     lone.events();
 
-    lone.hear(frame.slice(500)).hear(Frame.ping(SYN, 9));
+    lone.hear(frame.slice(500)).hear(ReferenceFrame.ping(SYN, 9));
 
     assertThat(lone.events()).isEmpty();
-    assertThat(lone.sent()).endsWith(Frame.ping(ACK, 9));
+    assertThat(lone.sent()).endsWith(ReferenceFrame.ping(ACK, 9));
     assertThat(lone.session.unreadBytes).isZero();
   }
 }

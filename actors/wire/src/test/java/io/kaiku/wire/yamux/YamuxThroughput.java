@@ -30,9 +30,9 @@ final class YamuxThroughput {
   /** One session writes, the other reads what the first transmitted, as it is or after one copy. */
   private static final class Flow {
     private final YamuxSession client =
-        new YamuxSession(Role.INITIATOR, YamuxConfig.defaults(), Lone.UNLIMITED);
+        new YamuxSession(Role.INITIATOR, YamuxConfig.defaults(), SessionDriver.UNLIMITED);
     private final YamuxSession server =
-        new YamuxSession(Role.RESPONDER, YamuxConfig.defaults(), Lone.UNLIMITED);
+        new YamuxSession(Role.RESPONDER, YamuxConfig.defaults(), SessionDriver.UNLIMITED);
     private final List<Bytes> parts = new ArrayList<>();
     private final boolean copies;
     private final int streams;
@@ -42,7 +42,7 @@ final class YamuxThroughput {
     Flow(int streams, int size, boolean copies) {
       this.copies = copies;
       this.streams = streams;
-      this.block = Lone.zeros(size);
+      this.block = SessionDriver.zeros(size);
     }
 
     void print() {
@@ -93,8 +93,8 @@ final class YamuxThroughput {
           case YamuxEvent.RemoteFinished finished -> throw new IllegalStateException("unexpected");
           case YamuxEvent.Ended ended -> throw new IllegalStateException(ended.toString());
           case YamuxEvent.SessionEnded ended -> throw new IllegalStateException(ended.toString());
-          case YamuxEvent.MayOpen mayOpen -> {}
-          case YamuxEvent.Ponged ponged -> {}
+          case YamuxEvent.CanOpen mayOpen -> {}
+          case YamuxEvent.PingAcknowledged ponged -> {}
           case YamuxEvent.GoingAway goingAway -> {}
         }
       }
@@ -113,17 +113,19 @@ final class YamuxThroughput {
     YamuxConfig config = YamuxConfig.defaults();
     long empty = usedHeap();
     for (int i = 0; i < count; i++) {
-      sessions[i] = new YamuxSession(Role.RESPONDER, config, Lone.UNLIMITED);
+      sessions[i] = new YamuxSession(Role.RESPONDER, config, SessionDriver.UNLIMITED);
     }
     long idle = usedHeap();
     List<Bytes> out = new ArrayList<>();
     for (int i = 0; i < count / 100; i++) {
       for (int s = 0; s < 200; s++) {
-        sessions[i].receive(Frame.data(Lone.SYN, 2 * s + 1, Lone.zeros(100)).encoded(), 0);
+        sessions[i].receive(
+            ReferenceFrame.data(SessionDriver.SYN, 2 * s + 1, SessionDriver.zeros(100)).encoded(),
+            0);
         YamuxStream stream = ((YamuxEvent.Opened) sessions[i].pollEvent()).stream();
         sessions[i].pollEvent();
         stream.consumed(100, 0);
-        stream.write(Lone.zeros(100));
+        stream.write(SessionDriver.zeros(100));
         out.clear();
         sessions[i].transmit(1 << 20, out, 0);
       }

@@ -10,21 +10,22 @@ import org.junit.jupiter.api.Test;
 class YamuxTuningTest {
   private static final int MIB = 1 << 20;
   private static final long HALF_OF_63_MS = 31_500_000L;
-  private static final Bytes BLOCK = Lone.zeros(65_507);
+  private static final Bytes BLOCK = SessionDriver.zeros(65_507);
 
   /** A client that writes without end, and a server that reads at once or by itself. */
   private static final class Bulk {
-    final Pair pair;
+    final SessionPair pair;
     YamuxStream reader;
     long read;
 
-    private Bulk(YamuxConfig config, Pair.Link link, boolean readsAtOnce) {
-      pair = new Pair(config, link, Bulk::write, (event, end) -> read(event, end, readsAtOnce));
+    private Bulk(YamuxConfig config, SessionPair.Link link, boolean readsAtOnce) {
+      pair =
+          new SessionPair(config, link, Bulk::write, (event, end) -> read(event, end, readsAtOnce));
       YamuxStream writer = pair.client.open();
       fill(writer);
     }
 
-    private static void write(YamuxEvent event, Pair.End end) {
+    private static void write(YamuxEvent event, SessionPair.End end) {
       if (event instanceof YamuxEvent.Writable(YamuxStream stream)) {
         fill(stream);
       }
@@ -36,7 +37,7 @@ class YamuxTuningTest {
       }
     }
 
-    private void read(YamuxEvent event, Pair.End end, boolean atOnce) {
+    private void read(YamuxEvent event, SessionPair.End end, boolean atOnce) {
       if (event instanceof YamuxEvent.Opened(YamuxStream stream)) {
         reader = stream;
         stream.accept();
@@ -49,26 +50,28 @@ class YamuxTuningTest {
     long bytesPerSecond(long nanos) {
       long before = read;
       pair.runFor(nanos);
-      return (read - before) * Pair.SECOND / nanos;
+      return (read - before) * SessionPair.SECOND / nanos;
     }
   }
 
   @Test
   void oneSubstreamOverSixtyThreeMillisecondsFillsTheLargestWindow() {
-    Bulk bulk = new Bulk(YamuxConfig.defaults(), new Pair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
-    bulk.pair.runFor(Pair.SECOND);
+    Bulk bulk =
+        new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
+    bulk.pair.runFor(SessionPair.SECOND);
 
     long possible = 16L * MIB * 1_000 / 63;
-    assertThat(bulk.bytesPerSecond(4 * Pair.SECOND)).isGreaterThan(possible * 95 / 100);
+    assertThat(bulk.bytesPerSecond(4 * SessionPair.SECOND)).isGreaterThan(possible * 95 / 100);
     assertThat(bulk.reader.window.size()).isEqualTo(16 * MIB);
   }
 
   @Test
   void theLargestWindowIsReachedWithinTenRoundTrips() {
-    Bulk bulk = new Bulk(YamuxConfig.defaults(), new Pair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
+    Bulk bulk =
+        new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
     bulk.pair.runUntil(
         () -> bulk.reader != null && bulk.reader.window.size() == 16 * MIB,
-        10 * 63 * Pair.MILLISECOND);
+        10 * 63 * SessionPair.MILLISECOND);
   }
 
   @Test
@@ -78,37 +81,38 @@ class YamuxTuningTest {
             YamuxConfig.Sending.defaults(),
             new YamuxConfig.Windows(128 * MIB, 128L * MIB),
             new YamuxConfig.Limits(256, 1_000, 512, 8_192, 512L * MIB));
-    Bulk bulk = new Bulk(config, new Pair.Link(HALF_OF_63_MS, 1_200L * MIB), true);
-    bulk.pair.runFor(2 * Pair.SECOND);
+    Bulk bulk = new Bulk(config, new SessionPair.Link(HALF_OF_63_MS, 1_200L * MIB), true);
+    bulk.pair.runFor(2 * SessionPair.SECOND);
 
-    assertThat(bulk.bytesPerSecond(Pair.SECOND)).isGreaterThan(1_100L * MIB);
+    assertThat(bulk.bytesPerSecond(SessionPair.SECOND)).isGreaterThan(1_100L * MIB);
   }
 
   @Test
   void aWindowStopsGrowingWhenTheLinkIsTheLimit() {
     long rate = 20L * MIB;
-    Bulk bulk = new Bulk(YamuxConfig.defaults(), new Pair.Link(HALF_OF_63_MS, rate), true);
-    bulk.pair.runFor(20 * Pair.SECOND);
+    Bulk bulk = new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, rate), true);
+    bulk.pair.runFor(20 * SessionPair.SECOND);
 
-    assertThat(bulk.bytesPerSecond(Pair.SECOND)).isGreaterThan(rate * 95 / 100);
+    assertThat(bulk.bytesPerSecond(SessionPair.SECOND)).isGreaterThan(rate * 95 / 100);
     assertThat(bulk.reader.window.size()).as("at most 8 × rate × delay").isLessThan(11 * MIB);
   }
 
   @Test
   void aShortDelayLeavesRoomForBusyEventLoops() {
-    Bulk bulk = new Bulk(YamuxConfig.defaults(), new Pair.Link(5_000, 1_000L * MIB), true);
-    bulk.pair.runFor(100 * Pair.MILLISECOND);
+    Bulk bulk = new Bulk(YamuxConfig.defaults(), new SessionPair.Link(5_000, 1_000L * MIB), true);
+    bulk.pair.runFor(100 * SessionPair.MILLISECOND);
 
     assertThat(bulk.reader.window.size()).isBetween(2 * MIB, 8 * MIB);
   }
 
   @Test
   void aSlowReaderKeepsTheFirstWindow() {
-    Bulk bulk = new Bulk(YamuxConfig.defaults(), new Pair.Link(HALF_OF_63_MS, 1_000L * MIB), false);
-    bulk.pair.runFor(Pair.SECOND);
+    Bulk bulk =
+        new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 1_000L * MIB), false);
+    bulk.pair.runFor(SessionPair.SECOND);
     for (int i = 0; i < 100; i++) {
       bulk.reader.consumed(10_000, bulk.pair.nowNanos);
-      bulk.pair.runFor(100 * Pair.MILLISECOND);
+      bulk.pair.runFor(100 * SessionPair.MILLISECOND);
     }
 
     assertThat(bulk.reader.window.size()).isEqualTo(YamuxConfig.INITIAL_WINDOW);
@@ -122,13 +126,13 @@ class YamuxTuningTest {
             YamuxConfig.Sending.defaults(),
             new YamuxConfig.Windows(16 * MIB, 20L * MIB),
             YamuxConfig.Limits.defaults());
-    Bulk bulk = new Bulk(config, new Pair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
+    Bulk bulk = new Bulk(config, new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
     YamuxStream[] readers = new YamuxStream[4];
-    bulk.pair.runFor(Pair.SECOND);
+    bulk.pair.runFor(SessionPair.SECOND);
     readers[0] = bulk.reader;
     for (int i = 1; i < readers.length; i++) {
       Bulk.fill(bulk.pair.client.open());
-      bulk.pair.runFor(Pair.SECOND);
+      bulk.pair.runFor(SessionPair.SECOND);
       readers[i] = bulk.reader;
     }
 
@@ -139,7 +143,7 @@ class YamuxTuningTest {
     assertThat(granted).isEqualTo(20L * MIB);
 
     readers[0].reset(ErrorCode.NO_ERROR);
-    bulk.pair.runFor(Pair.SECOND);
+    bulk.pair.runFor(SessionPair.SECOND);
     assertThat(readers[1].window.size()).as("what one gave back another takes").isEqualTo(16 * MIB);
   }
 }

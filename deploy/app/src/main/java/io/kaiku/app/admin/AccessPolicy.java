@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param readToken grants access to the routes that only read
  * @param hosts further accepted host names; {@code *.suffix} matches subdomains, {@code *} any name
  */
-record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> hosts) {
+record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<String> hosts) {
   /** Suffixes that nobody can register in the public DNS. */
   private static final List<String> PRIVATE_HOSTS =
       List.of("*.localhost", "*.internal", "*.svc", "*.cluster.local");
@@ -41,8 +41,8 @@ record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> h
   record Rejection(int status, String message) {}
 
   /** Returns a policy in which anyone may read. */
-  static AccessPolicy openReads(Token adminToken, String... hosts) {
-    return new AccessPolicy(Mode.WRITES, adminToken, new Token(null), List.of(hosts));
+  static AccessPolicy openReads(TokenFile adminToken, String... hosts) {
+    return new AccessPolicy(Mode.WRITES, adminToken, new TokenFile(null), List.of(hosts));
   }
 
   /** Throws a usage error if the options cannot work together or a token file is unusable. */
@@ -100,12 +100,12 @@ record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> h
   }
 
   /** Returns why a request with this Authorization header is rejected, or empty if it is not. */
-  Optional<Rejection> authorize(Route.Scope scope, @Nullable String authorization) {
+  Optional<Rejection> authorize(HttpRoute.Scope scope, @Nullable String authorization) {
     if (isOpen(scope) || adminToken.isIn(authorization)) {
       return Optional.empty();
     }
     boolean mayRead = readToken.isIn(authorization);
-    if (scope != Route.Scope.ADMIN) {
+    if (scope != HttpRoute.Scope.ADMIN) {
       return mayRead
           ? Optional.empty()
           : reject(
@@ -122,7 +122,7 @@ record AccessPolicy(Mode mode, Token adminToken, Token readToken, List<String> h
         : reject(401, "send the header Authorization: Bearer TOKEN, as --admin-token-file has it");
   }
 
-  private boolean isOpen(Route.Scope scope) {
+  private boolean isOpen(HttpRoute.Scope scope) {
     return switch (scope) {
       case PUBLIC -> true;
       case METRICS -> mode != Mode.ALL;

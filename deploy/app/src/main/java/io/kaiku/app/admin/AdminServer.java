@@ -44,7 +44,7 @@ final class AdminServer implements AutoCloseable {
   }
 
   /** Serves the routes and the web console. */
-  static AdminServer start(AdminAddress address, AccessPolicy policy, List<Route> routes) {
+  static AdminServer start(AdminAddress address, AccessPolicy policy, List<HttpRoute> routes) {
     return start(
         address,
         new Handler.Sequence(new Guarded(address.host(), policy, routes), page()),
@@ -53,10 +53,11 @@ final class AdminServer implements AutoCloseable {
   }
 
   /** Serves only the metrics route, without a token and under any host name. */
-  static AdminServer startMetrics(AdminAddress address, Route metrics) {
+  static AdminServer startMetrics(AdminAddress address, HttpRoute metrics) {
     return start(
         address,
-        new Guarded(address.host(), AccessPolicy.openReads(new Token(null), "*"), List.of(metrics)),
+        new Guarded(
+            address.host(), AccessPolicy.openReads(new TokenFile(null), "*"), List.of(metrics)),
         "this port serves only " + metrics.path(),
         "choose another --metrics-port, 0 for a free one, or another --metrics-host");
   }
@@ -125,7 +126,7 @@ final class AdminServer implements AutoCloseable {
   private static boolean answerError(
       Request request, Response response, Callback callback, String notFoundHint) {
     var message = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
-    new Call(request, response, callback, "")
+    new HttpCall(request, response, callback, "")
         .refuse(
             response.getStatus(),
             response.getStatus() == 404
@@ -156,9 +157,9 @@ final class AdminServer implements AutoCloseable {
   private static final class Guarded extends Handler.Abstract.NonBlocking {
     private final String name;
     private final AccessPolicy policy;
-    private final List<Route> routes;
+    private final List<HttpRoute> routes;
 
-    Guarded(String name, AccessPolicy policy, List<Route> routes) {
+    Guarded(String name, AccessPolicy policy, List<HttpRoute> routes) {
       this.name = name;
       this.policy = policy;
       this.routes = routes;
@@ -176,7 +177,7 @@ final class AdminServer implements AutoCloseable {
           .put("X-Content-Type-Options", "nosniff");
       var host = Request.getServerName(request);
       if (!policy.acceptsHost(host, name)) {
-        new Call(request, response, callback, "")
+        new HttpCall(request, response, callback, "")
             .refuse(
                 421,
                 "the host name "
@@ -194,7 +195,7 @@ final class AdminServer implements AutoCloseable {
       for (var route : routes) {
         var variable = route.match(request.getHttpURI().getPath());
         if (variable.isPresent()) {
-          var call = new Call(request, response, callback, variable.get());
+          var call = new HttpCall(request, response, callback, variable.get());
           response.getHeaders().put(HttpHeader.CACHE_CONTROL, "no-store");
           if (!route.method().equals(method)) {
             allowed.add(route.method());
@@ -210,13 +211,13 @@ final class AdminServer implements AutoCloseable {
         return false;
       }
       response.getHeaders().put(HttpHeader.ALLOW, String.join(", ", allowed));
-      new Call(request, response, callback, "")
+      new HttpCall(request, response, callback, "")
           .refuse(405, "use " + String.join(" or ", allowed) + " here");
       return true;
     }
 
     /** Returns whether the request may use the route, and sends the rejection if it may not. */
-    private boolean authorize(Route route, Call call) {
+    private boolean authorize(HttpRoute route, HttpCall call) {
       var rejection =
           policy.authorize(
               route.scope(), call.request().getHeaders().get(HttpHeader.AUTHORIZATION));

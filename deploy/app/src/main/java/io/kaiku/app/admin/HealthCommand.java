@@ -1,9 +1,9 @@
 package io.kaiku.app.admin;
 
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -23,8 +23,8 @@ import picocli.CommandLine.Mixin;
 public final class HealthCommand implements Callable<Integer> {
   private static final int PATIENCE_MS = 3_000;
 
-  @Mixin private final RunningNode node = new RunningNode();
-  @Mixin private final Console console = new Console();
+  @Mixin private final AdminClient node = new AdminClient();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
@@ -33,7 +33,7 @@ public final class HealthCommand implements Callable<Integer> {
     console
         .output()
         .event(
-            Fields.event("health").put("ready", ready).put("reasons", reasons),
+            JsonFields.event("health").put("ready", ready).put("reasons", reasons),
             () -> ready ? "ready" : "not ready: " + String.join("; ", reasons));
     return ready ? ExitCode.OK : ExitCode.FAILED;
   }

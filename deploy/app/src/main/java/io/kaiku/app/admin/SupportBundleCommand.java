@@ -5,10 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.Version;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
-import io.kaiku.app.cli.Errors;
+import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -67,8 +67,8 @@ public final class SupportBundleCommand implements Callable<Integer> {
               + " left out.")
   private @Nullable Path tokenFile;
 
-  @Mixin private final RunningNode node = new RunningNode();
-  @Mixin private final Console console = new Console();
+  @Mixin private final AdminClient node = new AdminClient();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   /**
    * A file of the bundle.
@@ -91,7 +91,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
     } else {
       write(target, zipped(contents, parts));
       output.event(
-          Fields.event("supportBundle")
+          JsonFields.event("supportBundle")
               .put("file", target.toString())
               .put("parts", names(parts, true))
               .put("missing", names(parts, false)),
@@ -102,7 +102,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
 
   /** Asks for all at once, so that a node that hangs delays them only once. */
   private Map<String, Part> parts() {
-    var token = new Token(tokenFile);
+    var token = new TokenFile(tokenFile);
     node.readWith(token);
     Map<String, CompletableFuture<String>> asked = new LinkedHashMap<>();
     asked.put(FIRST, ask(() -> node.get("/api/peer")));
@@ -136,7 +136,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
     try {
       return new Part(true, answer.join());
     } catch (CompletionException e) {
-      return new Part(false, String.valueOf(Errors.cause(e).getMessage()));
+      return new Part(false, String.valueOf(ErrorReporter.cause(e).getMessage()));
     }
   }
 
@@ -145,7 +145,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
     return reasons.isEmpty() ? "ready" : "not ready: " + String.join("; ", reasons);
   }
 
-  private String diagnosis(Token token) {
+  private String diagnosis(TokenFile token) {
     if (!token.exists()) {
       throw new CommandException(
           ExitCode.USAGE, "only who has the token is told; name its file with --admin-token-file");

@@ -35,7 +35,7 @@ final class Telemetry implements AutoCloseable {
   private final Counter cpu =
       Kamon.counter("jvm.cpu", MeasurementUnit.time().nanoseconds()).withoutTags();
   private long countedNanos;
-  private @Nullable Traces traces;
+  private @Nullable TraceExporter traces;
 
   private Telemetry(Config config, PrometheusReporter reporter) {
     this.config = config;
@@ -60,7 +60,7 @@ final class Telemetry implements AutoCloseable {
   /** Sends traces of the events of a peer, if the environment says where to. */
   void trace(Peer peer) {
     if (OtlpSettings.isEnabled(System.getenv())) {
-      traces = new Traces(peer, System.getenv(), config);
+      traces = new TraceExporter(peer, System.getenv(), config);
     }
   }
 

@@ -1,10 +1,10 @@
 package io.kaiku.app.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.streams.overlay.Overlay;
 import java.nio.file.Path;
 import java.util.Map;
@@ -35,20 +35,20 @@ public final class TopCommand implements Callable<Integer> {
       description = "The file with a token of the node, if it requires one for reading.")
   private @Nullable Path tokenFile;
 
-  @Mixin private final RunningNode node = new RunningNode();
-  @Mixin private final Console console = new Console();
+  @Mixin private final AdminClient node = new AdminClient();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
-    node.readWith(new Token(tokenFile));
+    node.readWith(new TokenFile(tokenFile));
     var output = console.output();
     if (output.isJson()) {
-      var fields = Fields.event("overlay");
+      var fields = JsonFields.event("overlay");
       node.json(node.get("/api/overlay"))
           .properties()
           .forEach(one -> fields.put(one.getKey(), one.getValue()));
       output.event(fields.put("reach", reach()), () -> "");
-    } else if (once || !Console.isTerminal()) {
+    } else if (once || !OutputOptions.isTerminal()) {
       print(output);
     } else {
       var unused = node.overlay(); // complains, if it must, where it can be read afterwards
@@ -58,7 +58,7 @@ public final class TopCommand implements Callable<Integer> {
   }
 
   private void print(Output output) {
-    var board = new Board();
+    var board = new TopView();
     long end = System.nanoTime() + SETTLED_NANOS;
     node.follow(
         (overlay, reportTimes) -> {
@@ -74,8 +74,8 @@ public final class TopCommand implements Callable<Integer> {
   }
 
   private void watch(Output output) {
-    var board = new Board();
-    try (var screen = new Screen(output.stream())) {
+    var board = new TopView();
+    try (var screen = new AlternateScreen(output.stream())) {
       node.follow(
           (overlay, reportTimes) -> {
             board.reach(reach());
@@ -90,15 +90,15 @@ public final class TopCommand implements Callable<Integer> {
   }
 
   private static void show(
-      Screen screen, Board board, Overlay overlay, Map<String, Long> reportTimes) {
-    var size = Screen.Size.now();
+      AlternateScreen screen, TopView board, Overlay overlay, Map<String, Long> reportTimes) {
+    var size = AlternateScreen.Size.now();
     screen.show(
         board.lines(overlay, reportTimes, size.lines()).stream()
-            .map(line -> coloured(line.tone(), Board.clean(line.text(), size.columns())))
+            .map(line -> coloured(line.tone(), TopView.clean(line.text(), size.columns())))
             .toList());
   }
 
-  private static String coloured(Board.Tone tone, String text) {
+  private static String coloured(TopView.Tone tone, String text) {
     return switch (tone) {
       case PLAIN -> text;
       case TITLE -> "\033[1m" + text + "\033[0m";

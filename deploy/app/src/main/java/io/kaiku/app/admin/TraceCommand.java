@@ -3,8 +3,8 @@ package io.kaiku.app.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.streams.overlay.Overlay;
 import java.net.URLEncoder;
@@ -60,15 +60,15 @@ public final class TraceCommand implements Callable<Integer> {
               + " requires it.")
   private @Nullable Path tokenFile;
 
-  @Mixin private final RunningNode node = new RunningNode();
-  @Mixin private final Console console = new Console();
+  @Mixin private final AdminClient node = new AdminClient();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
     if (waitSeconds < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
     }
-    var token = new Token(tokenFile);
+    var token = new TokenFile(tokenFile);
     node.readWith(token);
     if (event != null) {
       if (!token.exists()) {
@@ -86,7 +86,7 @@ public final class TraceCommand implements Callable<Integer> {
   }
 
   /** Returns the id of the event. */
-  private String publish(Overlay overlay, Token token, String text) {
+  private String publish(Overlay overlay, TokenFile token, String text) {
     var path = "/api/topics/" + URLEncoder.encode(topic, UTF_8).replace("+", "%20");
     var handed = node.json(node.post(path + "/events?traced", token, text.getBytes(UTF_8)));
     if (handed.path("received").isEmpty() && handed.path("sent").isEmpty()) {
@@ -95,7 +95,7 @@ public final class TraceCommand implements Callable<Integer> {
     return handed.path("id").asText();
   }
 
-  private Way newest(Overlay overlay) {
+  private TraceTree newest(Overlay overlay) {
     if (!subscribed(overlay).contains(topic)) {
       throw nobody(overlay);
     }
@@ -107,9 +107,9 @@ public final class TraceCommand implements Callable<Integer> {
    *
    * @param id empty: the first that is seen
    */
-  private Way follow(String id) {
+  private TraceTree follow(String id) {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(waitSeconds);
-    Way way = null;
+    TraceTree way = null;
     while ((way == null || !way.isWhole()) && System.nanoTime() - end < 0) {
       if (way != null) {
         LockSupport.parkNanos(LOOK_NANOS);
@@ -122,7 +122,7 @@ public final class TraceCommand implements Callable<Integer> {
               .filter(one -> wanted.isEmpty() || one.id().equals(wanted))
               .findFirst();
       if (found.isPresent()) {
-        way = new Way(overlay, found.get());
+        way = new TraceTree(overlay, found.get());
       } else {
         LockSupport.parkNanos(LOOK_NANOS);
       }
@@ -153,11 +153,11 @@ public final class TraceCommand implements Callable<Integer> {
 
   private CommandException nobody(Overlay overlay) {
     var remedy =
-        Spelling.meant(topic, subscribed(overlay))
+        Spelling.closestMatch(topic, subscribed(overlay))
             .filter(meant -> !meant.equals(topic))
             .map(meant -> "did you mean " + meant + "?")
             .orElse("start a subscriber, such as `kaiku sub`, or choose another topic");
     return new CommandException(
-        ExitCode.FAILED, "nobody else subscribes to " + topic + "; " + Board.clean(remedy, 512));
+        ExitCode.FAILED, "nobody else subscribes to " + topic + "; " + TopView.clean(remedy, 512));
   }
 }

@@ -1,6 +1,6 @@
 package io.kaiku.app.bench;
 
-import io.kaiku.app.bench.router.RouterLaws;
+import io.kaiku.app.bench.router.RouterBenchmark;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -18,12 +18,12 @@ import picocli.CommandLine.Spec;
       Workloads.Many.class,
       Workloads.Handshake.class,
       Workloads.Request.class,
-      GossipContest.class,
-      RouterLaws.class,
+      GossipBenchmark.class,
+      RouterBenchmark.class,
       Workloads.Dht.class,
       Workloads.Idle.class,
-      StartCommand.class,
-      PublishCommand.class
+      StartupBenchmark.class,
+      PublishBenchmark.class
     })
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();

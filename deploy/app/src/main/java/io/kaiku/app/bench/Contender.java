@@ -1,9 +1,9 @@
 package io.kaiku.app.bench;
 
+import io.kaiku.app.cli.ChildJvm;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.OwnJvm;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.peer.CommandPeer;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,8 +13,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Who takes part in a {@link Contest}: we, or a peer on another library. Its processes do the lines
- * of their standard input ({@code deploy/interop/README.md}, "bench").
+ * Who takes part in a {@link Benchmark}: we, or a peer on another library. Its processes do the
+ * lines of their standard input ({@code deploy/interop/README.md}, "bench").
  *
  * @param command that starts a process of it
  */
@@ -56,11 +56,11 @@ record Contender(String name, List<String> command) {
    */
   static Contender of(String name, String transport) {
     String security = transport.equals("tls") ? "tls" : "noise";
-    String listen = transport.equals("quic") ? QUIC_LOOPBACK : LivePeer.LOOPBACK;
+    String listen = transport.equals("quic") ? QUIC_LOOPBACK : CommandPeer.LOOPBACK;
     if (name.equals(OURS)) {
       return new Contender(
           name,
-          OwnJvm.command(
+          ChildJvm.command(
               List.of(
                   "-Dkaiku.netty.security.0=" + security,
                   LIMIT + "inbound=" + MAX_CONNECTIONS,
@@ -69,7 +69,7 @@ record Contender(String name, List<String> command) {
     }
     if (name.equals(FLOOR)) {
       return new Contender(
-          name, OwnJvm.command(List.of(), List.of("bench-floor", transport, "--json")));
+          name, ChildJvm.command(List.of(), List.of("bench-floor", transport, "--json")));
     }
     String program = built(name).toString();
     return new Contender(
@@ -108,7 +108,7 @@ record Contender(String name, List<String> command) {
    *
    * @param number of the process, which chooses its core
    */
-  Worker start(Cores cores, int number) throws IOException {
-    return Worker.start(cores.prefix(number), command);
+  WorkerProcess start(CpuAffinity cores, int number) throws IOException {
+    return WorkerProcess.start(cores.prefix(number), command);
   }
 }

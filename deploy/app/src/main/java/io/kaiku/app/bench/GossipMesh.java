@@ -1,8 +1,8 @@
 package io.kaiku.app.bench;
 
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Our side of {@link GossipContest}: peers as a user starts them, in one ActorSystem. */
+/** Our side of {@link GossipBenchmark}: peers as a user starts them, in one ActorSystem. */
 final class GossipMesh implements Flow.Subscriber<Received> {
   /** Messages under way, unless they are published at a rate. */
   private static final int WINDOW = 32;
@@ -39,11 +39,11 @@ final class GossipMesh implements Flow.Subscriber<Received> {
 
   /** Starts the peers and connects them as edges such as {@code 0-7} say, and no further. */
   GossipMesh(Peer host, boolean signed, List<String> edges) {
-    for (int i = 0; i < GossipContest.PEERS; i++) {
+    for (int i = 0; i < GossipBenchmark.PEERS; i++) {
       Peer peer =
           Peer.builder()
               .system(host.system())
-              .listen(LivePeer.LOOPBACK)
+              .listen(CommandPeer.LOOPBACK)
               .config("kaiku { peers.target-degree = 1, gossipsub.mesh.peer-exchange = off }")
               .startBlocking();
       peers.add(peer);
@@ -54,8 +54,8 @@ final class GossipMesh implements Flow.Subscriber<Received> {
     for (String edge : edges) {
       List<Peer> ends =
           Stream.of(edge.split("-")).map(end -> peers.get(Integer.parseInt(end))).toList();
-      Failures.await(
-          ends.getFirst().connect(Peers.address(ends.getLast())), "connecting", PATIENCE_S);
+      CommandFutures.await(
+          ends.getFirst().connect(LoopbackPeers.address(ends.getLast())), "connecting", PATIENCE_S);
     }
     topics.forEach(
         topic ->
@@ -66,7 +66,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
   }
 
   /** The peers publish in turn: at a rate a second, or for 0 as fast as all take it. */
-  Fields spread(int bytes, int count, int rate) {
+  JsonFields spread(int bytes, int count, int rate) {
     latencies.clear();
     deliveries.set(0);
     delivered.drainPermits();
@@ -88,7 +88,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
                       ByteBuffer.allocate(bytes).putLong(System.nanoTime()).putInt(i).array()));
     }
     await(count - awaited);
-    return Fields.event("took")
+    return JsonFields.event("took")
         .put("deliveries", latencies.size())
         .put("duplicates", duplicates() - duplicatesBefore)
         .put("eachNanos", rate > 0 ? List.copyOf(latencies) : List.of());

@@ -3,11 +3,11 @@ package io.kaiku.app.bench;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Locale;
@@ -55,7 +55,7 @@ public final class PerfCommand implements Callable<Integer> {
   private String download = "";
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
@@ -64,9 +64,9 @@ public final class PerfCommand implements Callable<Integer> {
     }
     long up = bytes("--upload", upload);
     long down = bytes("--download", download);
-    var target = LivePeer.target(address);
+    var target = CommandPeer.target(address);
     var output = console.output();
-    try (var live = LivePeer.start(options.peer())) {
+    try (var live = CommandPeer.start(options.peer())) {
       var remote = live.connect(target);
       if (up > 0) {
         print(output, "upload", up, measure(live, remote, up, 0));
@@ -80,23 +80,23 @@ public final class PerfCommand implements Callable<Integer> {
 
   /** Serves who measures, until it is stopped. */
   @Command(name = "serve", description = "Let other peers measure this one, until it is stopped.")
-  int serve(@Mixin PeerOptions serving, @Mixin Console saying)
+  int serve(@Mixin PeerOptions serving, @Mixin OutputOptions saying)
       throws InterruptedException, ExecutionException {
-    try (var live = LivePeer.start(serving.peer(LivePeer.ANYWHERE))) {
-      Perf.serve(live.peer(), received -> {});
+    try (var live = CommandPeer.start(serving.peer(CommandPeer.ANYWHERE))) {
+      PerfProtocol.serve(live.peer(), received -> {});
       live.announce(saying.output(), true);
       return new CompletableFuture<Integer>().get();
     }
   }
 
-  private static long measure(LivePeer live, PeerId remote, long up, long down) {
-    return Perf.run(live.open(remote, Perf.PROTOCOL), up, down);
+  private static long measure(CommandPeer live, PeerId remote, long up, long down) {
+    return PerfProtocol.run(live.open(remote, PerfProtocol.PROTOCOL), up, down);
   }
 
   private static void print(Output output, String direction, long bytes, long nanos) {
     double gbps = 8.0 * bytes / nanos;
     output.event(
-        Fields.event(direction)
+        JsonFields.event(direction)
             .put("bytes", bytes)
             .put("seconds", nanos / 1e9)
             .put("gbps", Samples.rounded(gbps)),

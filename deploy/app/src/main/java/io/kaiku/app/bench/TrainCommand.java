@@ -1,12 +1,12 @@
 package io.kaiku.app.bench;
 
-import io.kaiku.app.admin.Admin;
-import io.kaiku.app.bench.crowd.Crowd;
-import io.kaiku.app.cli.Console;
+import io.kaiku.app.admin.AdminService;
+import io.kaiku.app.bench.crowd.DialerPool;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
@@ -32,31 +32,33 @@ public final class TrainCommand implements Callable<Integer> {
   private static final String TOPIC = "train";
 
   @Spec private CommandSpec spec = CommandSpec.create();
-  @Mixin private final Admin admin = new Admin();
-  @Mixin private final Console console = new Console();
+  @Mixin private final AdminService admin = new AdminService();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
-    try (Peer one = Peers.listening();
-        Peer other = Peers.listening()) {
-      Perf.serve(one, received -> {});
-      var remote = Failures.await(other.connect(Peers.address(one)), "connecting", MOST_S);
-      run("identify", Peers.address(one), "--json");
-      run("ping", Peers.address(one), "--count", "3");
+    try (Peer one = LoopbackPeers.listening();
+        Peer other = LoopbackPeers.listening()) {
+      PerfProtocol.serve(one, received -> {});
+      var remote =
+          CommandFutures.await(other.connect(LoopbackPeers.address(one)), "connecting", MOST_S);
+      run("identify", LoopbackPeers.address(one), "--json");
+      run("ping", LoopbackPeers.address(one), "--count", "3");
       for (int i = 0; i < 2; i++) {
-        var substream = Failures.await(other.open(remote, Perf.PROTOCOL), "opening", MOST_S);
-        Perf.run(substream, BULK, BULK);
+        var substream =
+            CommandFutures.await(other.open(remote, PerfProtocol.PROTOCOL), "opening", MOST_S);
+        PerfProtocol.run(substream, BULK, BULK);
       }
       publish(one, other);
-      Requests.serve(one);
-      var crowd = new Crowd();
+      EchoRequests.serve(one);
+      var crowd = new DialerPool();
       crowd.prepare(CONNECTIONS);
-      crowd.handshakes(Peers.address(one), Requests.PROTOCOL, Requests::ask);
-      serve(Peers.address(one));
+      crowd.handshakes(LoopbackPeers.address(one), EchoRequests.PROTOCOL, EchoRequests::ask);
+      serve(LoopbackPeers.address(one));
       console
           .output()
           .event(
-              Fields.event("ready")
+              JsonFields.event("ready")
                   .put("peerId", one.id().toString())
                   .put("addresses", one.addresses().stream().map(Object::toString).toList()),
               () -> "trained");
@@ -72,7 +74,7 @@ public final class TrainCommand implements Callable<Integer> {
   private void serve(String seed) {
     admin.prepare();
     try (admin;
-        var live = LivePeer.start(Peer.builder().listen(LivePeer.LOOPBACK).seeds(seed))) {
+        var live = CommandPeer.start(Peer.builder().listen(CommandPeer.LOOPBACK).seeds(seed))) {
       admin.start(live, () -> true, TreeMap::new, List::of);
       live.announce(console.output(), true);
       admin.announce(console.output());
@@ -80,10 +82,11 @@ public final class TrainCommand implements Callable<Integer> {
   }
 
   private static void publish(Peer from, Peer to) {
-    var ear = new Ear();
+    var ear = new EventCounter();
     var subscription = to.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), ear);
     for (int i = 0; i < EVENTS; i++) {
-      Failures.await(from.topic(TOPIC).publish(Bytes.utf8("event " + i)), "publishing", MOST_S);
+      CommandFutures.await(
+          from.topic(TOPIC).publish(Bytes.utf8("event " + i)), "publishing", MOST_S);
     }
     ear.await(EVENTS);
     subscription.close();

@@ -1,12 +1,12 @@
 package io.kaiku.app.bench;
 
-import io.kaiku.app.bench.crowd.Crowd;
-import io.kaiku.app.cli.Console;
+import io.kaiku.app.bench.crowd.DialerPool;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
@@ -39,26 +39,30 @@ public final class WorkerCommand implements Callable<Integer> {
   private static final long WAIT_S = 60;
   private static final long RUN_S = 600;
 
-  @Option(names = "--listen", defaultValue = LivePeer.LOOPBACK, description = "Where it listens.")
+  @Option(
+      names = "--listen",
+      defaultValue = CommandPeer.LOOPBACK,
+      description = "Where it listens.")
   private String listen = "";
 
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   /** Many small peers; made when they are needed. */
-  private @Nullable Crowd crowd;
+  private @Nullable DialerPool crowd;
 
-  private @Nullable DhtServers servers;
+  private @Nullable DhtCluster servers;
   private @Nullable GossipMesh mesh;
 
   @Override
   public Integer call() throws IOException {
     Logging.begin();
     var output = console.output();
-    try (var peer = Peers.listening(listen);
+    try (var peer = LoopbackPeers.listening(listen);
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      Perf.serve(peer, received -> {});
-      Requests.serve(peer);
-      output.event(Fields.event("ready").put("address", Peers.address(peer)), () -> "ready");
+      PerfProtocol.serve(peer, received -> {});
+      EchoRequests.serve(peer);
+      output.event(
+          JsonFields.event("ready").put("address", LoopbackPeers.address(peer)), () -> "ready");
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         var words = List.of(line.split(" "));
         output.event(perform(peer, words), words::getFirst);
@@ -68,7 +72,7 @@ public final class WorkerCommand implements Callable<Integer> {
   }
 
   /** Does one thing and says what came of it. */
-  private Fields perform(Peer peer, List<String> words) {
+  private JsonFields perform(Peer peer, List<String> words) {
     return switch (words.getFirst()) {
       case "perf" -> {
         int substreams = words.size() > 3 ? Integer.parseInt(words.get(3)) : 1;
@@ -76,10 +80,10 @@ public final class WorkerCommand implements Callable<Integer> {
       }
       case "dialers" -> {
         crowd().prepare(Integer.parseInt(words.getLast()));
-        yield Fields.event("prepared");
+        yield JsonFields.event("prepared");
       }
       case "handshakes" -> {
-        var took = crowd().handshakes(words.getLast(), Requests.PROTOCOL, Requests::ask);
+        var took = crowd().handshakes(words.getLast(), EchoRequests.PROTOCOL, EchoRequests::ask);
         yield took(took.connectingNanos()).put("answeredNanos", took.answeredNanos());
       }
       case "requests" -> {
@@ -87,20 +91,21 @@ public final class WorkerCommand implements Callable<Integer> {
         int count = Integer.parseInt(words.get(2));
         long beganNanos = System.nanoTime();
         long[] each =
-            Requests.run(
-                () -> peer.open(remote, Requests.PROTOCOL),
+            EchoRequests.run(
+                () -> peer.open(remote, EchoRequests.PROTOCOL),
                 count,
                 Integer.parseInt(words.getLast()));
         yield took(System.nanoTime() - beganNanos)
             .put("eachNanos", Arrays.stream(each).boxed().toList());
       }
       case "join" -> {
-        var unused = peer.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), new Ear());
-        yield Fields.event("joined");
+        var unused =
+            peer.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), new EventCounter());
+        yield JsonFields.event("joined");
       }
       case "mesh" -> {
         mesh = new GossipMesh(peer, words.get(1).equals("sign"), words.subList(2, words.size()));
-        yield Fields.event("met");
+        yield JsonFields.event("met");
       }
       case "spread" ->
           Objects.requireNonNull(mesh, "there is no mesh yet")
@@ -110,12 +115,12 @@ public final class WorkerCommand implements Callable<Integer> {
                   Integer.parseInt(words.get(3)));
       case "connect" -> {
         crowd().connect(words.get(1), Integer.parseInt(words.getLast()));
-        yield Fields.event("connected");
+        yield JsonFields.event("connected");
       }
       case "dht" -> {
         String seed = words.size() > 2 ? words.getLast() : "";
-        servers = DhtServers.start(Integer.parseInt(words.get(1)), seed);
-        yield Fields.event("joined").put("address", servers.address());
+        servers = DhtCluster.start(Integer.parseInt(words.get(1)), seed);
+        yield JsonFields.event("joined").put("address", servers.address());
       }
       case "lookups" -> {
         long questions = servers().questions();
@@ -124,47 +129,47 @@ public final class WorkerCommand implements Callable<Integer> {
         yield took(System.nanoTime() - beganNanos)
             .put("questions", servers().questions() - questions);
       }
-      case "settle" -> Fields.event("settled").put("heapBytes", collected());
+      case "settle" -> JsonFields.event("settled").put("heapBytes", collected());
       default -> throw new IllegalArgumentException("a " + words.getFirst() + " is not known");
     };
   }
 
-  private static Fields took(long nanos) {
-    return Fields.event("took").put("nanos", nanos);
+  private static JsonFields took(long nanos) {
+    return JsonFields.event("took").put("nanos", nanos);
   }
 
   /** So many bytes each way, in equal parts on so many substreams at the same time. */
-  private static Fields perf(Peer peer, String address, long bytes, int substreams) {
+  private static JsonFields perf(Peer peer, String address, long bytes, int substreams) {
     var remote = connect(peer, address);
     long part = bytes / substreams;
     var transfers =
-        Stream.generate(() -> peer.open(remote, Perf.PROTOCOL))
+        Stream.generate(() -> peer.open(remote, PerfProtocol.PROTOCOL))
             .limit(substreams)
-            .map(opening -> Failures.await(opening, "opening a substream", WAIT_S))
+            .map(opening -> CommandFutures.await(opening, "opening a substream", WAIT_S))
             .toList()
             .stream()
-            .map(substream -> Perf.begin(substream, part, part))
+            .map(substream -> PerfProtocol.begin(substream, part, part))
             .toList();
     var nanos =
         transfers.stream()
-            .mapToLong(transfer -> Failures.await(transfer, "a round", RUN_S))
+            .mapToLong(transfer -> CommandFutures.await(transfer, "a round", RUN_S))
             .summaryStatistics();
     return took(nanos.getMax()).put("firstNanos", nanos.getMin());
   }
 
-  private Crowd crowd() {
+  private DialerPool crowd() {
     if (crowd == null) {
-      crowd = new Crowd();
+      crowd = new DialerPool();
     }
     return crowd;
   }
 
-  private DhtServers servers() {
+  private DhtCluster servers() {
     return Objects.requireNonNull(servers, "there is no DHT yet");
   }
 
   private static PeerId connect(Peer peer, String address) {
-    return Failures.await(peer.connect(address), "connecting", WAIT_S);
+    return CommandFutures.await(peer.connect(address), "connecting", WAIT_S);
   }
 
   private static long collected() {

@@ -16,7 +16,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
-/** What contenders do in a {@link Contest}. */
+/** What contenders do in a {@link Benchmark}. */
 final class Workloads {
   private Workloads() {}
 
@@ -58,12 +58,12 @@ final class Workloads {
     private int mib;
 
     void check(CommandSpec command) {
-      Bounds.check(command, "--mib", mib, 1, MAX_MIB);
+      OptionChecks.check(command, "--mib", mib, 1, MAX_MIB);
     }
   }
 
   /** One substream, whatever carries it. */
-  abstract static class Transfer extends Contest {
+  abstract static class Transfer extends Benchmark {
     private static final Figure GBPS = new Figure("gbps", "Gbit/s", true);
     private static final Figure FIRST = new Figure("gbpsCold", "Gbit/s at first", true);
     private static final Figure CPU =
@@ -124,9 +124,9 @@ final class Workloads {
     private static final long DELAY_NANOS = 31_500_000;
 
     @Override
-    Side start(Contender who, Cores cores) throws IOException {
+    Side start(Contender who, CpuAffinity cores) throws IOException {
       Side side = super.start(who, cores);
-      side.address = Link.to(side.address, DELAY_NANOS);
+      side.address = DelayProxy.to(side.address, DELAY_NANOS);
       return side;
     }
   }
@@ -194,7 +194,7 @@ final class Workloads {
   }
 
   /** What can be measured over any transport. */
-  abstract static class Any extends Contest {
+  abstract static class Any extends Benchmark {
     @Option(
         names = "--over",
         paramLabel = "noise|tls|quic",
@@ -209,7 +209,7 @@ final class Workloads {
 
     @Override
     void check(CommandSpec command) {
-      Bounds.require(
+      OptionChecks.require(
           command,
           List.of("noise", "tls", "quic").contains(transport),
           "--over is noise, tls or quic, not " + transport);
@@ -296,7 +296,7 @@ final class Workloads {
       description =
           "Searches for the 20 servers nearest to a random key, one after the other, in a DHT of"
               + " 100 servers: half of them are in the process that searches, half in the other.")
-  static final class Dht extends Contest {
+  static final class Dht extends Benchmark {
     private static final Figure PER_SECOND = new Figure("perSecond", "lookups a second", true);
     private static final Figure QUESTIONS = new Figure("questions", "questions a lookup", false);
     private static final int SERVERS = 50;
@@ -356,7 +356,7 @@ final class Workloads {
     @Override
     void check(CommandSpec command) {
       super.check(command);
-      Bounds.check(command, "--connections", connections, 10, MAX_CONNECTIONS);
+      OptionChecks.check(command, "--connections", connections, 10, MAX_CONNECTIONS);
     }
 
     @Override
@@ -371,8 +371,8 @@ final class Workloads {
 
     /** The others are many small peers of ours, whoever is measured. */
     @Override
-    Side start(Contender who, Cores cores) throws IOException {
-      Worker server = who.start(cores, 0);
+    Side start(Contender who, CpuAffinity cores) throws IOException {
+      WorkerProcess server = who.start(cores, 0);
       return new Side(who, server, Contender.crowd().start(cores, 1));
     }
 

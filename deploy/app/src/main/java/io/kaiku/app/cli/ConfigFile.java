@@ -129,7 +129,7 @@ public final class ConfigFile {
         throw new IllegalArgumentException(
             key
                 + " is not a setting; "
-                + Spelling.meant(key, all)
+                + Spelling.closestMatch(key, all)
                     .or(() -> all.stream().filter(one -> one.endsWith("." + key)).findFirst())
                     .map(meant -> "did you mean " + meant + "?")
                     .orElse("reference.conf has them all"));

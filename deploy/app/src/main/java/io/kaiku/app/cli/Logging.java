@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 public final class Logging extends ContextAwareBase implements Configurator {
   private static Level general = Level.toLevel(System.getProperty("kaiku.log"), Level.WARN);
   private static boolean json;
-  private static @Nullable NewestLines newest;
+  private static @Nullable RecentLogAppender newest;
 
   /** Loggers that have the level of an option. */
   private static final Set<String> TOLD = new TreeSet<>();
@@ -55,7 +55,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
 
   /** Keeps the newest lines from now on. */
   public static void remember() {
-    newest = new NewestLines(encoder(context()));
+    newest = new RecentLogAppender(encoder(context()));
     newest.setContext(context());
     newest.start();
     context().getLogger(Logger.ROOT_LOGGER_NAME).addAppender(newest);
@@ -126,7 +126,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
   private static Encoder<ILoggingEvent> encoder(Context context) {
     Encoder<ILoggingEvent> encoder;
     if (json) {
-      encoder = new JsonLines();
+      encoder = new JsonLogEncoder();
     } else {
       var text = new PatternLayoutEncoder();
       text.setPattern("%d{HH:mm:ss.SSS} %-5level %logger{24} %msg%n");

@@ -34,7 +34,7 @@ public final class Output {
   static Output standard(boolean json) {
     var bytes = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), BUFFER);
     return new Output(
-        new PrintStream(bytes, false, StandardCharsets.UTF_8), json, Console.isTerminal());
+        new PrintStream(bytes, false, StandardCharsets.UTF_8), json, OutputOptions.isTerminal());
   }
 
   /**
@@ -60,7 +60,7 @@ public final class Output {
   }
 
   /** Prints an event at once: its fields as JSON, or the text; an empty text prints nothing. */
-  public synchronized void event(Fields fields, Supplier<String> text) {
+  public synchronized void event(JsonFields fields, Supplier<String> text) {
     var line = json ? fields.json() : text.get();
     if (!line.isEmpty()) {
       out.println(terminal ? escapeControls(line) : line);
@@ -72,7 +72,7 @@ public final class Output {
    * Says what is none of the data that was asked for: as an event among the others, or as text on
    * stderr.
    */
-  public void notice(Fields fields, Supplier<String> text) {
+  public void notice(JsonFields fields, Supplier<String> text) {
     if (json) {
       event(fields, text);
     } else {

@@ -1,8 +1,8 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
 import java.util.concurrent.Callable;
 import picocli.AutoComplete;
 import picocli.CommandLine.Command;
@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
     footer = {"", "Example: source <(kaiku completion)"})
 public final class CompletionCommand implements Callable<Integer> {
   @Spec private CommandSpec spec = CommandSpec.create();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
@@ -26,7 +26,7 @@ public final class CompletionCommand implements Callable<Integer> {
     console
         .output()
         .event(
-            Fields.event("completion").put("shells", "bash, zsh").put("script", script),
+            JsonFields.event("completion").put("shells", "bash, zsh").put("script", script),
             () -> script.stripTrailing());
     return ExitCode.OK;
   }

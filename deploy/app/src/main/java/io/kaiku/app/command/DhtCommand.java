@@ -1,12 +1,12 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
@@ -56,12 +56,12 @@ public final class DhtCommand implements Runnable {
     private boolean steps;
 
     @Mixin private final PeerOptions options = new PeerOptions();
-    @Mixin private final Console console = new Console();
+    @Mixin private final OutputOptions console = new OutputOptions();
 
     /** What is to be done with the DHT. */
     @FunctionalInterface
     interface Use {
-      int of(Dht dht, LivePeer live, Output output);
+      int of(Dht dht, CommandPeer live, Output output);
     }
 
     /** Leaves it to the servers to validate the values of these namespaces. */
@@ -79,11 +79,11 @@ public final class DhtCommand implements Runnable {
             ExitCode.USAGE, "there is nobody to ask; name a server of the DHT with --seed");
       }
       var output = console.output();
-      try (var live = LivePeer.start(options.isInDht() ? builder : builder.dht(false))) {
+      try (var live = CommandPeer.start(options.isInDht() ? builder : builder.dht(false))) {
         if (output.isJson()) {
           live.announce(output, true);
         }
-        var unused = Failures.await(live.peer().seeded(), "joining", ANSWER_S);
+        var unused = CommandFutures.await(live.peer().seeded(), "joining", ANSWER_S);
         var dht = live.peer().dht();
         return what.of(steps ? dht.watchedBy(Joining::tell) : dht, live, output);
       }
@@ -161,7 +161,7 @@ public final class DhtCommand implements Runnable {
           var found = dht.findPeer(sought).runWith(Sink.headOption(), live.peer().system());
           var addresses = await(found, "the search").map(Located::addresses).orElse(List.of());
           output.event(
-              Fields.event("peer")
+              JsonFields.event("peer")
                   .put("peerId", peer)
                   .put("addresses", addresses.stream().map(Multiaddr::toString).toList()),
               () ->
@@ -188,7 +188,7 @@ public final class DhtCommand implements Runnable {
         (dht, live, output) -> {
           int told = await(dht.provide(key), "providing");
           output.event(
-              Fields.event("provided").put("name", name).put("told", told),
+              JsonFields.event("provided").put("name", name).put("told", told),
               () ->
                   told == 0
                       ? "no server has stored the record; it is announced again once this peer has"
@@ -225,13 +225,14 @@ public final class DhtCommand implements Runnable {
                       .map(
                           provider -> {
                             var peer = provider.peer().toString();
-                            output.event(Fields.event("provider").put("peerId", peer), () -> peer);
+                            output.event(
+                                JsonFields.event("provider").put("peerId", peer), () -> peer);
                             return 1;
                           })
                       .runWith(Sink.fold(0, Integer::sum), live.peer().system()),
                   "the search");
           output.notice(
-              Fields.event("providers").put("count", found),
+              JsonFields.event("providers").put("count", found),
               () -> found == 1 ? "1 peer has it" : found + " peers have it");
           return found > 0 ? ExitCode.OK : ExitCode.FAILED;
         });
@@ -256,7 +257,7 @@ public final class DhtCommand implements Runnable {
             write(file, value.get());
           }
           output.event(
-              Fields.event("value")
+              JsonFields.event("value")
                   .put("key", key)
                   .put("value", value.map(Bytes::utf8).orElse(null))
                   .put("base64", value.map(DhtCommand::base64).orElse(null)),
@@ -288,7 +289,7 @@ public final class DhtCommand implements Runnable {
         (dht, live, output) -> {
           int took = await(dht.put(parsed.bytes(), bytes), "storing");
           output.event(
-              Fields.event("stored").put("key", key).put("took", took),
+              JsonFields.event("stored").put("key", key).put("took", took),
               () ->
                   took == 0
                       ? "nobody took it: the servers may not know its namespace, or have a better"
@@ -308,7 +309,7 @@ public final class DhtCommand implements Runnable {
             int bits = shared;
             for (var peer : table.get(shared)) {
               output.event(
-                  Fields.event("server").put("sharedBits", bits).put("peerId", peer.toString()),
+                  JsonFields.event("server").put("sharedBits", bits).put("peerId", peer.toString()),
                   () -> String.format(Locale.ROOT, "%3d  %s", bits, peer));
             }
           }
@@ -317,7 +318,7 @@ public final class DhtCommand implements Runnable {
   }
 
   private static <T> T await(CompletionStage<T> stage, String what) {
-    return Failures.await(stage, what, ANSWER_S);
+    return CommandFutures.await(stage, what, ANSWER_S);
   }
 
   private static void awaitEnd() {

@@ -1,12 +1,12 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -57,7 +57,7 @@ public final class DiscoverCommand implements Callable<Integer> {
   private int waitSeconds;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
@@ -65,19 +65,19 @@ public final class DiscoverCommand implements Callable<Integer> {
       throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
     }
     var output = console.output();
-    var builder = options.peer(LivePeer.LOOPBACK).lan(true);
+    var builder = options.peer(CommandPeer.LOOPBACK).lan(true);
     if (options.hasSeeds() && !options.isInDht()) {
       builder.dht(false);
     }
-    try (var live = LivePeer.start(builder)) {
+    try (var live = CommandPeer.start(builder)) {
       if (output.isJson()) {
         live.announce(output, true);
       }
       if (options.hasSeeds()) {
-        var unused = Failures.await(live.peer().seeded(), "joining", ANSWER_S);
+        var unused = CommandFutures.await(live.peer().seeded(), "joining", ANSWER_S);
       }
       int count =
-          Failures.await(
+          CommandFutures.await(
               found(live.peer())
                   .takeWithin(Duration.ofSeconds(waitSeconds))
                   .map(located -> print(located, output))
@@ -85,7 +85,7 @@ public final class DiscoverCommand implements Callable<Integer> {
               "the search",
               waitSeconds + ANSWER_S);
       output.notice(
-          Fields.event("discovered").put("count", count),
+          JsonFields.event("discovered").put("count", count),
           () ->
               switch (count) {
                 case 0 -> "nobody was found";
@@ -125,7 +125,7 @@ public final class DiscoverCommand implements Callable<Integer> {
             .map(address -> address.withPeerId(located.peer()).toString())
             .toList();
     output.event(
-        Fields.event("located")
+        JsonFields.event("located")
             .put("peerId", located.peer().toString())
             .put("addresses", addresses)
             .put("by", located.by()),

@@ -1,11 +1,11 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -18,7 +18,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PingSummary;
 import io.kaiku.streams.Reach;
-import io.kaiku.streams.internal.Addresses;
+import io.kaiku.streams.internal.AddressParser;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -73,7 +73,7 @@ public final class DoctorCommand implements Callable<Integer> {
   private int lifetimeSeconds;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   private enum Verdict {
     OK,
@@ -87,13 +87,13 @@ public final class DoctorCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     Optional<Multiaddr> target =
-        Optional.ofNullable(address).map(text -> Addresses.parse("ADDR", text));
+        Optional.ofNullable(address).map(text -> AddressParser.parse("ADDR", text));
     clock();
     buffers();
     boolean quic = hasQuic();
     try (var live =
-        LivePeer.start(
-            quic ? options.peer(options.everywhere(0)) : options.peer(LivePeer.ANYWHERE))) {
+        CommandPeer.start(
+            quic ? options.peer(options.everywhere(0)) : options.peer(CommandPeer.ANYWHERE))) {
       Peer peer = live.peer();
       say(
           Verdict.OK,
@@ -164,7 +164,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
   private boolean hasQuic() {
     try {
-      LivePeer.start(Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1")).close();
+      CommandPeer.start(Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1")).close();
       say(Verdict.OK, "quic", "its native library works");
       return true;
     } catch (KaikuException e) {
@@ -209,7 +209,7 @@ public final class DoctorCommand implements Callable<Integer> {
         said ->
             said.agentVersion()
                 + said.observed().address().map(at -> " sees us at " + at).orElse(""));
-    boolean direct = Failures.await(peer.reach().direct(other), "punching", STEP_S);
+    boolean direct = CommandFutures.await(peer.reach().direct(other), "punching", STEP_S);
     String how =
         peer.reach().punches().stream()
             .filter(one -> one.peer().equals(other))
@@ -219,7 +219,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 direct ? "direct" : "relayed: it has offered no public address to punch towards");
     say(direct ? Verdict.OK : Verdict.WARN, "path", how);
     PingSummary pings =
-        Failures.await(peer.ping(other, 1, Duration.ZERO, each -> {}), "the ping", STEP_S);
+        CommandFutures.await(peer.ping(other, 1, Duration.ZERO, each -> {}), "the ping", STEP_S);
     if (pings.answered() == 0) {
       say(
           Verdict.FAIL,
@@ -235,7 +235,7 @@ public final class DoctorCommand implements Callable<Integer> {
   private void nat(Peer peer) {
     Reach reach = peer.reach();
     boolean observed =
-        Failures.await(peer.peers(), "reading the peerstore", STEP_S).stream()
+        CommandFutures.await(peer.peers(), "reading the peerstore", STEP_S).stream()
             .flatMap(other -> other.connections().stream())
             .anyMatch(link -> link.address().scope().isFar());
     if (observed) {
@@ -343,7 +343,7 @@ public final class DoctorCommand implements Callable<Integer> {
   /** Failures of a peer name the step of the handshake and the remedy themselves. */
   private <T> Optional<T> attempt(String check, CompletionStage<T> stage) {
     try {
-      return Optional.of(Failures.await(stage, check, STEP_S + Math.max(0, lifetimeSeconds)));
+      return Optional.of(CommandFutures.await(stage, check, STEP_S + Math.max(0, lifetimeSeconds)));
     } catch (KaikuException | CommandException e) {
       say(Verdict.FAIL, check, String.valueOf(e.getMessage()));
       return Optional.empty();
@@ -356,7 +356,10 @@ public final class DoctorCommand implements Callable<Integer> {
     console
         .output()
         .event(
-            Fields.event("check").put("check", check).put("verdict", word).put("finding", finding),
+            JsonFields.event("check")
+                .put("check", check)
+                .put("verdict", word)
+                .put("finding", finding),
             () ->
                 String.format(
                     Locale.ROOT,

@@ -1,9 +1,9 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -48,7 +48,7 @@ final class EventPrinter {
    * @return the exit code, which says whether every event was printed
    */
   static int print(
-      LivePeer live, TopicOptions options, List<String> topics, Output output, long enough)
+      CommandPeer live, TopicOptions options, List<String> topics, Output output, long enough)
       throws ExecutionException, InterruptedException {
     var printer = new EventPrinter(output, live.peer(), enough);
     if (output.isJson()) {
@@ -73,11 +73,11 @@ final class EventPrinter {
               switch (change) {
                 case PeerChange.Connected(var who) ->
                     output.event(
-                        Fields.event("connected").put("peerId", who.toString()),
+                        JsonFields.event("connected").put("peerId", who.toString()),
                         () -> "connected " + who);
                 case PeerChange.Disconnected(var who, var how) ->
                     output.event(
-                        Fields.event("disconnected")
+                        JsonFields.event("disconnected")
                             .put("peerId", who.toString())
                             .put("code", how.code().name())
                             .put("reason", how.sentence()),
@@ -96,7 +96,7 @@ final class EventPrinter {
               for (var peer : now.peers()) {
                 if (known.add(peer)) {
                   output.event(
-                      Fields.event("subscribed")
+                      JsonFields.event("subscribed")
                           .put("peerId", peer.toString())
                           .put("topic", topic.name()),
                       () -> peer + " subscribes to " + topic.name());
@@ -119,7 +119,7 @@ final class EventPrinter {
           case Received.Missed(long count) -> {
             missed = true;
             output.notice(
-                Fields.event("missed").put("topic", topic).put("count", count),
+                JsonFields.event("missed").put("topic", topic).put("count", count),
                 () -> "missed " + count + " events of " + topic + "; read faster");
           }
         }
@@ -144,7 +144,7 @@ final class EventPrinter {
     var text = text(message.data());
     var data = text == null ? Base64.getEncoder().encodeToString(message.data().toArray()) : text;
     var fields =
-        Fields.event("message")
+        JsonFields.event("message")
             .put("topic", message.topic())
             .put("from", message.author().map(PeerId::toString).orElse(null))
             .put("dataCentre", message.author().map(peer::dataCentre).orElse(""))

@@ -1,10 +1,10 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.Identification;
@@ -26,25 +26,25 @@ public final class IdentifyCommand implements Callable<Integer> {
   private String address = "";
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
-    var target = LivePeer.target(address);
+    var target = CommandPeer.target(address);
     var output = console.output();
-    try (var live = LivePeer.start(options.peer())) {
+    try (var live = CommandPeer.start(options.peer())) {
       if (output.isJson()) {
         live.announce(output, true);
       }
       var remote = live.connect(target);
-      var said = Failures.await(live.peer().identify(remote), "identify", ANSWER_S);
+      var said = CommandFutures.await(live.peer().identify(remote), "identify", ANSWER_S);
       output.event(fields(said), () -> text(said));
       return ExitCode.OK;
     }
   }
 
-  private static Fields fields(Identification said) {
-    return Fields.event("identify")
+  private static JsonFields fields(Identification said) {
+    return JsonFields.event("identify")
         .put("peerId", said.peer().toString())
         .put("agentVersion", said.agentVersion())
         .put("protocolVersion", said.protocolVersion())

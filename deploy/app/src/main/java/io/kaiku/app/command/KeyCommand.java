@@ -1,10 +1,10 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.cli.Password;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.PasswordOptions;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.streams.Keys;
@@ -44,8 +44,8 @@ public final class KeyCommand implements Runnable {
               defaultValue = "ed25519",
               description = "ed25519, secp256k1, ecdsa or rsa (default: ${DEFAULT-VALUE}).")
           String type,
-      @Mixin Password password,
-      @Mixin Console console) {
+      @Mixin PasswordOptions password,
+      @Mixin OutputOptions console) {
     show(file, password.keys(file).create(keyType(type)), console);
     return ExitCode.OK;
   }
@@ -53,8 +53,8 @@ public final class KeyCommand implements Runnable {
   @Command(name = "show", description = "Show the PeerId of a key file.")
   int show(
       @Parameters(paramLabel = "FILE", description = "The key file.") Path file,
-      @Mixin Password password,
-      @Mixin Console console) {
+      @Mixin PasswordOptions password,
+      @Mixin OutputOptions console) {
     show(file, password.load(file), console);
     return ExitCode.OK;
   }
@@ -66,23 +66,23 @@ public final class KeyCommand implements Runnable {
   int network(
       @Parameters(paramLabel = "FILE", description = "The file to write; it must not exist.")
           Path file,
-      @Mixin Console console) {
+      @Mixin OutputOptions console) {
     Keys.createNetworkKey(file);
     console
         .output()
         .event(
-            Fields.event("networkKey").put("file", file.toString()),
+            JsonFields.event("networkKey").put("file", file.toString()),
             () -> "network key  " + file + "  (who has it can join: keep it secret)");
     return ExitCode.OK;
   }
 
-  private static void show(Path file, Identity identity, Console console) {
+  private static void show(Path file, Identity identity, OutputOptions console) {
     var peerId = identity.peerId();
     var type = identity.publicKey().type().name().toLowerCase(Locale.ROOT);
     console
         .output()
         .event(
-            Fields.event("key")
+            JsonFields.event("key")
                 .put("peerId", peerId.toString())
                 .put("cid", peerId.toCid())
                 .put("type", type)

@@ -1,8 +1,8 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.Console;
-import io.kaiku.app.cli.Errors;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.PeerSubstream;
@@ -17,24 +17,24 @@ import picocli.CommandLine.Parameters;
     name = "listen",
     description = "Connect stdin and stdout to the first substream that a peer opens, then end.",
     footer = {"", "Example: kaiku listen /backup/1.0.0 --listen /ip4/0.0.0.0/tcp/4001 | tar x"})
-public final class ListenCommand implements Callable<Integer>, Errors.BytesOnStdout {
+public final class ListenCommand implements Callable<Integer>, ErrorReporter.BytesOnStdout {
   @Parameters(paramLabel = "PROTOCOL", description = "The protocol id, such as /chat/1.0.0.")
   private String protocol = "";
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() throws Exception {
-    Pipe.checkProtocol(protocol);
+    StdioPipe.checkProtocol(protocol);
     var output = console.output();
     var first = new CompletableFuture<PeerSubstream>();
-    try (var live = LivePeer.start(options.peer(LivePeer.ANYWHERE))) {
+    try (var live = CommandPeer.start(options.peer(CommandPeer.ANYWHERE))) {
       var registration = live.peer().accept(substream -> take(first, substream), protocol);
       live.announce(output, false);
       var substream = first.get();
       registration.close();
-      return Pipe.run(live.peer(), substream);
+      return StdioPipe.run(live.peer(), substream);
     }
   }
 

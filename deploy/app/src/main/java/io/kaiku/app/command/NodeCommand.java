@@ -1,10 +1,10 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.admin.Admin;
-import io.kaiku.app.cli.Console;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.admin.AdminService;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.streams.PeerBuilder;
@@ -57,10 +57,10 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   private List<String> logLevels = new ArrayList<>();
 
   @Spec private CommandSpec spec = CommandSpec.create();
-  @Mixin private final Admin admin = new Admin();
+  @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() throws Exception {
@@ -72,7 +72,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
-        var live = LivePeer.start(peer(options))) {
+        var live = CommandPeer.start(peer(options))) {
       if (echo) {
         var unused =
             live.peer()
@@ -82,7 +82,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       }
       var peer = live.peer();
       Logging.origin(peer.id().toString(), peer.dataCentre(peer.id()));
-      var reload = new Reload(peer, spec);
+      var reload = new ConfigReloader(peer, spec);
       admin.start(live, reload::hasSeeds, reload, reload::settings);
       if (config != null) {
         reload.atHangup(output); // before anybody hears that we are ready, for else it ends us
@@ -90,7 +90,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       live.announce(output, true);
       if (newKey) {
         output.notice(
-            Fields.event("key").put("peerId", peer.id().toString()),
+            JsonFields.event("key").put("peerId", peer.id().toString()),
             () -> "there was no key file, so one was made for this new peer");
       }
       admin.announce(output);

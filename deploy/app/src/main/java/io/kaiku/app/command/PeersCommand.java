@@ -1,13 +1,13 @@
 package io.kaiku.app.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.app.admin.ReachReport;
+import io.kaiku.app.admin.ReachabilityReport;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -70,13 +70,13 @@ public final class PeersCommand implements Callable<Integer> {
   private @Nullable Path tokenFile;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
     PeerId sought = why == null ? null : peerId(why);
     if (sought != null && admin != null) {
-      return explain(ReachReport.why(admin, tokenFile, sought));
+      return explain(ReachabilityReport.why(admin, tokenFile, sought));
     }
     if (!options.hasSeeds()) {
       throw new CommandException(
@@ -87,11 +87,11 @@ public final class PeersCommand implements Callable<Integer> {
     }
     var output = console.output();
     try (var live =
-        LivePeer.start(sought == null ? options.peer() : options.peer(LivePeer.ANYWHERE))) {
+        CommandPeer.start(sought == null ? options.peer() : options.peer(CommandPeer.ANYWHERE))) {
       if (output.isJson()) {
         live.announce(output, true);
       }
-      var unused = Failures.await(live.peer().seeded(), "joining", ANSWER_S);
+      var unused = CommandFutures.await(live.peer().seeded(), "joining", ANSWER_S);
       var peers = settled(live.peer());
       if (sought != null) {
         var reach = live.peer().reach();
@@ -100,8 +100,8 @@ public final class PeersCommand implements Callable<Integer> {
                 .connect(sought)
                 .thenCompose(reach::direct)
                 .exceptionally(unreachable -> false);
-        var unusedPath = Failures.await(over, "reaching it", 6 * ANSWER_S);
-        return explain(ReachReport.why(reach, sought));
+        var unusedPath = CommandFutures.await(over, "reaching it", 6 * ANSWER_S);
+        return explain(ReachabilityReport.why(reach, sought));
       }
       var roundTrips = roundTrips(live.peer(), peers);
       for (var peer : peers) {
@@ -110,7 +110,7 @@ public final class PeersCommand implements Callable<Integer> {
         output.event(fields(peer, rtt), () -> text(peer, rtt));
       }
       output.notice(
-          Fields.event("peers").put("count", peers.size()),
+          JsonFields.event("peers").put("count", peers.size()),
           () -> peers.size() + (peers.size() == 1 ? " peer" : " peers"));
       return ExitCode.OK;
     }
@@ -131,7 +131,7 @@ public final class PeersCommand implements Callable<Integer> {
           "nothing was decided about " + why + ": it has dialed us, or no address of it is known");
     }
     for (JsonNode decision : decisions) {
-      var fields = Fields.event("decision");
+      var fields = JsonFields.event("decision");
       decision.properties().forEach(one -> fields.put(one.getKey(), one.getValue()));
       console
           .output()
@@ -163,7 +163,7 @@ public final class PeersCommand implements Callable<Integer> {
   }
 
   private static List<RemotePeer> peers(Peer peer) {
-    return Failures.await(peer.peers(), "reading the peerstore", ANSWER_S);
+    return CommandFutures.await(peer.peers(), "reading the peerstore", ANSWER_S);
   }
 
   private static Map<PeerId, RemotePeer.Labels> labels(List<RemotePeer> peers) {
@@ -194,8 +194,8 @@ public final class PeersCommand implements Callable<Integer> {
     return peer.addresses().stream().map(Multiaddr::toString).toList();
   }
 
-  private static Fields fields(RemotePeer peer, @Nullable Double rttMillis) {
-    return Fields.event("peer")
+  private static JsonFields fields(RemotePeer peer, @Nullable Double rttMillis) {
+    return JsonFields.event("peer")
         .put("peerId", peer.id().toString())
         .put("dataCentre", peer.labels().dataCentre())
         .put("connected", peer.connected())

@@ -1,12 +1,12 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.Failures;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.PingResult;
@@ -48,7 +48,7 @@ public final class PingCommand implements Callable<Integer> {
   private long intervalMs;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
@@ -56,9 +56,9 @@ public final class PingCommand implements Callable<Integer> {
       throw new CommandException(
           ExitCode.USAGE, "--count is at least 1, and --interval at least 0");
     }
-    var target = LivePeer.target(address);
+    var target = CommandPeer.target(address);
     var output = console.output();
-    try (var live = LivePeer.start(options.peerFor(address))) {
+    try (var live = CommandPeer.start(options.peerFor(address))) {
       if (output.isJson()) {
         live.announce(output, true);
       }
@@ -82,7 +82,7 @@ public final class PingCommand implements Callable<Integer> {
                     print(output, remote, summary);
                     return summary.failed() == 0 ? ExitCode.OK : ExitCode.FAILED;
                   });
-      return Failures.await(
+      return CommandFutures.await(
           over.applyToEither(unread, exitCode -> exitCode),
           "pinging " + remote,
           count * (intervalMs / 1000 + PING_S));
@@ -93,13 +93,13 @@ public final class PingCommand implements Callable<Integer> {
     switch (result) {
       case PingResult.Pong(Duration rtt) ->
           output.event(
-              Fields.event("pong").put("seq", sequence).put("rttMillis", millis(rtt)),
+              JsonFields.event("pong").put("seq", sequence).put("rttMillis", millis(rtt)),
               () ->
                   String.format(
                       Locale.ROOT, "pong from %s: seq %d, %.3f ms", remote, sequence, millis(rtt)));
       case PingResult.Failed(String reason) ->
           output.event(
-              Fields.event("lost").put("seq", sequence).put("reason", reason),
+              JsonFields.event("lost").put("seq", sequence).put("reason", reason),
               () ->
                   String.format(
                       Locale.ROOT, "no pong from %s: seq %d, %s", remote, sequence, reason));
@@ -113,7 +113,7 @@ public final class PingCommand implements Callable<Integer> {
     double p50 = millis(summary.times().p50());
     double p99 = millis(summary.times().p99());
     output.event(
-        Fields.event("ping")
+        JsonFields.event("ping")
             .put("peerId", remote.toString())
             .put("sent", sent)
             .put("received", summary.answered())

@@ -1,13 +1,13 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
-import io.kaiku.app.cli.Errors;
+import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.ProcessInput;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
@@ -72,7 +72,7 @@ public final class PubCommand implements Callable<Integer> {
 
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   /** Events that may be under way; whoever has all places sees what became of every event. */
   private final Semaphore places = new Semaphore(AT_A_TIME);
@@ -95,7 +95,7 @@ public final class PubCommand implements Callable<Integer> {
           ExitCode.USAGE, "nobody could hear it; name a peer with --seed, or --listen for some");
     }
     var output = console.output();
-    try (var live = LivePeer.start(options.peer())) {
+    try (var live = CommandPeer.start(options.peer())) {
       var peer = live.peer();
       if (output.isJson()) {
         live.announce(output, true);
@@ -129,7 +129,7 @@ public final class PubCommand implements Callable<Integer> {
     var seeded = peer.seeded().toCompletableFuture();
     if (options.hasSeeds()
         && seeded.isCompletedExceptionally()
-        && Errors.cause(seeded.exceptionNow()) instanceof KaikuException unreachable) {
+        && ErrorReporter.cause(seeded.exceptionNow()) instanceof KaikuException unreachable) {
       throw unreachable;
     }
   }
@@ -178,7 +178,7 @@ public final class PubCommand implements Callable<Integer> {
   private synchronized void answered(@Nullable Handed handed, @Nullable Throwable failure) {
     if (handed == null) {
       failed++;
-      lastFailure = failure == null ? null : Errors.cause(failure);
+      lastFailure = failure == null ? null : ErrorReporter.cause(failure);
     } else if (handed.received().isEmpty() && handed.sent().isEmpty()) {
       failed++;
       unheard = true;
@@ -210,7 +210,7 @@ public final class PubCommand implements Callable<Integer> {
     var dataCentres = new TreeSet<>(peer.dataCentres(takers).toCompletableFuture().join());
     dataCentres.addAll(beyond);
     output.event(
-        Fields.event("published")
+        JsonFields.event("published")
             .put("topic", topic)
             .put("events", accepted + failed)
             .put("accepted", accepted)

@@ -1,8 +1,8 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.Console;
-import io.kaiku.app.cli.Errors;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
     name = "stream",
     description = "Connect stdin and stdout to a substream of a peer: netcat over libp2p.",
     footer = {"", "Example: tar c . | kaiku stream eu-1.example.org:4001 /backup/1.0.0"})
-public final class StreamCommand implements Callable<Integer>, Errors.BytesOnStdout {
+public final class StreamCommand implements Callable<Integer>, ErrorReporter.BytesOnStdout {
   @Parameters(index = "0", paramLabel = "ADDR", description = "The peer: a multiaddr or host:port.")
   private String address = "";
 
@@ -31,20 +31,20 @@ public final class StreamCommand implements Callable<Integer>, Errors.BytesOnStd
   private boolean limited;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() {
-    var target = LivePeer.target(address);
-    Pipe.checkProtocol(protocol);
+    var target = CommandPeer.target(address);
+    StdioPipe.checkProtocol(protocol);
     var output = console.output();
-    try (var live = LivePeer.start(options.peerFor(address))) {
+    try (var live = CommandPeer.start(options.peerFor(address))) {
       if (output.isJson()) {
         live.announce(output, false);
       }
       var remote = live.connect(target);
       var substream = limited ? live.openLimited(remote, protocol) : live.open(remote, protocol);
-      return Pipe.run(live.peer(), substream);
+      return StdioPipe.run(live.peer(), substream);
     }
   }
 }

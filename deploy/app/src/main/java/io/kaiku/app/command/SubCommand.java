@@ -1,9 +1,9 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import java.util.ArrayList;
@@ -31,7 +31,7 @@ public final class SubCommand implements Callable<Integer> {
 
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   @Override
   public Integer call() throws Exception {
@@ -40,7 +40,7 @@ public final class SubCommand implements Callable<Integer> {
       throw new CommandException(ExitCode.USAGE, "--count is at least 1, or 0 for no end");
     }
     var output = console.output();
-    try (var live = LivePeer.start(options.peer(LivePeer.ANYWHERE))) {
+    try (var live = CommandPeer.start(options.peer(CommandPeer.ANYWHERE))) {
       live.announce(output, output.isJson());
       return EventPrinter.print(live, topicOptions, topics, output, count);
     }

@@ -1,11 +1,11 @@
 package io.kaiku.app.demo;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.Failures;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
@@ -73,11 +73,11 @@ public final class DemoCommand implements Callable<Integer> {
       description = "Events a second at most (default: ${DEFAULT-VALUE}).")
   private double rate;
 
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
-  private final List<Member> members = new CopyOnWriteArrayList<>();
+  private final List<DemoPeer> members = new CopyOnWriteArrayList<>();
   private long published;
-  private final Breakdowns breakdowns = new Breakdowns(members, () -> published);
+  private final FaultInjector breakdowns = new FaultInjector(members, () -> published);
   private final CountDownLatch ending = new CountDownLatch(1);
 
   @Override
@@ -94,7 +94,7 @@ public final class DemoCommand implements Callable<Integer> {
     try {
       startMembers(output, folder);
       say(output, "the data centres are one mesh, and a second peer joins in each");
-      var table = new Table(output.stream(), Console.isTerminal(), members);
+      var table = new DemoTable(output.stream(), OutputOptions.isTerminal(), members);
       publish(source, output.isJson() ? () -> {} : table::refresh);
       if (!output.isJson()) {
         table.draw();
@@ -105,9 +105,9 @@ public final class DemoCommand implements Callable<Integer> {
     }
   }
 
-  private Source open() throws IOException {
+  private DemoInput open() throws IOException {
     try {
-      return Source.open(input);
+      return DemoInput.open(input);
     } catch (NoSuchFileException e) {
       throw new CommandException(
           ExitCode.USAGE, "there is no file " + input + "; name one, or - for stdin", e);
@@ -120,7 +120,7 @@ public final class DemoCommand implements Callable<Integer> {
   /** Starts a peer in each data centre, and when these are one mesh, a second one. */
   private void startMembers(Output output, Path folder) throws IOException {
     var token = UUID.randomUUID().toString();
-    Files.writeString(folder.resolve(Member.TOKEN), token);
+    Files.writeString(folder.resolve(DemoPeer.TOKEN), token);
     var others = List.of("--others", "" + (DATA_CENTRES.size() - 1));
     List<String> page = output.isJson() ? List.of() : List.of("--admin", "0");
     var first = start(DATA_CENTRES.getFirst() + "-1", folder, others, page);
@@ -146,17 +146,17 @@ public final class DemoCommand implements Callable<Integer> {
     }
   }
 
-  private Member start(String name, Path folder, List<String> others, List<String> more)
+  private DemoPeer start(String name, Path folder, List<String> others, List<String> more)
       throws IOException {
     var all = new ArrayList<>(others);
     all.addAll(more);
-    var member = Member.start(name, folder, breakdowns::asked, all);
+    var member = DemoPeer.start(name, folder, breakdowns::asked, all);
     members.add(member);
     return member;
   }
 
   private static <T> T await(CompletableFuture<T> future) {
-    return Failures.await(future, "making one mesh of the data centres", START_S);
+    return CommandFutures.await(future, "making one mesh of the data centres", START_S);
   }
 
   /**
@@ -165,7 +165,7 @@ public final class DemoCommand implements Callable<Integer> {
    *
    * @param look called again and again meanwhile
    */
-  private void publish(Source source, Runnable look) throws IOException {
+  private void publish(DemoInput source, Runnable look) throws IOException {
     long forSeconds = seconds != null ? seconds : input == null ? DEFAULT_SECONDS : 0;
     long nanos = TimeUnit.SECONDS.toNanos(forSeconds); // 0: until the source is over
     long start = System.nanoTime();
@@ -188,14 +188,14 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   private void publish(String event, Runnable look) {
-    var able = members.stream().filter(Member::isTaking).toList();
+    var able = members.stream().filter(DemoPeer::isTaking).toList();
     while (able.isEmpty()) { // people have killed all of them
       attend(look);
-      able = members.stream().filter(Member::isTaking).toList();
+      able = members.stream().filter(DemoPeer::isTaking).toList();
     }
     var publisher = able.get((int) (published % able.size()));
     publisher.process.tell("publish " + published + " " + event);
-    members.stream().filter(member -> member != publisher).forEach(Member::owe);
+    members.stream().filter(member -> member != publisher).forEach(DemoPeer::owe);
     published++;
   }
 
@@ -215,8 +215,8 @@ public final class DemoCommand implements Callable<Integer> {
   private void awaitDelivered(long most, Runnable look) {
     long since = System.nanoTime();
     long before = -1;
-    while (members.stream().mapToLong(Member::underWay).sum() > most
-        || (most == 0 && members.stream().anyMatch(Member::isInTrouble))) {
+    while (members.stream().mapToLong(DemoPeer::underWay).sum() > most
+        || (most == 0 && members.stream().anyMatch(DemoPeer::isInTrouble))) {
       long delivered = total().delivered();
       long now = System.nanoTime();
       if (delivered != before) {
@@ -247,8 +247,8 @@ public final class DemoCommand implements Callable<Integer> {
     }
   }
 
-  private Report total() {
-    var total = Report.NOTHING;
+  private DemoStats total() {
+    var total = DemoStats.NOTHING;
     for (var member : members) {
       total = total.plus(member.report());
     }
@@ -281,7 +281,7 @@ public final class DemoCommand implements Callable<Integer> {
 
   private int summary(Output output) {
     var total = total();
-    long expected = members.stream().mapToLong(Member::owed).sum();
+    long expected = members.stream().mapToLong(DemoPeer::owed).sum();
     long missed = Math.max(0, expected - total.delivered());
     double p50 = total.latencies().percentileMillis(50);
     double p99 = total.latencies().percentileMillis(99);
@@ -289,7 +289,7 @@ public final class DemoCommand implements Callable<Integer> {
       System.err.println("kaiku: " + total.failed() + " events were taken by no peer");
     }
     output.event(
-        Fields.document()
+        JsonFields.document()
             .put("dataCentres", DATA_CENTRES.size())
             .put("peers", PEERS)
             .put("published", published)
@@ -321,7 +321,7 @@ public final class DemoCommand implements Callable<Integer> {
 
   private static void say(Output output, String text) {
     if (!output.isJson()) {
-      output.event(Fields.document(), () -> text);
+      output.event(JsonFields.document(), () -> text);
     }
   }
 }

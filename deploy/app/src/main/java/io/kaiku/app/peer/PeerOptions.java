@@ -2,7 +2,7 @@ package io.kaiku.app.peer;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Password;
+import io.kaiku.app.cli.PasswordOptions;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Files;
@@ -20,7 +20,7 @@ public final class PeerOptions {
       names = "--listen",
       paramLabel = "MULTIADDR",
       arity = "1..*",
-      parameterConsumer = AddressList.class,
+      parameterConsumer = AddressListConsumer.class,
       description =
           "Listen here: one or several addresses. Port 0 takes a free port; for browsers and other"
               + " WebSockets an address ends in /ws or /tls/ws.")
@@ -30,7 +30,7 @@ public final class PeerOptions {
       names = "--seed",
       paramLabel = "ADDR",
       arity = "1..*",
-      parameterConsumer = AddressList.class,
+      parameterConsumer = AddressListConsumer.class,
       description = "Join the network of these peers: multiaddrs or host:port.")
   private List<String> seeds = new ArrayList<>();
 
@@ -42,7 +42,7 @@ public final class PeerOptions {
               + " (default: a new PeerId each time).")
   private @Nullable Path key;
 
-  @Mixin private final Password password = new Password();
+  @Mixin private final PasswordOptions password = new PasswordOptions();
 
   @Option(
       names = "--folder",
@@ -98,7 +98,7 @@ public final class PeerOptions {
       names = "--rendezvous",
       paramLabel = "MULTIADDR",
       arity = "1..*",
-      parameterConsumer = AddressList.class,
+      parameterConsumer = AddressListConsumer.class,
       description = "Meet the others of the network at these peers, each with its /p2p/PEERID.")
   private List<String> points = new ArrayList<>();
 
@@ -109,7 +109,7 @@ public final class PeerOptions {
       names = "--via",
       paramLabel = "MULTIADDR",
       arity = "1..*",
-      parameterConsumer = AddressList.class,
+      parameterConsumer = AddressListConsumer.class,
       description =
           "Be reached through these relays where others cannot dial it, as behind a NAT: each with"
               + " its /p2p/PEERID.")
@@ -170,7 +170,7 @@ public final class PeerOptions {
 
   /** The same for who only dials this address: behind a relay that takes a port to punch from. */
   public PeerBuilder peerFor(String address) {
-    return address.contains("/p2p-circuit") ? peer(LivePeer.ANYWHERE) : peer();
+    return address.contains("/p2p-circuit") ? peer(CommandPeer.ANYWHERE) : peer();
   }
 
   /** A port on all interfaces: of TCP, and of QUIC unless a network key rules that out. */

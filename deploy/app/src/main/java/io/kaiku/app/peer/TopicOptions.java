@@ -18,7 +18,7 @@ public final class TopicOptions {
   private String policy = "sign";
 
   /** A topic of a peer, with the policy set. */
-  public Topic topic(LivePeer peer, String name) {
+  public Topic topic(CommandPeer peer, String name) {
     return peer.peer().topic(name, rules());
   }
 

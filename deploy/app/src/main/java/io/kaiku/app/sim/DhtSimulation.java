@@ -224,14 +224,14 @@ final class DhtSimulation {
   private void happened(
       SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> peer,
       Kademlia.Event event) {
-    if (event instanceof Kademlia.Event.Begin(var goal, var seeds, long peers, var told)) {
+    if (event instanceof Kademlia.Event.StartLookup(var goal, var seeds, long peers, var told)) {
       var config = new Lookup.Config(K, ALPHA, trouble.paths);
       network
           .child(
               peer,
               new Lookup(peer.id(), goal, config, OPEN, seeds, peers, peer::connectedTo),
               told)
-          .accept(new Lookup.Begin());
+          .accept(new Lookup.Start());
     }
   }
 
@@ -298,8 +298,8 @@ final class DhtSimulation {
 
   private void store() {
     for (var key : keys) {
-      var value = Lookup.Goal.tell(Message.put(key, VALUE));
-      network.command(any(honest), new Kademlia.Command.Seek(value, event -> true));
+      var value = Lookup.Goal.store(Message.put(key, VALUE));
+      network.command(any(honest), new Kademlia.Command.Find(value, event -> true));
       network.command(any(honest), new Kademlia.Command.Provide(key, event -> true));
     }
     network.runForMs(keys.isEmpty() ? 0 : MOST_MS);
@@ -310,7 +310,7 @@ final class DhtSimulation {
     if (events > 0) {
       for (var peer : honest) { // wakes them all
         network.command(
-            peer, new Kademlia.Command.Own(new Contact(peer.id(), List.of()), Bytes.EMPTY));
+            peer, new Kademlia.Command.SetSelf(new Contact(peer.id(), List.of()), Bytes.EMPTY));
       }
     }
     for (int event = 0; event < events; event++) {
@@ -340,7 +340,7 @@ final class DhtSimulation {
       while (sought == seeker) {
         sought = any(honest);
       }
-      return new Seeking(seeker, Lookup.Goal.nearest(sought.id().bytes()), sought.id());
+      return new Seeking(seeker, Lookup.Goal.closestPeers(sought.id().bytes()), sought.id());
     }
     var key = any(keys);
     return new Seeking(
@@ -353,13 +353,13 @@ final class DhtSimulation {
     var nearest = new ArrayList<>(List.of(lookup.seeker.id()));
     while (!nearest.getLast().equals(lookup.sought)) {
       var at = nearest.getLast();
-      awake(at).handle(new In.Asked<>(at, 0, lookup.goal.question()), network.nowMs(), out);
+      awake(at).handle(new In.Asked<>(at, 0, lookup.goal.request()), network.nowMs(), out);
       out.drain(
           effect -> {
             if (effect
                 instanceof
                 Out.Reply<Message, Kademlia.Timer, Kademlia.Event>(long exchange, var answer)) {
-              nearest.add(answer.closer().getFirst().peer());
+              nearest.add(answer.closerPeers().getFirst().peer());
             }
           });
     }
@@ -391,22 +391,22 @@ final class DhtSimulation {
 
     void begin() {
       startMs = network.nowMs();
-      network.command(seeker, new Kademlia.Command.Seek(goal, this::hear));
+      network.command(seeker, new Kademlia.Command.Find(goal, this::hear));
     }
 
     boolean hear(Lookup.Event event) {
       switch (event) {
-        case Lookup.Event.Asked(PeerId peer) -> questions++;
-        case Lookup.Event.Answered(PeerId peer, var answer) -> {
+        case Lookup.Event.Queried(PeerId peer) -> questions++;
+        case Lookup.Event.Responded(PeerId peer, var answer) -> {
           depth = depths.getOrDefault(peer, 1L);
           if (peer.equals(sought)) {
             found();
           }
         }
-        case Lookup.Event.Heard(Contact contact) -> depths.put(contact.peer(), depth + 1);
+        case Lookup.Event.Discovered(Contact contact) -> depths.put(contact.peer(), depth + 1);
         case Lookup.Event.Value value -> found();
         case Lookup.Event.Provider provider -> found();
-        case Lookup.Event.Ended ended -> {
+        case Lookup.Event.Finished ended -> {
           over = true;
           endMs = network.nowMs();
         }

@@ -1,10 +1,10 @@
 package io.kaiku.app.sim;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.sim.DhtSimulation.Report;
 import io.kaiku.app.sim.DhtSimulation.Trouble;
 import io.kaiku.app.sim.gossip.ScenarioOptions;
@@ -113,7 +113,7 @@ public final class SimCommand implements Callable<Integer> {
               defaultValue = "1000",
               description = "How often something is sought (default: ${DEFAULT-VALUE}).")
           int lookups,
-      @Mixin Console console) {
+      @Mixin OutputOptions console) {
     check(peers, 100, MOST_PEERS, "--peers");
     check(List.of(lookups), 1, 1_000_000, "--lookups");
     var chosen = scenarios == null ? List.copyOf(SCENARIOS.keySet()) : scenarios;
@@ -153,9 +153,9 @@ public final class SimCommand implements Callable<Integer> {
     }
   }
 
-  private static Fields fields(
+  private static JsonFields fields(
       String scenario, Trouble trouble, long seed, int lookups, Report report) {
-    return Fields.event("sim")
+    return JsonFields.event("sim")
         .put("scenario", scenario)
         .put("trouble", trouble.name())
         .put("peers", report.peers())
@@ -193,7 +193,7 @@ public final class SimCommand implements Callable<Integer> {
         healthy.stream().mapToDouble(report -> report.hops() / report.greedyHops()).max().orElse(0);
     var growth = Growth.of(healthy);
     output.event(
-        Fields.event("growth")
+        JsonFields.event("growth")
             .put("hopsOverGreedy", ratio)
             .put("questionsPerTenfold", growth == null ? null : growth.perTenfold())
             .put("rSquared", growth == null ? null : growth.rSquared()),

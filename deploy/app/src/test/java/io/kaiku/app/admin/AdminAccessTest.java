@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.app.admin.AccessPolicy.Mode;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
 import java.net.Socket;
@@ -25,24 +25,24 @@ class AdminAccessTest {
   private static final String ADMIN = "admin-token-0123456789";
   private static final String READ = "read-token-0123456789";
   private static final List<String> PUBLIC = List.of("/livez", "/readyz", "/api/openapi.json");
-  private static final Token NONE = new Token(null);
+  private static final TokenFile NONE = new TokenFile(null);
 
-  private static Token admin;
-  private static Token read;
-  private static List<Route> routes;
+  private static TokenFile admin;
+  private static TokenFile read;
+  private static List<HttpRoute> routes;
 
   /** Keeps the method, path and scope of each route; every endpoint responds with 200. */
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
-    admin = new Token(Files.writeString(directory.resolve("admin"), ADMIN));
-    read = new Token(Files.writeString(directory.resolve("read"), READ));
-    try (var live = LivePeer.start(Peer.builder().listen(LivePeer.LOOPBACK))) {
+    admin = new TokenFile(Files.writeString(directory.resolve("admin"), ADMIN));
+    read = new TokenFile(Files.writeString(directory.resolve("read"), READ));
+    try (var live = CommandPeer.start(Peer.builder().listen(CommandPeer.LOOPBACK))) {
       routes =
-          new Api(live, () -> false, () -> "", TreeMap::new, List::of)
+          new AdminApi(live, () -> false, () -> "", TreeMap::new, List::of)
               .routes().stream()
                   .map(
                       route ->
-                          new Route(
+                          new HttpRoute(
                               route.method(),
                               route.path().replaceAll("[{}]", ""),
                               route.scope(),
@@ -124,10 +124,10 @@ class AdminAccessTest {
   @Test
   void clientsSendTheirTokenWhenTheNodeDemandsOne() {
     try (var server = serve(new AccessPolicy(Mode.API, admin, read, List.of()))) {
-      var node = RunningNode.at(server.url());
+      var node = AdminClient.at(server.url());
       assertThatThrownBy(() -> node.get("/api/peers")).hasMessageContaining("requires a token");
 
-      node.readWith(new Token(Path.of("no such file")));
+      node.readWith(new TokenFile(Path.of("no such file")));
       assertThat(node.get("/metrics")).isEqualTo("ok");
 
       node.readWith(read);

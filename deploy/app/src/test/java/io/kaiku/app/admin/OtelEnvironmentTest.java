@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.HttpServer;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.peer.LivePeer;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
@@ -36,11 +36,11 @@ class OtelEnvironmentTest {
 
   @BeforeAll
   static void start() {
-    subscriber = Peer.builder().listen(LivePeer.LOOPBACK).startBlocking();
+    subscriber = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking();
     subscriber.topic("orders").join();
     publisher =
         Peer.builder()
-            .listen(LivePeer.LOOPBACK)
+            .listen(CommandPeer.LOOPBACK)
             .seeds(subscriber.addresses().getFirst().toString())
             .startBlocking();
     publisher.topic("orders").ready(1, TIMEOUT).toCompletableFuture().join();
@@ -163,8 +163,8 @@ class OtelEnvironmentTest {
         .hasMessageContaining("no.pem");
   }
 
-  private static Traces traces(Map<String, String> environment) {
-    return new Traces(publisher, environment, ConfigFactory.empty());
+  private static TraceExporter traces(Map<String, String> environment) {
+    return new TraceExporter(publisher, environment, ConfigFactory.empty());
   }
 
   private static void publish() {

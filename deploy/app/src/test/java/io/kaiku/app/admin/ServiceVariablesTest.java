@@ -2,7 +2,7 @@ package io.kaiku.app.admin;
 
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.kaiku.app.cli.Defaults;
+import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.command.NodeCommand;
 import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,7 +20,7 @@ class ServiceVariablesTest {
             service + "_SERVICE_HOST", "127.0.0.1",
             service + "_SERVICE_PORT", "9464");
     var command = new CommandLine(new NodeCommand());
-    new Defaults(environment, variable -> false).install(command);
+    new OptionDefaults(environment, variable -> false).install(command);
 
     assertThatCode(command::parseArgs).doesNotThrowAnyException();
   }

@@ -29,7 +29,7 @@ class TokenFileTest {
     "ISO-8859-1, '# admin token of Zürich\n'"
   })
   void commentsAndMarksAreNotTheToken(Charset charset, String before) throws IOException {
-    var token = new Token(Files.writeString(directory.resolve("t"), before + TOKEN, charset));
+    var token = new TokenFile(Files.writeString(directory.resolve("t"), before + TOKEN, charset));
 
     token.check();
     assertThat(token.authorization()).isEqualTo("Bearer " + TOKEN);
@@ -48,7 +48,7 @@ class TokenFileTest {
         "#x7Gq-generated-token\nrotated by the operator in May\n"
       })
   void theFirstLineIsTheTokenUnlessItIsAComment(String text) throws IOException {
-    var token = new Token(Files.writeString(directory.resolve("t"), text));
+    var token = new TokenFile(Files.writeString(directory.resolve("t"), text));
 
     assertThat(token.isIn("Bearer " + text.lines().findFirst().orElseThrow())).isTrue();
   }
@@ -56,7 +56,7 @@ class TokenFileTest {
   @ParameterizedTest
   @ValueSource(strings = {"", "# admin token of eu-1", "####################"})
   void aFileWithOnlyACommentHasNoToken(String comment) throws IOException {
-    var token = new Token(Files.writeString(directory.resolve("t"), comment + "\n"));
+    var token = new TokenFile(Files.writeString(directory.resolve("t"), comment + "\n"));
 
     assertThatThrownBy(token::check).hasMessageContaining("has no token");
     assertThat(token.isIn("Bearer " + comment)).isFalse();
@@ -66,12 +66,12 @@ class TokenFileTest {
   void aColouredCommentIsRejected() throws IOException {
     var file = Files.writeString(directory.resolve("t"), "\033[32m# admin token\033[0m\n" + TOKEN);
 
-    assertThatThrownBy(new Token(file)::check).hasMessageContaining("line 1 contains control");
+    assertThatThrownBy(new TokenFile(file)::check).hasMessageContaining("line 1 contains control");
   }
 
   @Test
   void anErrorNamesTheCauseAndTheOption() {
-    assertThatThrownBy(new Token(directory.resolve("missing"), "--other-file")::check)
+    assertThatThrownBy(new TokenFile(directory.resolve("missing"), "--other-file")::check)
         .hasMessageEndingWith("(no such file); correct --other-file");
   }
 }

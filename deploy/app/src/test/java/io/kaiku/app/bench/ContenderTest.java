@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** What contests ask of their processes. */
 @Tag("system")
 class ContenderTest {
-  private static final Cores ANY = Cores.any("");
+  private static final CpuAffinity ANY = CpuAffinity.any("");
 
   @Test
   void weDoWhatIsMeasured() throws IOException {

@@ -93,7 +93,7 @@ class OptionSourcesTest {
 
   private static Object value(String option, Map<String, String> environment, String... arguments) {
     var line = new CommandLine(new NodeCommand());
-    new Defaults(environment, variable -> false).install(line);
+    new OptionDefaults(environment, variable -> false).install(line);
     line.parseArgs(arguments);
     return line.getCommandSpec().findOption(option).getValue();
   }

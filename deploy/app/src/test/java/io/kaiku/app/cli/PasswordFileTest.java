@@ -26,7 +26,7 @@ class PasswordFileTest {
   void thePasswordIsTheFirstLineAfterComments(String text, String password) throws IOException {
     var file = Files.writeString(directory.resolve("password"), text);
 
-    assertThat(Password.candidates(file)).startsWith(password);
+    assertThat(PasswordOptions.candidates(file)).startsWith(password);
   }
 
   @Test
@@ -56,8 +56,8 @@ class PasswordFileTest {
         .hasMessageContaining("is empty");
   }
 
-  private Password password(String text) throws IOException {
+  private PasswordOptions password(String text) throws IOException {
     var file = Files.writeString(directory.resolve("password"), text);
-    return CommandLine.populateCommand(new Password(), "--password-file", file.toString());
+    return CommandLine.populateCommand(new PasswordOptions(), "--password-file", file.toString());
   }
 }

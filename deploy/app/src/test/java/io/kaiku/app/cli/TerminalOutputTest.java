@@ -33,7 +33,7 @@ class TerminalOutputTest {
   private static String printed(boolean json, boolean terminal) {
     var bytes = new ByteArrayOutputStream();
     new Output(new PrintStream(bytes, false, UTF_8), json, terminal)
-        .event(Fields.document().put("data", EVENT), () -> EVENT);
+        .event(JsonFields.document().put("data", EVENT), () -> EVENT);
     return bytes.toString(UTF_8).stripTrailing();
   }
 }

@@ -48,7 +48,7 @@ public final class MessageAuthor {
    * @param traced whether {@link GossipMessage#isTraced} is to hold, which it never does of
    *     messages without a number
    */
-  public GossipMessage write(String topic, Bytes data, SignaturePolicy policy, boolean traced) {
+  public GossipMessage create(String topic, Bytes data, SignaturePolicy policy, boolean traced) {
     return switch (policy) {
       case STRICT_NO_SIGN -> GossipMessage.unsigned(topic, data);
       case HOP_BY_HOP -> GossipMessage.stamped(from, nextSeqno(traced), topic, data);

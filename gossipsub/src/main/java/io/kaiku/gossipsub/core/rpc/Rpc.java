@@ -46,9 +46,8 @@ public final class Rpc {
   }
 
   /** SUBSCRIBE or UNSUBSCRIBE, and whether the sender wants partial messages, and sends some. */
-  public record Subscription(
-      String topic, boolean subscribe, boolean wantsParts, boolean sendsParts) {
-    public Subscription(String topic, boolean subscribe) {
+  public record SubOpts(String topic, boolean subscribe, boolean wantsParts, boolean sendsParts) {
+    public SubOpts(String topic, boolean subscribe) {
       this(topic, subscribe, false, false);
     }
   }
@@ -110,7 +109,7 @@ public final class Rpc {
   }
 
   record Parts(
-      List<Subscription> subscriptions,
+      List<SubOpts> subscriptions,
       List<GossipMessage> messages,
       Control control,
       List<Extension> extensions) {}
@@ -122,7 +121,7 @@ public final class Rpc {
    *     cancelled while queued
    */
   Rpc(
-      List<Subscription> subscriptions,
+      List<SubOpts> subscriptions,
       List<GossipMessage> messages,
       Control control,
       Priority priority,
@@ -143,8 +142,7 @@ public final class Rpc {
   }
 
   /** Announces subscriptions, and GRAFTs and PRUNEs with them. */
-  public static Rpc control(
-      List<Subscription> subscriptions, List<String> graft, List<Prune> prune) {
+  public static Rpc control(List<SubOpts> subscriptions, List<String> graft, List<Prune> prune) {
     var control = new Control(List.of(), List.of(), graft, prune);
     return new Rpc(subscriptions, List.of(), control, Priority.CONTROL, null);
   }
@@ -156,12 +154,12 @@ public final class Rpc {
   }
 
   /** Carries one message. */
-  public static Rpc carrying(GossipMessage message, Bytes id, Priority priority) {
+  public static Rpc ofMessage(GossipMessage message, Bytes id, Priority priority) {
     return new Rpc(List.of(), List.of(message), Control.NONE, priority, id);
   }
 
   /** Carries one message to peers with our extension. */
-  public static Rpc carrying(
+  public static Rpc ofMessage(
       GossipMessage message, Bytes id, Priority priority, Extension.Served served) {
     return new Rpc(
         priority,
@@ -171,23 +169,23 @@ public final class Rpc {
   }
 
   /** IDONTWANT; go-libp2p reads ten ids of one. */
-  public static Rpc declining(List<Bytes> ids) {
+  public static Rpc idontwant(List<Bytes> ids) {
     var control = new Control(List.of(), List.of(), List.of(), List.of(), ids);
     return new Rpc(List.of(), List.of(), control, Priority.URGENT, null);
   }
 
   /** Carries nothing but extensions. */
-  public static Rpc extended(Priority priority, List<Extension> extensions) {
+  public static Rpc ofExtensions(Priority priority, List<Extension> extensions) {
     return new Rpc(
         priority, null, Bytes.EMPTY, new Parts(List.of(), List.of(), Control.NONE, extensions));
   }
 
   /** Carries the messages that an IWANT asked for. */
-  public static Rpc answering(List<GossipMessage> messages) {
+  public static Rpc ofMessages(List<GossipMessage> messages) {
     return new Rpc(List.of(), messages, Control.NONE, Priority.GOSSIP, null);
   }
 
-  public List<Subscription> subscriptions() {
+  public List<SubOpts> subscriptions() {
     return parts().subscriptions;
   }
 
@@ -211,7 +209,7 @@ public final class Rpc {
   }
 
   /** Its message, if it says nothing else; reads nothing. */
-  public @Nullable GossipMessage onlyMessage() {
+  public @Nullable GossipMessage singleMessage() {
     boolean only =
         parts != null
             && messages().size() == 1

@@ -5,7 +5,7 @@ import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoLimits;
@@ -129,11 +129,11 @@ public final class RpcCodec {
   public Rpc decode(Bytes body) throws MalformedException {
     limits.check(body);
     Rpc rpc = read(body);
-    return rpc.onlyMessage() != null ? rpc : Rpc.unread(body, rpc.priority());
+    return rpc.singleMessage() != null ? rpc : Rpc.unread(body, rpc.priority());
   }
 
   static Rpc read(Bytes body) throws MalformedException {
-    List<Subscription> subscriptions = new ArrayList<>(0);
+    List<SubOpts> subscriptions = new ArrayList<>(0);
     List<GossipMessage> messages = new ArrayList<>(1);
     Control control = Control.NONE;
     List<Extension> extensions = new ArrayList<>(0);
@@ -144,7 +144,7 @@ public final class RpcCodec {
           Bytes one = reader.bytes();
           boolean subscribe = FieldReader.varint(one, 1) != 0;
           subscriptions.add(
-              new Subscription(
+              new SubOpts(
                   FieldReader.text(one, 2),
                   subscribe,
                   FieldReader.varint(one, 3) != 0,
@@ -305,7 +305,7 @@ public final class RpcCodec {
     }
   }
 
-  static void write(FieldWriter writer, Subscription subscription) {
+  static void write(FieldWriter writer, SubOpts subscription) {
     writer.message(
         1,
         body -> {

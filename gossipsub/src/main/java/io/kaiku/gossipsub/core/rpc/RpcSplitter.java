@@ -6,7 +6,7 @@ import io.kaiku.gossipsub.core.rpc.Rpc.Control;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -72,7 +72,7 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
   private final class Parts {
     private final Priority priority;
     private final List<Rpc> done = new ArrayList<>();
-    private List<Subscription> subscriptions = new ArrayList<>();
+    private List<SubOpts> subscriptions = new ArrayList<>();
     private List<GossipMessage> messages = new ArrayList<>();
     private Control control = Control.empty();
     private int size;
@@ -81,7 +81,7 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
       this.priority = priority;
     }
 
-    void subscription(Subscription subscription) {
+    void subscription(SubOpts subscription) {
       room(subscriptions, MAX_SUBSCRIPTIONS);
       room(sizeOf(writer -> RpcCodec.write(writer, subscription)), maxControlBytes);
       subscriptions.add(subscription);

@@ -23,7 +23,7 @@ class MessageSigningTest {
   private static final Bytes DATA = Bytes.utf8("hello");
 
   private static GossipMessage signedBy(Identity author) {
-    return MessageAuthor.of(author, NANOS).write("t", DATA, SignaturePolicy.STRICT_SIGN, false);
+    return MessageAuthor.of(author, NANOS).create("t", DATA, SignaturePolicy.STRICT_SIGN, false);
   }
 
   @ParameterizedTest
@@ -114,11 +114,11 @@ class MessageSigningTest {
   void numbersGrowFromTheTimeGiven() {
     var author = MessageAuthor.of(ALICE, NANOS);
     for (long expected = NANOS; expected < NANOS + 5; expected++) {
-      Bytes seqno = author.write("t", DATA, SignaturePolicy.STRICT_SIGN, false).seqno();
+      Bytes seqno = author.create("t", DATA, SignaturePolicy.STRICT_SIGN, false).seqno();
       assertThat(seqno).isNotNull();
       assertThat(seqno.size()).isEqualTo(8);
       assertThat(seqno.beLong(0)).isEqualTo(expected);
-      author.write("t", DATA, SignaturePolicy.STRICT_NO_SIGN, false);
+      author.create("t", DATA, SignaturePolicy.STRICT_NO_SIGN, false);
     }
   }
 
@@ -129,18 +129,18 @@ class MessageSigningTest {
     long last = NANOS - 1;
     for (int i = 0; i < 5_000; i++) {
       boolean traced = i % 7 == 0;
-      GossipMessage message = author.write("t", DATA, SignaturePolicy.STRICT_SIGN, traced);
+      GossipMessage message = author.create("t", DATA, SignaturePolicy.STRICT_SIGN, traced);
       assertThat(message.isTraced()).isEqualTo(traced);
       assertThat(message.seqno().beLong(0)).isGreaterThan(last);
       last = message.seqno().beLong(0);
     }
-    assertThat(author.write("t", DATA, SignaturePolicy.STRICT_NO_SIGN, true).isTraced()).isFalse();
+    assertThat(author.create("t", DATA, SignaturePolicy.STRICT_NO_SIGN, true).isTraced()).isFalse();
   }
 
   @Test
   void anUnsignedMessageSaysNothingOfItsAuthor() {
     GossipMessage message =
-        MessageAuthor.of(ALICE, NANOS).write("t", DATA, SignaturePolicy.STRICT_NO_SIGN, false);
+        MessageAuthor.of(ALICE, NANOS).create("t", DATA, SignaturePolicy.STRICT_NO_SIGN, false);
     assertThat(message.encoded()).isEqualTo(Bytes.fromHex("120568656c6c6f220174"));
     assertThat(SignaturePolicy.STRICT_NO_SIGN.allows(message)).isTrue();
   }

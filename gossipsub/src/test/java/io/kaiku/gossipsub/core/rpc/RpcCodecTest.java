@@ -9,13 +9,13 @@ import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.gossipsub.proto.ControlPrune;
 import io.kaiku.gossipsub.proto.RPC;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,7 +35,7 @@ class RpcCodecTest {
 
   @Test
   void writesWhatProtobufReadsAndReadsWhatProtobufWrites() {
-    Seeds.each(200, RpcCodecTest::agreesWithProtobuf);
+    SeedRunner.each(200, RpcCodecTest::agreesWithProtobuf);
   }
 
   private static void agreesWithProtobuf(long seed) throws Exception {
@@ -44,7 +44,7 @@ class RpcCodecTest {
     assertThat(Bytes.wrap(theirs.toByteArray())).isEqualTo(ours.encoded());
     assertThat(theirs.getPublishCount()).isEqualTo(ours.messages().size());
     assertThat(theirs.getSubscriptionsList())
-        .extracting(opts -> new Subscription(opts.getTopicid(), opts.getSubscribe()))
+        .extracting(opts -> new SubOpts(opts.getTopicid(), opts.getSubscribe()))
         .isEqualTo(ours.subscriptions());
     Rpc back = CODEC.decode(Bytes.wrap(theirs.toByteArray()));
     assertThat(back.subscriptions()).isEqualTo(ours.subscriptions());
@@ -61,7 +61,7 @@ class RpcCodecTest {
             some(random, i -> "graft" + i),
             some(random, i -> prune(random, i)));
     return new Rpc(
-        some(random, i -> new Subscription("topic " + i, random.nextBoolean())),
+        some(random, i -> new SubOpts("topic " + i, random.nextBoolean())),
         some(random, i -> message(random)),
         control,
         Priority.CONTROL,
@@ -141,7 +141,7 @@ class RpcCodecTest {
   @Test
   void theLargestRpcIsConfigurable() throws MalformedException {
     Rpc rpc =
-        Rpc.carrying(
+        Rpc.ofMessage(
             GossipMessage.unsigned("t", Bytes.wrap(new byte[2_000])),
             Bytes.EMPTY,
             Priority.PUBLISH);
@@ -176,7 +176,7 @@ class RpcCodecTest {
     assertThat(CODEC.decode(Bytes.join(topics)).subscriptions())
         .hasSize(10_000)
         .last()
-        .isEqualTo(new Subscription("events.customer.9999.created", true));
+        .isEqualTo(new SubOpts("events.customer.9999.created", true));
   }
 
   @Test
@@ -195,7 +195,7 @@ class RpcCodecTest {
   /** Hostile bytes end in an RPC or in a refusal, never in anything else. */
   @Test
   void survivesDamagedBytes() {
-    Seeds.each(3_000, RpcCodecTest::decodesOrRefuses);
+    SeedRunner.each(3_000, RpcCodecTest::decodesOrRefuses);
   }
 
   private static void decodesOrRefuses(long seed) {

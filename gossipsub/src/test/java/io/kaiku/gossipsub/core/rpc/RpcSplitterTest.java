@@ -6,9 +6,9 @@ import io.kaiku.gossipsub.core.rpc.Rpc.Control;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
-import io.kaiku.gossipsub.core.rpc.Rpc.Subscription;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.simkit.Seeds;
+import io.kaiku.simkit.SeedRunner;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -52,7 +52,7 @@ class RpcSplitterTest {
         Arguments.of(
             "hello",
             Rpc.control(
-                topics(3_000).stream().map(topic -> new Subscription(topic, true)).toList(),
+                topics(3_000).stream().map(topic -> new SubOpts(topic, true)).toList(),
                 List.of(),
                 List.of())),
         Arguments.of("grafts", Rpc.control(List.of(), topics(3_000), List.of())),
@@ -68,8 +68,8 @@ class RpcSplitterTest {
             Rpc.gossip(
                 topics(100).stream().map(topic -> new IHave(topic, ids(30))).toList(), List.of())),
         Arguments.of("iwant", Rpc.gossip(List.of(), ids(5_000))),
-        Arguments.of("many messages", Rpc.answering(messages(2_000, 10))),
-        Arguments.of("large messages", Rpc.answering(messages(40, 10_000))));
+        Arguments.of("many messages", Rpc.ofMessages(messages(2_000, 10))),
+        Arguments.of("large messages", Rpc.ofMessages(messages(40, 10_000))));
   }
 
   @ParameterizedTest(name = "{0}")
@@ -83,7 +83,7 @@ class RpcSplitterTest {
   }
 
   private static void assertPortable(Rpc part) {
-    int messageBytes = Rpc.answering(part.messages()).encoded().size();
+    int messageBytes = Rpc.ofMessages(part.messages()).encoded().size();
     assertThat(part.encoded().size() - messageBytes).isLessThanOrEqualTo(RUST_CONTROL);
     assertThat(part.encoded().size()).isLessThanOrEqualTo(RUST_RPC);
     assertThat(part.messages()).hasSizeLessThanOrEqualTo(RUST_MESSAGES);
@@ -114,7 +114,7 @@ class RpcSplitterTest {
   @Test
   void anythingIsSplitWithoutLoss() {
     var small = new RpcSplitter(4_096, 8_192, 3);
-    Seeds.each(
+    SeedRunner.each(
         500,
         seed -> {
           Rpc rpc = RpcCodecTest.random(new SplittableRandom(seed));
@@ -135,17 +135,17 @@ class RpcSplitterTest {
 
   @Test
   void whatFitsIsNotTouched() {
-    Rpc rpc = Rpc.answering(messages(500, 10));
+    Rpc rpc = Rpc.ofMessages(messages(500, 10));
     assertThat(RpcSplitter.PORTABLE.split(rpc)).singleElement().isSameAs(rpc);
   }
 
   @Test
   void aMessageTooLargeForAnRpcTravelsAlone() {
-    Rpc large = Rpc.carrying(messages(1, 500_000).getFirst(), Bytes.EMPTY, Priority.PUBLISH);
+    Rpc large = Rpc.ofMessage(messages(1, 500_000).getFirst(), Bytes.EMPTY, Priority.PUBLISH);
     assertThat(RpcSplitter.PORTABLE.split(large)).singleElement().isSameAs(large);
 
     var mixed = List.of(messages(1, 10), messages(1, 500_000), messages(2, 10));
-    Rpc among = Rpc.answering(mixed.stream().flatMap(List::stream).toList());
+    Rpc among = Rpc.ofMessages(mixed.stream().flatMap(List::stream).toList());
     assertThat(RpcSplitter.PORTABLE.split(among))
         .extracting(part -> part.messages().size())
         .containsExactly(1, 1, 2);

@@ -81,7 +81,7 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
     private final String name;
 
     @SuppressWarnings("NullAway.Init") // started comes first
-    private Multicast lan;
+    private MulticastSockets lan;
 
     @SuppressWarnings("NullAway.Init") // started comes first
     private Registration changes;
@@ -122,7 +122,7 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
     public void started(Carrier.Host<Void> host) {
       found.clear();
       lan =
-          new Multicast(
+          new MulticastSockets(
               () -> host.step(() -> driver.command(new Mdns.Command.Joined())),
               message -> heard(message, host));
       changes =

@@ -7,10 +7,10 @@ import java.util.regex.Pattern;
  * How peers of the local network are found; every value is explained in {@code reference.conf}
  * under {@code kaiku.mdns}.
  *
- * @param on whether they are
+ * @param enabled whether they are
  * @param service the name that all of them have
  */
-public record MdnsSettings(boolean on, String service) {
+public record MdnsSettings(boolean enabled, String service) {
   private static final Pattern SERVICE =
       Pattern.compile("[A-Za-z0-9_-]{1,63}(\\.[A-Za-z0-9_-]{1,63})?\\.local");
 

@@ -1,6 +1,6 @@
 package io.kaiku.discovery.mdns.core;
 
-import io.kaiku.discovery.core.FoundPeers;
+import io.kaiku.discovery.core.DiscoveredPeers;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -70,7 +70,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
 
   private final PeerId self;
   private final RandomGenerator random;
-  private final FoundPeers found;
+  private final DiscoveredPeers found;
 
   /** Numbers our questions, which we hear ourselves. */
   private final int id;
@@ -87,7 +87,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
   public Mdns(PeerId self, RandomGenerator random, long nowMs) {
     this.self = self;
     this.random = random;
-    this.found = new FoundPeers(random);
+    this.found = new DiscoveredPeers(random);
     this.id = 1 + random.nextInt(0xffff);
     this.answeredMs = nowMs - ANSWER_MS;
     this.askedMs = nowMs - OWN_QUESTION_MS;
@@ -168,7 +168,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
     }
   }
 
-  private void seen(Sighting sighting, long nowMs, Outbox<Void, Timer, Event> out) {
+  private void seen(MdnsAnnouncement sighting, long nowMs, Outbox<Void, Timer, Event> out) {
     PeerId peer = sighting.peer();
     if (peer.equals(self)) {
       return;

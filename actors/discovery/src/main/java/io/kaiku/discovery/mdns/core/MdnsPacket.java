@@ -23,7 +23,7 @@ import java.util.Optional;
  * @param asks whether it asks for all peers
  * @param sightings of peers
  */
-public record MdnsPacket(int id, boolean asks, List<Sighting> sightings) {
+public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings) {
   /** The largest message that is read, in bytes (RFC 6762 section 17). */
   public static final int MAX_SIZE = 9_000;
 
@@ -79,7 +79,7 @@ public record MdnsPacket(int id, boolean asks, List<Sighting> sightings) {
     int size = 0;
     for (Multiaddr address : addresses) {
       Bytes string = Bytes.utf8(DNSADDR + address.withPeerId(self));
-      if (Sighting.isTold(address)
+      if (MdnsAnnouncement.isTold(address)
           && string.size() <= MAX_STRING
           && size + 1 + string.size() <= MAX_TOLD) {
         size += 1 + string.size();
@@ -159,7 +159,8 @@ public record MdnsPacket(int id, boolean asks, List<Sighting> sightings) {
     }
 
     /** The names of peers stand in PTR records of the service, their addresses in TXT records. */
-    private List<Sighting> sightings(String service, int records) throws MalformedException {
+    private List<MdnsAnnouncement> sightings(String service, int records)
+        throws MalformedException {
       Map<String, Long> ttls = new LinkedHashMap<>();
       Map<String, List<Multiaddr>> told = new LinkedHashMap<>();
       for (int i = 0; i < Math.min(records, MAX_RECORDS); i++) {
@@ -179,7 +180,7 @@ public record MdnsPacket(int id, boolean asks, List<Sighting> sightings) {
         }
         at = end;
       }
-      List<Sighting> sightings = new ArrayList<>();
+      List<MdnsAnnouncement> sightings = new ArrayList<>();
       ttls.forEach(
           (name, ttl) ->
               sighting(told.getOrDefault(name, List.of()), ttl).ifPresent(sightings::add));
@@ -187,18 +188,18 @@ public record MdnsPacket(int id, boolean asks, List<Sighting> sightings) {
     }
 
     /** One name stands for one peer, the first that it names. */
-    private static Optional<Sighting> sighting(List<Multiaddr> told, long ttlSeconds) {
+    private static Optional<MdnsAnnouncement> sighting(List<Multiaddr> told, long ttlSeconds) {
       return told.stream()
           .findFirst()
           .flatMap(Multiaddr::peerId)
           .map(
               peer ->
-                  new Sighting(
+                  new MdnsAnnouncement(
                       peer,
                       told.stream()
                           .filter(address -> address.peerId().equals(Optional.of(peer)))
                           .map(Multiaddr::withoutPeerId)
-                          .filter(Sighting::isOnLan)
+                          .filter(MdnsAnnouncement::isOnLan)
                           .distinct()
                           .toList(),
                       ttlSeconds));

@@ -1,8 +1,8 @@
 package io.kaiku.discovery.pex.actor;
 
 import io.kaiku.discovery.pex.core.KnownPeer;
-import io.kaiku.discovery.pex.core.PeerCard;
 import io.kaiku.discovery.pex.core.PeerExchange;
+import io.kaiku.discovery.pex.core.PeerMetadata;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Registration;
 import java.util.LinkedHashMap;
@@ -27,17 +27,17 @@ public final class PeerDirectory {
   }
 
   /** What a peer says of its place. */
-  public synchronized Optional<PeerCard> card(PeerId peer) {
+  public synchronized Optional<PeerMetadata> metadata(PeerId peer) {
     return Optional.ofNullable(peers.get(peer)).map(KnownPeer::card);
   }
 
   /** The data centre of a peer; empty if it is not known or has none. */
   public String dataCentre(PeerId peer) {
-    return card(peer).map(PeerCard::dataCentre).orElse("");
+    return metadata(peer).map(PeerMetadata::dataCentre).orElse("");
   }
 
   /** The cards of all known peers. */
-  public synchronized List<PeerCard> cards() {
+  public synchronized List<PeerMetadata> allMetadata() {
     return peers.values().stream().map(KnownPeer::card).toList();
   }
 

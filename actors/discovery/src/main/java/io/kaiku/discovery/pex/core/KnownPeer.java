@@ -9,10 +9,10 @@ import io.kaiku.kernel.record.SignedRecord;
  *
  * @param entry what to tell others of it
  */
-public record KnownPeer(PeerCard card, SignedRecord signed, Entry entry) {
+public record KnownPeer(PeerMetadata card, SignedRecord signed, PexEntry entry) {
   /** Believes an entry, at the cost of two signatures. */
-  public static KnownPeer verified(Entry entry) throws MalformedException {
-    var card = PeerCard.open(entry.card());
+  public static KnownPeer verified(PexEntry entry) throws MalformedException {
+    var card = PeerMetadata.open(entry.card());
     var record = SignedRecord.open(entry.record());
     if (!record.peer().equals(card.peerId())) {
       throw new MalformedException("record and card are of two peers");

@@ -35,7 +35,7 @@ final class KnownPeers {
   }
 
   /** Whether exactly this entry is known already; if so, it counts as named again. */
-  boolean isCurrent(Entry entry, PeerId from, long nowMs) {
+  boolean isCurrent(PexEntry entry, PeerId from, long nowMs) {
     var id = byCard.get(entry.card());
     if (id == null) {
       return false;

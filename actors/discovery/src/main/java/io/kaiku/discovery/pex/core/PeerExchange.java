@@ -21,12 +21,12 @@ import java.util.random.RandomGenerator;
  * connections, so that one seed is enough and may go (docs/protocol.md).
  */
 public final class PeerExchange
-    implements Machine<PeerExchange.Own, Exchange, PeerExchange.Timer, PeerExchange.Event> {
+    implements Machine<PeerExchange.Own, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
   /** The protocol id. */
   public static final String PROTOCOL = "/kaiku/peers/1.0.0";
 
   /** Begins; {@code entry} is what to say of ourselves. A later one replaces it. */
-  public record Own(Entry entry) {}
+  public record Own(PexEntry entry) {}
 
   /** Timers; each is pending at most once. */
   public enum Timer {
@@ -65,7 +65,7 @@ public final class PeerExchange
   }
 
   private final PeerExchangeConfig config;
-  private final PeerCard self;
+  private final PeerMetadata self;
   private final RandomGenerator random;
   private final KnownPeers known;
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
@@ -79,7 +79,7 @@ public final class PeerExchange
           PeerExchangeConfig.RENUMBER_BURST, 1_000.0 / PeerExchangeConfig.ANNOUNCE_MS, 0);
 
   private long announcements;
-  private Entry own;
+  private PexEntry own;
   private List<KnownPeer> remembered;
   private boolean ticking;
   private boolean announcing;
@@ -94,8 +94,8 @@ public final class PeerExchange
    */
   public PeerExchange(
       PeerExchangeConfig config,
-      PeerCard self,
-      Entry own,
+      PeerMetadata self,
+      PexEntry own,
       List<KnownPeer> remembered,
       RandomGenerator random) {
     this.config = config;
@@ -107,7 +107,8 @@ public final class PeerExchange
   }
 
   @Override
-  public void handle(In<Own, Exchange, Timer> in, long nowMs, Outbox<Exchange, Timer, Event> out) {
+  public void handle(
+      In<Own, PexMessage, Timer> in, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     for (var peer : remembered) {
       var id = peer.card().peerId();
       if (peer.card().sharesNetwork(self) && !id.equals(self.peerId())) { // we may be others now
@@ -116,22 +117,22 @@ public final class PeerExchange
     }
     remembered = List.of();
     switch (in) {
-      case In.Do<Own, Exchange, Timer>(Own(var changed)) -> {
+      case In.Do<Own, PexMessage, Timer>(Own(var changed)) -> {
         if (!changed.equals(own)) {
           own = changed;
           announceSoon(out);
         }
         tickLater(out);
       }
-      case In.Asked<Own, Exchange, Timer>(var from, long number, var exchange) -> {
+      case In.Asked<Own, PexMessage, Timer>(var from, long number, var exchange) -> {
         received(from, exchange, nowMs, out);
-        out.reply(number, Exchange.HEARD);
+        out.reply(number, PexMessage.HEARD);
       }
-      case In.Answered<Own, Exchange, Timer>(long number, var heard) -> told(number, nowMs, out);
-      case In.Failed<Own, Exchange, Timer>(long number, var why) -> told(number, nowMs, out);
-      case In.Unreachable<Own, Exchange, Timer> dialed -> dial(nowMs, out);
-      case In.Fired<Own, Exchange, Timer>(Timer timer) -> fired(timer, nowMs, out);
-      case In.PeerUp<Own, Exchange, Timer>(var peer, var link) -> {
+      case In.Answered<Own, PexMessage, Timer>(long number, var heard) -> told(number, nowMs, out);
+      case In.Failed<Own, PexMessage, Timer>(long number, var why) -> told(number, nowMs, out);
+      case In.Unreachable<Own, PexMessage, Timer> dialed -> dial(nowMs, out);
+      case In.Fired<Own, PexMessage, Timer>(Timer timer) -> fired(timer, nowMs, out);
+      case In.PeerUp<Own, PexMessage, Timer>(var peer, var link) -> {
         var neighbour = new Neighbour(nowMs);
         neighbours.put(peer, neighbour);
         known.connected(peer, nowMs);
@@ -139,7 +140,7 @@ public final class PeerExchange
         announceSoon(out);
         tickLater(out);
       }
-      case In.PeerDown<Own, Exchange, Timer>(var peer) -> {
+      case In.PeerDown<Own, PexMessage, Timer>(var peer) -> {
         neighbours.remove(peer);
         known.disconnected(peer, nowMs);
         announceSoon(out);
@@ -148,7 +149,7 @@ public final class PeerExchange
     }
   }
 
-  private void fired(Timer timer, long nowMs, Outbox<Exchange, Timer, Event> out) {
+  private void fired(Timer timer, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     switch (timer) {
       case TICK -> {
         ticking = false;
@@ -171,7 +172,7 @@ public final class PeerExchange
 
   /** One at a time: who is slow to hear is told the latest when he has heard the last. */
   private void announce(
-      PeerId peer, Neighbour neighbour, long nowMs, Outbox<Exchange, Timer, Event> out) {
+      PeerId peer, Neighbour neighbour, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     neighbour.announcedMs = nowMs;
     neighbour.behind = neighbour.told != 0;
     if (!neighbour.behind) {
@@ -181,7 +182,7 @@ public final class PeerExchange
     }
   }
 
-  private void told(long number, long nowMs, Outbox<Exchange, Timer, Event> out) {
+  private void told(long number, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     PeerId peer = telling.remove(number);
     Neighbour neighbour = peer == null ? null : neighbours.get(peer);
     if (peer != null && neighbour != null && neighbour.told == number) {
@@ -193,8 +194,8 @@ public final class PeerExchange
   }
 
   /** Returns the local entry, then pending conflicts, then a random sample of connected peers. */
-  private Exchange exchangeFor(PeerId receiver, Neighbour neighbour) {
-    var others = new ArrayList<Entry>();
+  private PexMessage exchangeFor(PeerId receiver, Neighbour neighbour) {
+    var others = new ArrayList<PexEntry>();
     for (var peer : neighbours.keySet()) {
       if (!peer.equals(receiver)) {
         known.get(peer).ifPresent(found -> others.add(found.entry()));
@@ -204,21 +205,21 @@ public final class PeerExchange
     Collections.shuffle(others, random);
     others.addAll(0, neighbour.conflicts);
     neighbour.conflicts.clear();
-    var entries = new ArrayList<Entry>();
+    var entries = new ArrayList<PexEntry>();
     entries.add(own);
     int bytes = own.size();
     for (var entry : others) {
-      bytes += entry.size() + Exchange.ENTRY_OVERHEAD;
-      if (entries.size() == Exchange.MAX_ENTRIES || bytes > Exchange.MAX_ENTRY_BYTES) {
+      bytes += entry.size() + PexMessage.ENTRY_OVERHEAD;
+      if (entries.size() == PexMessage.MAX_ENTRIES || bytes > PexMessage.MAX_ENTRY_BYTES) {
         break;
       }
       entries.add(entry);
     }
-    return new Exchange(entries);
+    return new PexMessage(entries);
   }
 
   private void received(
-      PeerId from, Exchange exchange, long nowMs, Outbox<Exchange, Timer, Event> out) {
+      PeerId from, PexMessage exchange, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     var neighbour = neighbours.get(from);
     if (neighbour == null) {
       return;
@@ -245,7 +246,7 @@ public final class PeerExchange
       PeerId from,
       KnownPeer peer,
       long nowMs,
-      Outbox<Exchange, Timer, Event> out,
+      Outbox<PexMessage, Timer, Event> out,
       Map<Cause, Integer> ignored)
       throws MalformedException {
     var id = peer.card().peerId();
@@ -288,11 +289,11 @@ public final class PeerExchange
     }
   }
 
-  private static void forgotten(PeerId peer, Outbox<Exchange, Timer, Event> out) {
+  private static void forgotten(PeerId peer, Outbox<PexMessage, Timer, Event> out) {
     out.emit(new Event.Forgotten(peer));
   }
 
-  private void dial(long nowMs, Outbox<Exchange, Timer, Event> out) {
+  private void dial(long nowMs, Outbox<PexMessage, Timer, Event> out) {
     int wanted =
         Math.min(config.targetDegree() - members(nowMs), PeerExchangeConfig.DIALS_PER_TICK);
     known
@@ -341,7 +342,7 @@ public final class PeerExchange
    * Everybody is told of a change, so many changes are gathered for longer the more there are to be
    * told: a peer to which hundreds come and go must not do nothing but announce.
    */
-  private void announceSoon(Outbox<Exchange, Timer, Event> out) {
+  private void announceSoon(Outbox<PexMessage, Timer, Event> out) {
     if (!announcing && !neighbours.isEmpty()) {
       announcing = true;
       long gatherMs =
@@ -352,7 +353,7 @@ public final class PeerExchange
     }
   }
 
-  private void tickLater(Outbox<Exchange, Timer, Event> out) {
+  private void tickLater(Outbox<PexMessage, Timer, Event> out) {
     if (!ticking) {
       ticking = true;
       out.after(
@@ -364,7 +365,7 @@ public final class PeerExchange
   static final class Neighbour {
     final TokenBucket verifications;
     final TokenBucket dials;
-    final Set<Entry> conflicts = new LinkedHashSet<>();
+    final Set<PexEntry> conflicts = new LinkedHashSet<>();
     final long upMs;
     long announcedMs;
     boolean behind;

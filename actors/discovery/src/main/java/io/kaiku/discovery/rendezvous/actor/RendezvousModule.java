@@ -1,7 +1,7 @@
 package io.kaiku.discovery.rendezvous.actor;
 
-import io.kaiku.discovery.rendezvous.core.Message;
 import io.kaiku.discovery.rendezvous.core.Rendezvous;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -26,7 +26,7 @@ import java.util.SplittableRandom;
  * told nothing: it looks after itself. One instance serves one peer.
  */
 public final class RendezvousModule
-    extends MachineModule<Rendezvous.Command, Message, Rendezvous.Timer, Rendezvous.Event> {
+    extends MachineModule<Rendezvous.Command, RendezvousRpc, Rendezvous.Timer, Rendezvous.Event> {
   /** Where peers without a network are listed. */
   private static final String NAMESPACE = "kaiku";
 
@@ -66,7 +66,7 @@ public final class RendezvousModule
   }
 
   @Override
-  protected Carrier<Message> carrier() {
+  protected Carrier<RendezvousRpc> carrier() {
     return new Requests<>(settings.requests(), List.of(new OnTheWire(settings.serves())));
   }
 
@@ -103,7 +103,7 @@ public final class RendezvousModule
   }
 
   @Override
-  protected void happened(Rendezvous.Event event, Life<Rendezvous.Command, Message> life) {
+  protected void happened(Rendezvous.Event event, Life<Rendezvous.Command, RendezvousRpc> life) {
     ProtocolContext context = life.context();
     switch (event) {
       case Rendezvous.Event.Found(PeerId point, SignedRecord record) ->
@@ -121,7 +121,7 @@ public final class RendezvousModule
   }
 
   /** A message each way; nothing answers one that ends a registration. */
-  private record OnTheWire(boolean isServed) implements Requests.Protocol<Message> {
+  private record OnTheWire(boolean isServed) implements Requests.Protocol<RendezvousRpc> {
     @Override
     public String id() {
       return Rendezvous.PROTOCOL;
@@ -129,32 +129,35 @@ public final class RendezvousModule
 
     @Override
     public Frames question() {
-      return Frames.one(Message.MAX_QUESTION);
+      return Frames.one(RendezvousRpc.MAX_QUESTION);
     }
 
     @Override
-    public Frames answer(Message question) {
-      return question instanceof Message.Unregister ? Frames.NONE : Frames.one(Message.MAX_ANSWER);
+    public Frames answer(RendezvousRpc question) {
+      return question instanceof RendezvousRpc.Unregister
+          ? Frames.NONE
+          : Frames.one(RendezvousRpc.MAX_ANSWER);
     }
 
     @Override
-    public List<Bytes> encode(Message message) {
-      return message instanceof Message.Heard ? List.of() : List.of(message.encoded());
+    public List<Bytes> encode(RendezvousRpc message) {
+      return message instanceof RendezvousRpc.Heard ? List.of() : List.of(message.encoded());
     }
 
     @Override
-    public Message readQuestion(Connection way, List<Bytes> frames) throws MalformedException {
+    public RendezvousRpc readQuestion(Connection way, List<Bytes> frames)
+        throws MalformedException {
       if (frames.isEmpty()) {
         throw new MalformedException("the substream ended before the question");
       }
-      return Message.decode(frames.getFirst(), 0);
+      return RendezvousRpc.decode(frames.getFirst(), 0);
     }
 
     @Override
-    public Message readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
+    public RendezvousRpc readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
       return frames.isEmpty()
-          ? new Message.Heard()
-          : Message.decode(frames.getFirst(), Rendezvous.PAGE);
+          ? new RendezvousRpc.Heard()
+          : RendezvousRpc.decode(frames.getFirst(), Rendezvous.PAGE);
     }
   }
 }

@@ -1,8 +1,8 @@
 package io.kaiku.discovery.rendezvous.actor;
 
 import com.typesafe.config.Config;
-import io.kaiku.discovery.rendezvous.core.Message;
 import io.kaiku.discovery.rendezvous.core.Rendezvous;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -36,9 +36,9 @@ public record RendezvousSettings(
             "kaiku.rendezvous.points must end in /p2p/ and a PeerId, not as " + point);
       }
     }
-    if (Bytes.utf8(namespace).size() > Message.MAX_NAMESPACE) {
+    if (Bytes.utf8(namespace).size() > RendezvousRpc.MAX_NAMESPACE) {
       throw new IllegalArgumentException(
-          "kaiku.rendezvous.namespace may have " + Message.MAX_NAMESPACE + " bytes");
+          "kaiku.rendezvous.namespace may have " + RendezvousRpc.MAX_NAMESPACE + " bytes");
     }
     if (bounds.perPeer() < 1 || bounds.total() < bounds.perPeer() || bounds.ttlSeconds() < 60) {
       throw new IllegalArgumentException(
@@ -76,7 +76,7 @@ public record RendezvousSettings(
   }
 
   /** Whether there is anything to do. */
-  public boolean isUsed() {
+  public boolean isEnabled() {
     return serves || !points.isEmpty();
   }
 }

@@ -1,13 +1,13 @@
 package io.kaiku.discovery.rendezvous.core;
 
-import io.kaiku.discovery.core.FoundPeers;
-import io.kaiku.discovery.rendezvous.core.Message.Discover;
-import io.kaiku.discovery.rendezvous.core.Message.Discovered;
-import io.kaiku.discovery.rendezvous.core.Message.Heard;
-import io.kaiku.discovery.rendezvous.core.Message.Register;
-import io.kaiku.discovery.rendezvous.core.Message.Registered;
-import io.kaiku.discovery.rendezvous.core.Message.Status;
-import io.kaiku.discovery.rendezvous.core.Message.Unregister;
+import io.kaiku.discovery.core.DiscoveredPeers;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discover;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discovered;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Heard;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Register;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Registered;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Status;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Unregister;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * is such a point itself, if it is to be (libp2p specs: rendezvous/README.md).
  */
 public final class Rendezvous
-    implements Machine<Rendezvous.Command, Message, Rendezvous.Timer, Rendezvous.Event> {
+    implements Machine<Rendezvous.Command, RendezvousRpc, Rendezvous.Timer, Rendezvous.Event> {
   /** The protocol id. */
   public static final String PROTOCOL = "/rendezvous/1.0.0";
 
@@ -118,8 +118,8 @@ public final class Rendezvous
   private final PeerId self;
   private final Config config;
   private final RandomGenerator random;
-  private final FoundPeers found;
-  private final Registrations registrations;
+  private final DiscoveredPeers found;
+  private final RegistrationStore registrations;
   private final Set<PeerId> connected = new LinkedHashSet<>();
   private final List<Point> points = new ArrayList<>();
   private final Map<Long, Point> asked = new LinkedHashMap<>();
@@ -139,8 +139,8 @@ public final class Rendezvous
     this.self = self;
     this.config = config;
     this.random = random;
-    this.found = new FoundPeers(random);
-    this.registrations = new Registrations(config.bounds(), former);
+    this.found = new DiscoveredPeers(random);
+    this.registrations = new RegistrationStore(config.bounds(), former);
     this.expiredMs = nowMs;
     config.points().stream()
         .filter(point -> !point.equals(self))
@@ -149,34 +149,38 @@ public final class Rendezvous
 
   @Override
   public void handle(
-      In<Command, Message, Timer> in, long nowMs, Outbox<Message, Timer, Event> out) {
+      In<Command, RendezvousRpc, Timer> in, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, Message, Timer>(Command command) -> told(command, nowMs, out);
-      case In.Asked<Command, Message, Timer>(PeerId from, long exchange, Message question) ->
+      case In.Do<Command, RendezvousRpc, Timer>(Command command) -> told(command, nowMs, out);
+      case In.Asked<Command, RendezvousRpc, Timer>(
+              PeerId from,
+              long exchange,
+              RendezvousRpc question) ->
           out.reply(exchange, answer(from, question, nowMs));
-      case In.Answered<Command, Message, Timer>(long exchange, Message answer) ->
+      case In.Answered<Command, RendezvousRpc, Timer>(long exchange, RendezvousRpc answer) ->
           answered(exchange, answer, nowMs, out);
-      case In.Failed<Command, Message, Timer>(long exchange, var why) ->
+      case In.Failed<Command, RendezvousRpc, Timer>(long exchange, var why) ->
           failed(asked.remove(exchange), why.detail(), nowMs, out);
-      case In.Fired<Command, Message, Timer>(Timer tick) -> tick(nowMs, out);
-      case In.PeerUp<Command, Message, Timer>(PeerId peer, var link) -> {
+      case In.Fired<Command, RendezvousRpc, Timer>(Timer tick) -> tick(nowMs, out);
+      case In.PeerUp<Command, RendezvousRpc, Timer>(PeerId peer, var link) -> {
         connected.add(peer);
         found.up(peer, nowMs);
         points.stream()
             .filter(point -> point.peer.equals(peer))
             .forEach(point -> point.renewMs = nowMs); // it may have begun anew, and know nobody
       }
-      case In.PeerDown<Command, Message, Timer>(PeerId peer) -> {
+      case In.PeerDown<Command, RendezvousRpc, Timer>(PeerId peer) -> {
         connected.remove(peer);
         found.down(peer, nowMs);
       }
-      case In.Unreachable<Command, Message, Timer>(PeerId peer, var why) -> found.unreachable(peer);
+      case In.Unreachable<Command, RendezvousRpc, Timer>(PeerId peer, var why) ->
+          found.unreachable(peer);
       default -> throw in.unexpected();
     }
   }
 
   /** As a point. */
-  private Message answer(PeerId from, Message question, long nowMs) {
+  private RendezvousRpc answer(PeerId from, RendezvousRpc question, long nowMs) {
     return switch (question) {
       case Register register -> registrations.register(from, register, connected::contains, nowMs);
       case Discover discover -> registrations.discover(discover, nowMs);
@@ -190,7 +194,7 @@ public final class Rendezvous
     };
   }
 
-  private void told(Command command, long nowMs, Outbox<Message, Timer, Event> out) {
+  private void told(Command command, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     switch (command) {
       case Command.Own changed -> {
         if (!changed.deployed().equals(own.deployed())) {
@@ -215,7 +219,7 @@ public final class Rendezvous
     }
   }
 
-  private void tick(long nowMs, Outbox<Message, Timer, Event> out) {
+  private void tick(long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     if (nowMs - expiredMs >= EXPIRE_MS) {
       expiredMs = nowMs;
       registrations.expire(nowMs);
@@ -230,24 +234,24 @@ public final class Rendezvous
     }
   }
 
-  private void next(Point point, long nowMs, Outbox<Message, Timer, Event> out) {
+  private void next(Point point, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     Bytes record = point.deployed ? own.deployed() : own.record();
     if (!record.isEmpty() && nowMs - point.renewMs >= 0) {
-      long ttlSeconds = Registrations.DEFAULT_TTL_SECONDS;
+      long ttlSeconds = RegistrationStore.DEFAULT_TTL_SECONDS;
       ask(point, new Register(config.namespace(), record, Optional.empty(), ttlSeconds), out);
     } else if (nowMs - point.discoverMs >= 0) {
       ask(point, new Discover(config.namespace(), PAGE, point.cookie), out);
     }
   }
 
-  private void ask(Point point, Message question, Outbox<Message, Timer, Event> out) {
+  private void ask(Point point, RendezvousRpc question, Outbox<RendezvousRpc, Timer, Event> out) {
     point.exchange = ++exchanges;
     asked.put(point.exchange, point);
     out.ask(point.peer, point.exchange, question);
   }
 
   private void answered(
-      long exchange, Message answer, long nowMs, Outbox<Message, Timer, Event> out) {
+      long exchange, RendezvousRpc answer, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     Point point = asked.remove(exchange);
     if (point == null) {
       return;
@@ -256,7 +260,7 @@ public final class Rendezvous
       case Registered(Status status, long ttlSeconds) when status == Status.OK -> {
         settled(point);
         point.listed = true;
-        point.renewMs = nowMs + 500 * Math.clamp(ttlSeconds, 10, Registrations.MAX_TTL_SECONDS);
+        point.renewMs = nowMs + 500 * Math.clamp(ttlSeconds, 10, RegistrationStore.MAX_TTL_SECONDS);
       }
       case Registered(Status status, long ttlSeconds)
           when status == Status.INVALID_SIGNED_PEER_RECORD && !point.deployed -> {
@@ -299,14 +303,14 @@ public final class Rendezvous
 
   /** Listed peers are as many as a point says, so only their signatures are believed. */
   private boolean found(
-      Point point, Register listed, long nowMs, Outbox<Message, Timer, Event> out) {
+      Point point, Register listed, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     SignedRecord record = listed.opened().orElse(null);
     if (record == null
         || record.peer().equals(self)
         || !listed.namespace().equals(config.namespace())) {
       return false;
     }
-    long ttlSeconds = Math.clamp(listed.ttlSeconds(), 1, Registrations.MAX_TTL_SECONDS);
+    long ttlSeconds = Math.clamp(listed.ttlSeconds(), 1, RegistrationStore.MAX_TTL_SECONDS);
     boolean news =
         found.put(record.peer(), record.record().addresses(), nowMs + 1_000 * ttlSeconds, nowMs);
     if (news) {
@@ -317,7 +321,7 @@ public final class Rendezvous
 
   /** It is asked again later, first for what it has refused. */
   private void failed(
-      @Nullable Point point, String why, long nowMs, Outbox<Message, Timer, Event> out) {
+      @Nullable Point point, String why, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     if (leaving) {
       leaveIfOver(out);
     } else if (point != null) {
@@ -332,7 +336,7 @@ public final class Rendezvous
     }
   }
 
-  private void leaveIfOver(Outbox<Message, Timer, Event> out) {
+  private void leaveIfOver(Outbox<RendezvousRpc, Timer, Event> out) {
     if (leaving && asked.isEmpty()) {
       out.emit(new Event.Left());
     }

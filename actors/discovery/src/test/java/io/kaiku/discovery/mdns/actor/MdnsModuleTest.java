@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.discovery.mdns.core.Sighting;
+import io.kaiku.discovery.mdns.core.MdnsAnnouncement;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.netty.NettyTransports;
-import io.kaiku.netty.TransportEvents;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
@@ -39,7 +39,7 @@ class MdnsModuleTest {
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
-      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
+      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   private final List<PeerHandle> peers = new ArrayList<>();
 
   @AfterEach
@@ -59,12 +59,12 @@ class MdnsModuleTest {
             config,
             (identity, network, keys) ->
                 new TransportFactory.Transports(
-                    List.of(netty.tcp(identity, network, keys)), netty.names()),
+                    List.of(netty.tcp(identity, network, keys)), netty.resolver()),
             List.of(module));
     var peer = await(PeerSupervisor.start(kit.system(), settings));
     peers.add(peer);
     assumeTrue(
-        peer.self().listenAddresses().stream().anyMatch(Sighting::isTold),
+        peer.self().listenAddresses().stream().anyMatch(MdnsAnnouncement::isTold),
         "this machine has no address of a LAN, so peers cannot find one another on it");
     return peer;
   }
@@ -114,7 +114,7 @@ class MdnsModuleTest {
   @Test
   void refusesSettingsThatCannotWork() {
     var reference = ConfigFactory.load().getConfig("kaiku.mdns");
-    assertThat(MdnsSettings.parse(reference).on()).isFalse();
+    assertThat(MdnsSettings.parse(reference).enabled()).isFalse();
     for (var wrong : List.of("", "_p2p._udp", "a b.local", "x".repeat(64) + ".local")) {
       assertThatThrownBy(() -> new MdnsSettings(true, wrong))
           .isInstanceOf(IllegalArgumentException.class)

@@ -43,25 +43,27 @@ class MdnsPacketTest {
 
   @Test
   void readsWhatGoSays() throws MalformedException {
-    var seen = new Sighting(peer(GO), addresses("/ip4/192.168.77.2/tcp/45411"), 3_200);
+    var seen = new MdnsAnnouncement(peer(GO), addresses("/ip4/192.168.77.2/tcp/45411"), 3_200);
 
-    assertThat(read(Overheard.GO_QUESTION)).isEqualTo(new MdnsPacket(0xf3cd, true, List.of()));
-    assertThat(read(Overheard.GO_ANSWER).sightings()).containsExactly(seen);
-    assertThat(read(Overheard.GO_ANNOUNCEMENT).sightings()).containsExactly(seen);
-    assertThat(read(Overheard.GO_GOODBYE).sightings())
-        .containsExactly(new Sighting(seen.peer(), seen.addresses(), 0));
+    assertThat(read(CapturedPackets.GO_QUESTION))
+        .isEqualTo(new MdnsPacket(0xf3cd, true, List.of()));
+    assertThat(read(CapturedPackets.GO_ANSWER).sightings()).containsExactly(seen);
+    assertThat(read(CapturedPackets.GO_ANNOUNCEMENT).sightings()).containsExactly(seen);
+    assertThat(read(CapturedPackets.GO_GOODBYE).sightings())
+        .containsExactly(new MdnsAnnouncement(seen.peer(), seen.addresses(), 0));
   }
 
   @Test
   void readsWhatJsSays() throws MalformedException {
-    assertThat(read(Overheard.JS_QUESTION)).isEqualTo(new MdnsPacket(0, true, List.of()));
-    assertThat(read(Overheard.JS_ANSWER).sightings())
-        .containsExactly(new Sighting(peer(JS), addresses("/ip4/192.168.77.3/tcp/38139"), 120));
+    assertThat(read(CapturedPackets.JS_QUESTION)).isEqualTo(new MdnsPacket(0, true, List.of()));
+    assertThat(read(CapturedPackets.JS_ANSWER).sightings())
+        .containsExactly(
+            new MdnsAnnouncement(peer(JS), addresses("/ip4/192.168.77.3/tcp/38139"), 120));
   }
 
   @Test
   void hearsOnlyItsOwnService() throws MalformedException {
-    for (var message : Overheard.ALL) {
+    for (var message : CapturedPackets.ALL) {
       var packet = MdnsPacket.read(message, "_other._udp.local");
       assertThat(packet.asks()).isFalse();
       assertThat(packet.sightings()).isEmpty();
@@ -70,7 +72,7 @@ class MdnsPacketTest {
 
   @Test
   void asksAsOthersDo() {
-    assertThat(MdnsPacket.question(0xf3cd, SERVICE)).isEqualTo(Overheard.GO_QUESTION);
+    assertThat(MdnsPacket.question(0xf3cd, SERVICE)).isEqualTo(CapturedPackets.GO_QUESTION);
   }
 
   @Test
@@ -92,7 +94,7 @@ class MdnsPacketTest {
 
     assertThat(read(answer(120, ours)).sightings())
         .containsExactly(
-            new Sighting(
+            new MdnsAnnouncement(
                 peer(GO),
                 addresses(
                     "/ip4/192.168.1.2/tcp/4001",
@@ -123,9 +125,12 @@ class MdnsPacketTest {
     var elsewhere = "dnsaddr=/ip4/193.168.77.2/tcp/45411";
     var spoiled =
         Bytes.fromHex(
-            Overheard.GO_ANSWER.hex().replace(Bytes.utf8(text).hex(), Bytes.utf8(elsewhere).hex()));
+            CapturedPackets.GO_ANSWER
+                .hex()
+                .replace(Bytes.utf8(text).hex(), Bytes.utf8(elsewhere).hex()));
 
-    assertThat(read(spoiled).sightings()).containsExactly(new Sighting(peer(GO), List.of(), 3_200));
+    assertThat(read(spoiled).sightings())
+        .containsExactly(new MdnsAnnouncement(peer(GO), List.of(), 3_200));
   }
 
   /** A pointer to itself, to each other, and forward. */
@@ -153,7 +158,7 @@ class MdnsPacketTest {
   void spoiledMessagesAreRefusedOrRead(long seed) {
     var random = new SplittableRandom(seed);
     for (int i = 0; i < 20_000; i++) {
-      byte[] bytes = Overheard.ALL.get(i % Overheard.ALL.size()).toArray();
+      byte[] bytes = CapturedPackets.ALL.get(i % CapturedPackets.ALL.size()).toArray();
       for (int changes = 1 + random.nextInt(4); changes > 0; changes--) {
         bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
       }
@@ -161,7 +166,7 @@ class MdnsPacketTest {
       var message = Bytes.copyOf(bytes, 0, bytes.length - cut);
       try {
         for (var sighting : read(message).sightings()) {
-          assertThat(sighting.addresses()).as("seed %d", seed).allMatch(Sighting::isOnLan);
+          assertThat(sighting.addresses()).as("seed %d", seed).allMatch(MdnsAnnouncement::isOnLan);
         }
       } catch (MalformedException e) {
         assertThat(e.getMessage()).isNotEmpty();

@@ -62,7 +62,7 @@ class MdnsTest {
   }
 
   private void see(PeerId peer, long ttlSeconds) {
-    hear(new MdnsPacket(0, false, List.of(new Sighting(peer, THERE, ttlSeconds))));
+    hear(new MdnsPacket(0, false, List.of(new MdnsAnnouncement(peer, THERE, ttlSeconds))));
   }
 
   private void runFor(long ms) {

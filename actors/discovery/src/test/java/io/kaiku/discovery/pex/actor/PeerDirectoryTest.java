@@ -2,10 +2,10 @@ package io.kaiku.discovery.pex.actor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.discovery.pex.core.Entry;
 import io.kaiku.discovery.pex.core.KnownPeer;
-import io.kaiku.discovery.pex.core.PeerCard;
 import io.kaiku.discovery.pex.core.PeerExchange.Event;
+import io.kaiku.discovery.pex.core.PeerMetadata;
+import io.kaiku.discovery.pex.core.PexEntry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
@@ -25,9 +25,9 @@ class PeerDirectoryTest {
     var record = new PeerRecord(id, 1, List.of()).seal(identity).encoded();
     try {
       return new KnownPeer(
-          new PeerCard(id, 1, "acme", dataCentre),
+          new PeerMetadata(id, 1, "acme", dataCentre),
           SignedRecord.open(record),
-          new Entry(record, Bytes.EMPTY));
+          new PexEntry(record, Bytes.EMPTY));
     } catch (MalformedException impossible) {
       throw new AssertionError(impossible);
     }

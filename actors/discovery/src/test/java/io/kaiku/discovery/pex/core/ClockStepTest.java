@@ -23,14 +23,14 @@ class ClockStepTest {
       new PeerLink(
           Direction.INBOUND, PeerExchange.PROTOCOL, false, Multiaddr.of("/ip4/127.0.0.1/tcp/9"));
 
-  private final Someone self = Someone.number(0);
-  private final Someone restarted = Someone.number(1);
-  private final Someone witness = Someone.number(2);
-  private final Entry stale = restarted.entry(3_600_000, "acme", "eu");
-  private final Entry current = restarted.entry(1_000, "acme", "us");
+  private final PexTestPeer self = PexTestPeer.number(0);
+  private final PexTestPeer restarted = PexTestPeer.number(1);
+  private final PexTestPeer witness = PexTestPeer.number(2);
+  private final PexEntry stale = restarted.entry(3_600_000, "acme", "eu");
+  private final PexEntry current = restarted.entry(1_000, "acme", "us");
   private final PeerExchange machine =
       new PeerExchange(
-          Someone.CONFIG,
+          PexTestPeer.CONFIG,
           self.card(5, "acme", "eu"),
           self.entry(5, "acme", "eu"),
           List.of(),
@@ -109,25 +109,25 @@ class ClockStepTest {
     assertThat(receive(witness, self.entry(30, "acme", "us"))).hasSize(1);
   }
 
-  private void connect(Someone... peers) {
-    for (Someone peer : peers) {
+  private void connect(PexTestPeer... peers) {
+    for (PexTestPeer peer : peers) {
       handle(new In.PeerUp<>(peer.id(), LINK));
     }
   }
 
-  private List<Event> receive(Someone from, Entry entry) {
+  private List<Event> receive(PexTestPeer from, PexEntry entry) {
     List<Event> events = new ArrayList<>();
-    for (var effect : handle(new In.Asked<>(from.id(), 1, new Exchange(List.of(entry))))) {
-      if (effect instanceof Out.Emit<Exchange, Timer, Event>(Event event)) {
+    for (var effect : handle(new In.Asked<>(from.id(), 1, new PexMessage(List.of(entry))))) {
+      if (effect instanceof Out.Emit<PexMessage, Timer, Event>(Event event)) {
         events.add(event);
       }
     }
     return events;
   }
 
-  private List<Entry> announcementTo(Someone peer) {
+  private List<PexEntry> announcementTo(PexTestPeer peer) {
     for (var effect : handle(new In.Fired<>(Timer.ANNOUNCE))) {
-      if (effect instanceof Out.Ask<Exchange, Timer, Event> ask && ask.to().equals(peer.id())) {
+      if (effect instanceof Out.Ask<PexMessage, Timer, Event> ask && ask.to().equals(peer.id())) {
         return ask.question().entries();
       }
     }
@@ -135,14 +135,14 @@ class ClockStepTest {
   }
 
   /** Runs the machine and acknowledges every announcement that it sends. */
-  private List<Out<Exchange, Timer, Event>> handle(In<Own, Exchange, Timer> in) {
-    var outbox = new Outbox<Exchange, Timer, Event>();
+  private List<Out<PexMessage, Timer, Event>> handle(In<Own, PexMessage, Timer> in) {
+    var outbox = new Outbox<PexMessage, Timer, Event>();
     machine.handle(in, nowMs, outbox);
-    List<Out<Exchange, Timer, Event>> effects = new ArrayList<>();
+    List<Out<PexMessage, Timer, Event>> effects = new ArrayList<>();
     outbox.drain(effects::add);
     for (var effect : effects) {
-      if (effect instanceof Out.Ask<Exchange, Timer, Event> ask) {
-        machine.handle(new In.Answered<>(ask.exchange(), Exchange.HEARD), nowMs, outbox);
+      if (effect instanceof Out.Ask<PexMessage, Timer, Event> ask) {
+        machine.handle(new In.Answered<>(ask.exchange(), PexMessage.HEARD), nowMs, outbox);
       }
     }
     return effects;

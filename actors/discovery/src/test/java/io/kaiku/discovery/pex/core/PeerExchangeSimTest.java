@@ -23,17 +23,17 @@ import org.junit.jupiter.api.Test;
 class PeerExchangeSimTest {
   private static final int PEERS = 100;
 
-  private final Map<PeerId, Someone> people = new HashMap<>();
+  private final Map<PeerId, PexTestPeer> people = new HashMap<>();
 
-  private SimNetwork<Own, Exchange, Timer, Event> network(long seed) {
-    SimNetwork<Own, Exchange, Timer, Event> network =
+  private SimNetwork<Own, PexMessage, Timer, Event> network(long seed) {
+    SimNetwork<Own, PexMessage, Timer, Event> network =
         SimNetwork.seeded(
             seed,
             (id, random) -> {
               var someone = people.get(id);
               var dataCentre = "dc-" + someone.number() % 3;
               return new PeerExchange(
-                  Someone.CONFIG,
+                  PexTestPeer.CONFIG,
                   someone.card(1, "acme", dataCentre),
                   someone.entry(1, "acme", dataCentre),
                   List.of(),
@@ -41,7 +41,7 @@ class PeerExchangeSimTest {
             });
     network.latency(Latency.uniform(10, 120));
     for (int i = 0; i < PEERS; i++) {
-      var someone = Someone.number(i);
+      var someone = PexTestPeer.number(i);
       people.put(someone.id(), someone);
       network.add(someone.id());
     }
@@ -102,13 +102,14 @@ class PeerExchangeSimTest {
         .isEqualTo(network(2).wire(Topology.star()).runForMs(20_000).traceHash());
   }
 
-  private static int degree(SimPeer<Own, Exchange, Timer, Event> peer) {
+  private static int degree(SimPeer<Own, PexMessage, Timer, Event> peer) {
     return peer.neighbours().size();
   }
 
   private static Set<PeerId> reachable(
-      SimNetwork<Own, Exchange, Timer, Event> network, SimPeer<Own, Exchange, Timer, Event> from) {
-    var byId = new HashMap<PeerId, SimPeer<Own, Exchange, Timer, Event>>();
+      SimNetwork<Own, PexMessage, Timer, Event> network,
+      SimPeer<Own, PexMessage, Timer, Event> from) {
+    var byId = new HashMap<PeerId, SimPeer<Own, PexMessage, Timer, Event>>();
     network.peers().forEach(peer -> byId.put(peer.id(), peer));
     var seen = new HashSet<PeerId>();
     var next = new ArrayDeque<PeerId>();

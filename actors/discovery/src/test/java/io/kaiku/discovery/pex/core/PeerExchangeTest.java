@@ -29,39 +29,39 @@ class PeerExchangeTest {
       new PeerLink(
           Direction.INBOUND, PeerExchange.PROTOCOL, false, Multiaddr.of("/ip4/127.0.0.1/tcp/9"));
 
-  private final Someone self = Someone.number(0);
-  private final Someone friend = Someone.number(1);
+  private final PexTestPeer self = PexTestPeer.number(0);
+  private final PexTestPeer friend = PexTestPeer.number(1);
   private long nowMs = Long.MAX_VALUE - 1_000;
   private List<KnownPeer> remembered = List.of();
-  private PeerExchange machine = machine(Someone.CONFIG);
+  private PeerExchange machine = machine(PexTestPeer.CONFIG);
 
   private PeerExchange machine(PeerExchangeConfig config) {
     return new PeerExchange(
         config, self.card(1, "acme", "eu"), self.entry(), remembered, new SplittableRandom(1));
   }
 
-  private List<Out<Exchange, Timer, Event>> handle(In<Own, Exchange, Timer> in) {
-    var outbox = new Outbox<Exchange, Timer, Event>();
+  private List<Out<PexMessage, Timer, Event>> handle(In<Own, PexMessage, Timer> in) {
+    var outbox = new Outbox<PexMessage, Timer, Event>();
     machine.handle(in, nowMs, outbox);
-    var effects = new ArrayList<Out<Exchange, Timer, Event>>();
+    var effects = new ArrayList<Out<PexMessage, Timer, Event>>();
     outbox.drain(effects::add);
     for (var effect : List.copyOf(effects)) {
-      if (effect instanceof Out.Ask<Exchange, Timer, Event> telling) {
-        machine.handle(new In.Answered<>(telling.exchange(), Exchange.HEARD), nowMs, outbox);
+      if (effect instanceof Out.Ask<PexMessage, Timer, Event> telling) {
+        machine.handle(new In.Answered<>(telling.exchange(), PexMessage.HEARD), nowMs, outbox);
         outbox.drain(effects::add);
       }
     }
     return effects;
   }
 
-  private List<Out<Exchange, Timer, Event>> up(Someone peer) {
+  private List<Out<PexMessage, Timer, Event>> up(PexTestPeer peer) {
     return handle(new In.PeerUp<>(peer.id(), LINK));
   }
 
-  private List<Event> hear(Someone from, Entry... entries) {
-    return handle(new In.Asked<>(from.id(), 1, new Exchange(List.of(entries)))).stream()
+  private List<Event> hear(PexTestPeer from, PexEntry... entries) {
+    return handle(new In.Asked<>(from.id(), 1, new PexMessage(List.of(entries)))).stream()
         .filter(out -> out instanceof Out.Emit)
-        .map(out -> ((Out.Emit<Exchange, Timer, Event>) out).event())
+        .map(out -> ((Out.Emit<PexMessage, Timer, Event>) out).event())
         .toList();
   }
 
@@ -69,14 +69,14 @@ class PeerExchangeTest {
     nowMs += delayMs;
     return handle(new In.Fired<>(Timer.TICK)).stream()
         .filter(out -> out instanceof Out.Dial)
-        .map(out -> ((Out.Dial<Exchange, Timer, Event>) out).peer())
+        .map(out -> ((Out.Dial<PexMessage, Timer, Event>) out).peer())
         .toList();
   }
 
-  private static List<Exchange> sent(List<Out<Exchange, Timer, Event>> effects) {
+  private static List<PexMessage> sent(List<Out<PexMessage, Timer, Event>> effects) {
     return effects.stream()
         .filter(out -> out instanceof Out.Ask)
-        .map(out -> ((Out.Ask<Exchange, Timer, Event>) out).question())
+        .map(out -> ((Out.Ask<PexMessage, Timer, Event>) out).question())
         .toList();
   }
 
@@ -85,8 +85,8 @@ class PeerExchangeTest {
     up(friend);
     hear(friend, friend.entry());
 
-    assertThat(sent(up(Someone.number(2))))
-        .containsExactly(new Exchange(List.of(self.entry(), friend.entry())));
+    assertThat(sent(up(PexTestPeer.number(2))))
+        .containsExactly(new PexMessage(List.of(self.entry(), friend.entry())));
   }
 
   @Test
@@ -95,22 +95,22 @@ class PeerExchangeTest {
     hear(friend, friend.entry());
 
     assertThat(sent(handle(new In.Fired<>(Timer.ANNOUNCE))))
-        .containsExactly(new Exchange(List.of(self.entry())));
+        .containsExactly(new PexMessage(List.of(self.entry())));
   }
 
   @Test
   void dialsWhoIsNamed() {
     up(friend);
-    var events = hear(friend, friend.entry(), Someone.number(2).entry());
+    var events = hear(friend, friend.entry(), PexTestPeer.number(2).entry());
 
     assertThat(events).hasSize(2).allMatch(event -> event instanceof Event.Known);
-    assertThat(dialsAfterMs(0)).containsExactly(Someone.number(2).id());
+    assertThat(dialsAfterMs(0)).containsExactly(PexTestPeer.number(2).id());
   }
 
   @Test
   void waitsLongerAfterEachDialInVain() {
     up(friend);
-    hear(friend, Someone.number(2).entry());
+    hear(friend, PexTestPeer.number(2).entry());
 
     assertThat(dialsAfterMs(0)).hasSize(1);
     assertThat(dialsAfterMs(1_999)).isEmpty();
@@ -122,12 +122,12 @@ class PeerExchangeTest {
   @Test
   void believesNoEntryThatItsPeerDidNotSign() {
     up(friend);
-    var victim = Someone.number(2);
-    var liar = Someone.number(3);
+    var victim = PexTestPeer.number(2);
+    var liar = PexTestPeer.number(3);
     var forgedCard =
-        new Entry(victim.entry().record(), victim.card(1, "acme", "eu").seal(liar.identity()));
-    var twoPeers = new Entry(victim.entry().record(), liar.entry().card());
-    var garbage = new Entry(Bytes.utf8("record"), Bytes.utf8("card"));
+        new PexEntry(victim.entry().record(), victim.card(1, "acme", "eu").seal(liar.identity()));
+    var twoPeers = new PexEntry(victim.entry().record(), liar.entry().card());
+    var garbage = new PexEntry(Bytes.utf8("record"), Bytes.utf8("card"));
 
     assertThat(hear(friend, forgedCard, twoPeers, garbage))
         .containsExactly(new Event.Ignored(friend.id(), Cause.FORGED, 3));
@@ -138,7 +138,8 @@ class PeerExchangeTest {
   void ignoresOtherNetworksAndItself() {
     up(friend);
 
-    assertThat(hear(friend, Someone.number(2).entry(1, "other", "eu"), self.entry(0, "acme", "")))
+    assertThat(
+            hear(friend, PexTestPeer.number(2).entry(1, "other", "eu"), self.entry(0, "acme", "")))
         .containsExactly(new Event.Ignored(friend.id(), Cause.OTHER_NETWORK, 1));
     assertThat(dialsAfterMs(0)).isEmpty();
   }
@@ -146,7 +147,7 @@ class PeerExchangeTest {
   @Test
   void takesOnlyWhatIsNewer() {
     up(friend);
-    var peer = Someone.number(2);
+    var peer = PexTestPeer.number(2);
     hear(friend, peer.entry(5, "acme", "eu"));
 
     assertThat(hear(friend, peer.entry(4, "acme", "us"))).isEmpty();
@@ -158,7 +159,9 @@ class PeerExchangeTest {
   void verifiesForOneSenderAtABoundedRate() {
     up(friend);
     var entries =
-        IntStream.range(10, 110).mapToObj(n -> Someone.number(n).entry()).toArray(Entry[]::new);
+        IntStream.range(10, 110)
+            .mapToObj(n -> PexTestPeer.number(n).entry())
+            .toArray(PexEntry[]::new);
 
     assertThat(hear(friend, entries))
         .hasSize(65)
@@ -174,7 +177,7 @@ class PeerExchangeTest {
     machine = machine(new PeerExchangeConfig(100, 1_024));
     up(friend);
     for (int n = 10; n < 70; n++) {
-      hear(friend, Someone.number(n).entry());
+      hear(friend, PexTestPeer.number(n).entry());
     }
     int dials = 0;
     for (int second = 0; second < 20; second++) {
@@ -188,10 +191,10 @@ class PeerExchangeTest {
   void sendersThatComeAndGoCauseFewDialsTogether() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
     for (int sender = 0; sender < 10; sender++) {
-      var someone = Someone.number(1_000 + sender);
+      var someone = PexTestPeer.number(1_000 + sender);
       up(someone);
       for (int n = 0; n < 20; n++) {
-        hear(someone, Someone.number(2_000 + 20 * sender + n).entry());
+        hear(someone, PexTestPeer.number(2_000 + 20 * sender + n).entry());
       }
       handle(new In.PeerDown<>(someone.id()));
     }
@@ -207,8 +210,8 @@ class PeerExchangeTest {
   void dialsNobodyWhenItHasEnough() {
     machine = machine(new PeerExchangeConfig(2, 10));
     up(friend);
-    up(Someone.number(2));
-    hear(friend, Someone.number(3).entry());
+    up(PexTestPeer.number(2));
+    hear(friend, PexTestPeer.number(3).entry());
 
     assertThat(dialsAfterMs(0)).isEmpty();
     handle(new In.PeerDown<>(friend.id()));
@@ -222,38 +225,38 @@ class PeerExchangeTest {
     hear(
         friend,
         friend.entry(),
-        Someone.number(2).entry(),
-        Someone.number(3).entry(),
-        Someone.number(4).entry(1, "acme", "us"));
+        PexTestPeer.number(2).entry(),
+        PexTestPeer.number(3).entry(),
+        PexTestPeer.number(4).entry(1, "acme", "us"));
 
-    assertThat(dialsAfterMs(0)).containsExactly(Someone.number(4).id());
+    assertThat(dialsAfterMs(0)).containsExactly(PexTestPeer.number(4).id());
   }
 
   @Test
   void connectionsToOtherNetworksDoNotCount() {
     machine = machine(new PeerExchangeConfig(2, 10));
     up(friend);
-    hear(friend, friend.entry(), Someone.number(3).entry());
+    hear(friend, friend.entry(), PexTestPeer.number(3).entry());
     for (int n = 20; n < 25; n++) {
-      up(Someone.number(n));
-      hear(Someone.number(n), Someone.number(n).entry(1, "other", "eu"));
+      up(PexTestPeer.number(n));
+      hear(PexTestPeer.number(n), PexTestPeer.number(n).entry(1, "other", "eu"));
     }
 
     assertThat(dialsAfterMs(0)).as("they may still introduce themselves").isEmpty();
     assertThat(dialsAfterMs(PeerExchangeConfig.INTRODUCTION_MS))
-        .containsExactly(Someone.number(3).id());
+        .containsExactly(PexTestPeer.number(3).id());
   }
 
   @Test
   void whoRepeatsNamesDoesNotDecideWhetherTheyAreDialed() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
-    var liar = Someone.number(2);
+    var liar = PexTestPeer.number(2);
     up(friend);
     up(liar);
-    var honest = Someone.number(3);
+    var honest = PexTestPeer.number(3);
     hear(friend, honest.entry());
     for (int n = 10; n < 50; n++) {
-      hear(liar, Someone.number(n).entry());
+      hear(liar, PexTestPeer.number(n).entry());
     }
     hear(liar, honest.entry());
     var dials = new ArrayList<PeerId>();
@@ -267,21 +270,21 @@ class PeerExchangeTest {
   @Test
   void whoNamesManyDisplacesOnlyItsOwn() {
     machine = machine(new PeerExchangeConfig(2, 20));
-    var liar = Someone.number(2);
+    var liar = PexTestPeer.number(2);
     up(friend);
     up(liar);
-    hear(friend, Someone.number(3).entry(), Someone.number(4).entry());
+    hear(friend, PexTestPeer.number(3).entry(), PexTestPeer.number(4).entry());
     var events = new ArrayList<Event>();
     for (int n = 10; n < 50; n++) {
-      events.addAll(hear(liar, Someone.number(n).entry()));
+      events.addAll(hear(liar, PexTestPeer.number(n).entry()));
     }
 
     assertThat(events)
         .as("who has to give way is told to be forgotten")
         .filteredOn(event -> event instanceof Event.Forgotten)
         .hasSize(40 - 18)
-        .doesNotContain(new Event.Forgotten(Someone.number(3).id()))
-        .doesNotContain(new Event.Forgotten(Someone.number(4).id()));
+        .doesNotContain(new Event.Forgotten(PexTestPeer.number(3).id()))
+        .doesNotContain(new Event.Forgotten(PexTestPeer.number(4).id()));
   }
 
   @Test
@@ -290,10 +293,10 @@ class PeerExchangeTest {
     up(friend);
     hear(friend, friend.entry());
     for (int sender = 0; sender < 5; sender++) {
-      var someone = Someone.number(1_000 + sender);
+      var someone = PexTestPeer.number(1_000 + sender);
       up(someone);
       for (int n = 0; n < 20; n++) {
-        hear(someone, Someone.number(2_000 + 20 * sender + n).entry());
+        hear(someone, PexTestPeer.number(2_000 + 20 * sender + n).entry());
       }
       handle(new In.PeerDown<>(someone.id()));
     }
@@ -310,7 +313,7 @@ class PeerExchangeTest {
     machine = machine(new PeerExchangeConfig(100, 1_024));
     up(friend);
     for (int n = 10; n < 30; n++) {
-      hear(friend, Someone.number(n).entryAt(32));
+      hear(friend, PexTestPeer.number(n).entryAt(32));
     }
     int dials = 0;
     for (int tick = 0; tick < 20; tick++) {
@@ -322,13 +325,13 @@ class PeerExchangeTest {
 
   @Test
   void remembersWhomAFormerLifeKnew() throws MalformedException {
-    var peer = Someone.number(2);
+    var peer = PexTestPeer.number(2);
     var entry = peer.entry();
     var known =
-        new KnownPeer(PeerCard.open(entry.card()), SignedRecord.open(entry.record()), entry);
+        new KnownPeer(PeerMetadata.open(entry.card()), SignedRecord.open(entry.record()), entry);
 
     remembered = List.of(known);
-    machine = machine(Someone.CONFIG);
+    machine = machine(PexTestPeer.CONFIG);
     assertThat(dialsAfterMs(0)).containsExactly(peer.id());
     nowMs += 3_600_000;
     assertThat(handle(new In.Fired<>(Timer.TICK)))
@@ -346,7 +349,7 @@ class PeerExchangeTest {
         .hasSize(1)
         .allMatch(
             out ->
-                out instanceof Out.After<Exchange, Timer, Event> after
+                out instanceof Out.After<PexMessage, Timer, Event> after
                     && after.timer() == Timer.ANNOUNCE);
   }
 
@@ -356,14 +359,14 @@ class PeerExchangeTest {
     up(friend);
     hear(friend, friend.entry());
     for (int n = 10; n < 20; n++) {
-      hear(friend, Someone.number(n).entry());
+      hear(friend, PexTestPeer.number(n).entry());
     }
     nowMs += 3_600_000;
 
     assertThat(handle(new In.Fired<>(Timer.TICK)))
         .contains(
-            new Out.Emit<>(new Event.Forgotten(Someone.number(18).id())),
-            new Out.Emit<>(new Event.Forgotten(Someone.number(19).id())))
+            new Out.Emit<>(new Event.Forgotten(PexTestPeer.number(18).id())),
+            new Out.Emit<>(new Event.Forgotten(PexTestPeer.number(19).id())))
         .doesNotContain(new Out.Emit<>(new Event.Forgotten(friend.id())));
   }
 
@@ -384,24 +387,24 @@ class PeerExchangeTest {
   /** Who is slow to hear hears the latest, and not all of it. */
   @Test
   void tellsOneThingAtATime() {
-    var outbox = new Outbox<Exchange, Timer, Event>();
+    var outbox = new Outbox<PexMessage, Timer, Event>();
     machine.handle(new In.PeerUp<>(friend.id(), LINK), nowMs, outbox);
     machine.handle(new In.Fired<>(Timer.ANNOUNCE), nowMs, outbox);
     machine.handle(new In.Fired<>(Timer.ANNOUNCE), nowMs, outbox);
-    var first = new ArrayList<Out<Exchange, Timer, Event>>();
+    var first = new ArrayList<Out<PexMessage, Timer, Event>>();
     outbox.drain(first::add);
     assertThat(sent(first)).hasSize(1);
 
     Reason late = new Reason(ErrorCode.NO_ERROR, "late");
     assertThat(sent(handle(new In.Failed<>(1, late)))).hasSize(1);
-    assertThat(handle(new In.Answered<>(2, Exchange.HEARD))).isEmpty();
+    assertThat(handle(new In.Answered<>(2, PexMessage.HEARD))).isEmpty();
   }
 
   @Test
   void anotherIsDialedAtOnceWhenOneIsOutOfReach() {
     machine = machine(new PeerExchangeConfig(1, 1_024));
     up(friend);
-    hear(friend, Someone.number(2).entry(), Someone.number(3).entry());
+    hear(friend, PexTestPeer.number(2).entry(), PexTestPeer.number(3).entry());
     handle(new In.PeerDown<>(friend.id()));
     PeerId first = dialsAfterMs(0).getFirst();
 

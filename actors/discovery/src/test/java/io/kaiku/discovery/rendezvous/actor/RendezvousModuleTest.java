@@ -8,9 +8,9 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.netty.NettyTransports;
-import io.kaiku.netty.TransportEvents;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
+import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
@@ -32,7 +32,7 @@ class RendezvousModuleTest {
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
-      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportEvents.NONE);
+      NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   private final List<PeerHandle> peers = new ArrayList<>();
 
   @AfterEach
@@ -57,7 +57,7 @@ class RendezvousModuleTest {
             config.withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0"))),
             (identity, ofNetwork, keys) ->
                 new TransportFactory.Transports(
-                    List.of(netty.tcp(identity, ofNetwork, keys)), netty.names()),
+                    List.of(netty.tcp(identity, ofNetwork, keys)), netty.resolver()),
             List.of(new RendezvousModule(settings)));
     var peer = await(PeerSupervisor.start(kit.system(), parts));
     peers.add(peer);
@@ -104,7 +104,7 @@ class RendezvousModuleTest {
   @Test
   void refusesSettingsThatCannotWork() {
     var reference = ConfigFactory.load().getConfig("kaiku.rendezvous");
-    assertThat(RendezvousSettings.parse(reference).isUsed()).isFalse();
+    assertThat(RendezvousSettings.parse(reference).isEnabled()).isFalse();
     for (var wrong :
         List.of(
             "points = [\"/ip4/127.0.0.1/tcp/1\"]",

@@ -25,12 +25,12 @@ class RendezvousSimTest {
   private static final Rendezvous.Bounds BOUNDS =
       new Rendezvous.Bounds(16, 10_000, 16 << 20, 7_200);
 
-  private final Map<PeerId, Guest> guests = new HashMap<>();
+  private final Map<PeerId, RendezvousTestPeer> guests = new HashMap<>();
   private final AtomicLong lives = new AtomicLong();
 
-  private SimNetwork<Command, Message, Timer, Event> network(long seed) {
-    var point = Guest.number(0).id();
-    SimNetwork<Command, Message, Timer, Event> network =
+  private SimNetwork<Command, RendezvousRpc, Timer, Event> network(long seed) {
+    var point = RendezvousTestPeer.number(0).id();
+    SimNetwork<Command, RendezvousRpc, Timer, Event> network =
         SimNetwork.seeded(
             seed,
             (id, random) -> {
@@ -40,7 +40,7 @@ class RendezvousSimTest {
             });
     network.latency(Latency.uniform(10, 120));
     for (int i = 0; i < PEERS; i++) {
-      var guest = Guest.number(i);
+      var guest = RendezvousTestPeer.number(i);
       guests.put(guest.id(), guest);
       network.command(network.add(guest.id()), guest.own());
     }
@@ -48,22 +48,22 @@ class RendezvousSimTest {
   }
 
   /** What is asked and answered is read from bytes, which verifies it. */
-  private static Machine<Command, Message, Timer, Event> overTheWire(Rendezvous machine) {
+  private static Machine<Command, RendezvousRpc, Timer, Event> overTheWire(Rendezvous machine) {
     return (in, nowMs, out) ->
         machine.handle(
             switch (in) {
-              case In.Asked<Command, Message, Timer>(var from, long exchange, var question) ->
-                  new In.Asked<>(from, exchange, Guest.coded(question));
-              case In.Answered<Command, Message, Timer>(long exchange, var answer) ->
-                  new In.Answered<>(exchange, Guest.coded(answer));
+              case In.Asked<Command, RendezvousRpc, Timer>(var from, long exchange, var question) ->
+                  new In.Asked<>(from, exchange, RendezvousTestPeer.coded(question));
+              case In.Answered<Command, RendezvousRpc, Timer>(long exchange, var answer) ->
+                  new In.Answered<>(exchange, RendezvousTestPeer.coded(answer));
               default -> in;
             },
             nowMs,
             out);
   }
 
-  private static List<SimPeer<Command, Message, Timer, Event>> guests(
-      SimNetwork<Command, Message, Timer, Event> network) {
+  private static List<SimPeer<Command, RendezvousRpc, Timer, Event>> guests(
+      SimNetwork<Command, RendezvousRpc, Timer, Event> network) {
     return network.peers().subList(1, PEERS);
   }
 
@@ -89,7 +89,7 @@ class RendezvousSimTest {
     network.restart(network.peer(0));
     guests(network).forEach(peer -> network.connect(peer, network.peer(0)));
     network.runForMs(10_000);
-    var late = Guest.number(PEERS);
+    var late = RendezvousTestPeer.number(PEERS);
     guests.put(late.id(), late);
     var newcomer = network.add(late.id());
     network.connect(newcomer, network.peer(0));

@@ -6,6 +6,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.nat.address.core.NatDetector;
+import io.kaiku.nat.address.core.NatDetector.Command;
+import io.kaiku.nat.address.core.NatDetector.Event;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineActor;
@@ -16,9 +19,6 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.swarm.LocalPeer;
-import io.kaiku.reach.OwnAddress;
-import io.kaiku.reach.OwnAddress.Command;
-import io.kaiku.reach.OwnAddress.Event;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.nat.Nat;
 import io.kaiku.reach.nat.StunMessage;
@@ -42,7 +42,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs {@link OwnAddress}: makes its probes, and asks STUN servers. One instance serves one peer.
+ * Runs {@link NatDetector}: makes its probes, and asks STUN servers. One instance serves one peer.
  */
 public final class AddressModule implements ProtocolModule<Command> {
   private static final Logger LOG = LoggerFactory.getLogger(AddressModule.class);
@@ -50,7 +50,7 @@ public final class AddressModule implements ProtocolModule<Command> {
   /** Longer than the machine takes to answer: for an actor that is being restarted. */
   private static final long LOOK_MS = 3_000;
 
-  private final ReachSettings settings;
+  private final NatSettings settings;
   private final BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify;
   private volatile List<Port> ports = List.of();
   private volatile @Nullable Shell running;
@@ -61,7 +61,7 @@ public final class AddressModule implements ProtocolModule<Command> {
    * @param identify asks the other end of a connection as what it sees us
    */
   public AddressModule(
-      ReachSettings settings, BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
+      NatSettings settings, BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
     this.settings = settings;
     this.identify = identify;
   }
@@ -102,14 +102,14 @@ public final class AddressModule implements ProtocolModule<Command> {
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
-    return MachineActor.<Command, Command, Void, OwnAddress.Timer, Event>create(
+    return MachineActor.<Command, Command, Void, NatDetector.Timer, Event>create(
         Command.class, context, (actor, driver) -> new Shell(context, driver));
   }
 
   private record StunQuestion(Multiaddr listener, Multiaddr server) {}
 
   private final class Shell
-      implements MachineShell<Command, Command, Void, OwnAddress.Timer, Event> {
+      implements MachineShell<Command, Command, Void, NatDetector.Timer, Event> {
     private final ProtocolContext context;
     private final MachineActor.Driver<Command> driver;
     private final List<Registration> registrations = new ArrayList<>();
@@ -128,8 +128,8 @@ public final class AddressModule implements ProtocolModule<Command> {
     }
 
     @Override
-    public OwnAddress machine() {
-      return new OwnAddress(
+    public NatDetector machine() {
+      return new NatDetector(
           settings.minObservers(), settings.withPrivate(), context.tools().clock().nowMs());
     }
 
@@ -151,7 +151,7 @@ public final class AddressModule implements ProtocolModule<Command> {
       Runnable tell =
           () ->
               driver.command(
-                  new OwnAddress.Own(self.listenAddresses(), self.forwarded(), self.verdicts()));
+                  new NatDetector.Own(self.listenAddresses(), self.forwarded(), self.verdicts()));
       registrations.add(self.onChange(() -> host.step(tell)));
       host.step(tell);
       running = this;
@@ -177,14 +177,14 @@ public final class AddressModule implements ProtocolModule<Command> {
     @Override
     public void emitted(Event event) {
       switch (event) {
-        case OwnAddress.Probe probe -> probe(probe);
-        case OwnAddress.AskAgain(long id) ->
+        case NatDetector.Probe probe -> probe(probe);
+        case NatDetector.AskAgain(long id) ->
             Optional.ofNullable(voters.get(id)).ifPresent(this::askAgain);
-        case OwnAddress.AskStun(Multiaddr listener) -> askStun(listener);
-        case OwnAddress.Counted(var verdict) ->
+        case NatDetector.AskStun(Multiaddr listener) -> askStun(listener);
+        case NatDetector.Counted(var verdict) ->
             context.tools().counters().count("observed." + verdict);
-        case OwnAddress.Known known -> known(known);
-        case OwnAddress.Looked() -> {
+        case NatDetector.Known known -> known(known);
+        case NatDetector.Looked() -> {
           looks.forEach(look -> look.complete(ports));
           looks.clear();
         }
@@ -193,12 +193,12 @@ public final class AddressModule implements ProtocolModule<Command> {
 
     void look(CompletableFuture<List<Port>> looked) {
       looks.add(looked);
-      driver.command(new OwnAddress.Look());
+      driver.command(new NatDetector.Look());
     }
 
     void seen(Connection way, Multiaddr claimed) {
       driver.command(
-          new OwnAddress.Seen(way.id(), way.remoteAddress(), way.facts().localAddress(), claimed));
+          new NatDetector.Seen(way.id(), way.remoteAddress(), way.facts().localAddress(), claimed));
       if (voters.put(way.id(), way) == null) {
         var unused = way.closed().thenRun(() -> host.step(() -> closed(way.id())));
       }
@@ -206,10 +206,10 @@ public final class AddressModule implements ProtocolModule<Command> {
 
     private void closed(long connection) {
       voters.remove(connection);
-      driver.command(new OwnAddress.Closed(connection));
+      driver.command(new NatDetector.Closed(connection));
     }
 
-    private void known(OwnAddress.Known known) {
+    private void known(NatDetector.Known known) {
       for (Port port : known.ports()) {
         boolean isOld =
             ports.stream()
@@ -243,7 +243,7 @@ public final class AddressModule implements ProtocolModule<Command> {
                 .ask((store, nowMs) -> store.addresses(peer, nowMs))
                 .thenAccept(told -> host.step(() -> observer(state, told)));
       } else if (observers.remove(peer)) {
-        driver.command(new OwnAddress.Observer(peer, List.of()));
+        driver.command(new NatDetector.Observer(peer, List.of()));
       }
     }
 
@@ -256,11 +256,11 @@ public final class AddressModule implements ProtocolModule<Command> {
                 .filter(
                     at -> outside(state).anyMatch(way -> way.remoteAddress().ip().equals(at.ip())))
                 .toList();
-        driver.command(new OwnAddress.Observer(state.peer(), there));
+        driver.command(new NatDetector.Observer(state.peer(), there));
       }
     }
 
-    private void probe(OwnAddress.Probe probe) {
+    private void probe(NatDetector.Probe probe) {
       CompletionStage<Connection> dialed = context.swarm().dial(probe.dial()).connection();
       var unused =
           dialed
@@ -271,7 +271,7 @@ public final class AddressModule implements ProtocolModule<Command> {
                     host.step(
                         () ->
                             driver.command(
-                                new OwnAddress.Probed(probe, Optional.ofNullable(claimed))));
+                                new NatDetector.Probed(probe, Optional.ofNullable(claimed))));
                     if (probe.isFresh() || cause != null || !hasVote(probe, claimed)) {
                       dialed.thenAccept(way -> way.close(ErrorCode.NO_ERROR, "it was a probe"));
                     }
@@ -279,7 +279,7 @@ public final class AddressModule implements ProtocolModule<Command> {
     }
 
     /** Connections without one would gather, for more and more would be made. */
-    private boolean hasVote(OwnAddress.Probe probe, Multiaddr claimed) {
+    private boolean hasVote(NatDetector.Probe probe, Multiaddr claimed) {
       return Port.isOutside(claimed, settings.withPrivate())
           && Port.Kind.of(claimed).equals(Port.Kind.of(probe.dial().address()));
     }
@@ -304,7 +304,7 @@ public final class AddressModule implements ProtocolModule<Command> {
       stunQuestions.values().removeIf(question -> question.listener.equals(listener));
       for (Multiaddr server : settings.stunServers()) {
         var unused =
-            StunTests.resolve(context.swarm().names(), server, listener.has(Protocol.IP4))
+            StunClient.resolve(context.swarm().names(), server, listener.has(Protocol.IP4))
                 .thenAccept(
                     found -> found.ifPresent(at -> askStun(new StunQuestion(listener, at))));
       }
@@ -330,9 +330,9 @@ public final class AddressModule implements ProtocolModule<Command> {
           host.step(
               () -> {
                 driver.command(
-                    new OwnAddress.Seen(
+                    new NatDetector.Seen(
                         vote, question.server, question.listener, response.mapped()));
-                driver.command(new OwnAddress.Closed(vote));
+                driver.command(new NatDetector.Closed(vote));
               });
         }
       }

@@ -1,7 +1,7 @@
 package io.kaiku.nat.autonat.actor;
 
 import com.typesafe.config.Config;
-import io.kaiku.nat.autonat.core.DialBacks;
+import io.kaiku.nat.autonat.core.AutonatServer;
 import io.kaiku.node.carrier.Requests;
 
 /**
@@ -14,7 +14,7 @@ import io.kaiku.node.carrier.Requests;
  * @param requests how questions are bounded
  */
 public record AutonatSettings(
-    boolean asks, boolean serves, DialBacks.Grants grants, Requests.Bounds requests) {
+    boolean asks, boolean serves, AutonatServer.Grants grants, Requests.Bounds requests) {
 
   /** Checks the values. */
   public AutonatSettings {
@@ -34,7 +34,7 @@ public record AutonatSettings(
     return new AutonatSettings(
         autonat.getBoolean("mode"),
         serve.getBoolean("mode"),
-        new DialBacks.Grants(
+        new AutonatServer.Grants(
             serve.getInt("dials-per-minute"),
             serve.getInt("dials-per-minute-and-peer"),
             serve.getInt("dials-at-once"),

@@ -12,9 +12,9 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.nat.address.actor.ReachSettings;
-import io.kaiku.node.carrier.OpenQuestions;
-import io.kaiku.node.carrier.Opening;
+import io.kaiku.nat.address.actor.NatSettings;
+import io.kaiku.node.carrier.FramedStream;
+import io.kaiku.node.carrier.InboundRequests;
 import io.kaiku.node.carrier.PeerQuota;
 import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.protocol.Carrier;
@@ -78,7 +78,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
   /** How often a relayed connection that was replaced is looked at. */
   private static final long RETIRE_MS = 5_000;
 
-  private final ReachSettings settings;
+  private final NatSettings settings;
   private final Supplier<CompletionStage<List<Port>>> ports;
   private volatile List<Attempt> attempts = List.of();
 
@@ -87,7 +87,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
    *
    * @param ports finds out what our ports look like from outside
    */
-  public DcutrModule(ReachSettings settings, Supplier<CompletionStage<List<Port>>> ports) {
+  public DcutrModule(NatSettings settings, Supplier<CompletionStage<List<Port>>> ports) {
     this.settings = settings;
     this.ports = ports;
   }
@@ -416,13 +416,13 @@ public final class DcutrModule implements ProtocolModule<Command> {
     private final Runnable catchUp;
 
     /** Ours that were answered, and may end in SYNC. */
-    private final Map<PeerId, Opening> answered = new ConcurrentHashMap<>();
+    private final Map<PeerId, FramedStream> answered = new ConcurrentHashMap<>();
 
     @SuppressWarnings("NullAway.Init") // start comes first
     private Host<DcutrMessage> host;
 
     @SuppressWarnings("NullAway.Init") // start comes first
-    private OpenQuestions<DcutrMessage> questions;
+    private InboundRequests<DcutrMessage> questions;
 
     private Registration served = () -> {};
 
@@ -434,7 +434,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
     @Override
     public void start(Host<DcutrMessage> actor) {
       host = actor;
-      questions = new OpenQuestions<>(host, BOUNDS, DcutrMessage.MAX_BYTES, this::question);
+      questions = new InboundRequests<>(host, BOUNDS, DcutrMessage.MAX_BYTES, this::question);
       served = host.context().swarm().handle(List.of(DcutrMessage.ID), questions::serve);
     }
 
@@ -460,10 +460,10 @@ public final class DcutrModule implements ProtocolModule<Command> {
           .ifPresent(
               opening -> {
                 var unused = questions.endLater(opening);
-                opening.say(answer.encoded());
+                opening.write(answer.encoded());
                 PeerId peer = opening.connection().remotePeer();
                 opening
-                    .hear(bytes -> read(DcutrMessage.Sync.class, bytes))
+                    .read(bytes -> read(DcutrMessage.Sync.class, bytes))
                     .thenAccept(sync -> host.received(peer, sync, () -> finish(opening)));
               });
     }
@@ -478,28 +478,28 @@ public final class DcutrModule implements ProtocolModule<Command> {
           .orElseGet(() -> CompletableFuture.failedFuture(new SwarmException.NotConnected(to)))
           .thenCompose(
               substream -> {
-                Opening opening = new Opening(substream, DcutrMessage.MAX_BYTES);
+                FramedStream opening = new FramedStream(substream, DcutrMessage.MAX_BYTES);
                 var unused = questions.endLater(opening);
                 answered.put(to, opening);
                 opening.closed().thenRun(() -> answered.remove(to, opening));
-                opening.say(question.encoded());
-                return opening.hear(bytes -> read(Connect.class, bytes));
+                opening.write(question.encoded());
+                return opening.read(bytes -> read(Connect.class, bytes));
               });
     }
 
     @Override
     public void send(PeerId to, DcutrMessage sync) {
-      Opening opening = answered.remove(to);
+      FramedStream opening = answered.remove(to);
       if (opening != null) {
-        opening.say(sync.encoded());
+        opening.write(sync.encoded());
         finish(opening);
       }
     }
 
     /** Reads on, for the end of the other side. */
-    private static void finish(Opening opening) {
+    private static void finish(FramedStream opening) {
       opening.outbound().onComplete();
-      var unused = opening.hear();
+      var unused = opening.read();
     }
 
     private static <M extends DcutrMessage> M read(Class<M> expected, Bytes bytes)

@@ -28,7 +28,7 @@ public final class PortMappingModule extends MachineModule<Command, Void, PortMa
   private static final long DEADLINE_MS = 30_000;
 
   private final boolean withPrivate;
-  private final Router router = new Router();
+  private final GatewayClient router = new GatewayClient();
 
   /** The one thread that talks to the router; it ends when there is nothing to say. */
   private final ExecutorService talks =

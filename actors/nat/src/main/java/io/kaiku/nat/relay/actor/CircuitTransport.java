@@ -15,12 +15,12 @@ import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.carrier.Opening;
+import io.kaiku.nat.relay.core.CircuitLimit;
+import io.kaiku.nat.relay.core.RelayMessage;
+import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.reach.relay.CircuitLimit;
-import io.kaiku.reach.relay.RelayMessage;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -86,11 +86,11 @@ final class CircuitTransport implements Transport {
 
   /** A relay has somebody who wants to talk to us. */
   void called(Substream substream) {
-    Opening opening = new Opening(substream, RelayMessage.MAX_BYTES);
+    FramedStream opening = new FramedStream(substream, RelayMessage.MAX_BYTES);
     Registration deadline = endLater(opening);
     var unused =
         opening
-            .hear()
+            .read()
             .whenComplete(
                 (bytes, cause) -> {
                   deadline.close();
@@ -102,12 +102,12 @@ final class CircuitTransport implements Transport {
                 });
   }
 
-  private void answer(Opening opening, Bytes bytes) {
+  private void answer(FramedStream opening, Bytes bytes) {
     Connection relay = opening.connection();
     try {
       if (!relay.relayed()
           && RelayMessage.ofStop(bytes) instanceof RelayMessage.Call(PeerId from, var limit)) {
-        opening.say(new RelayMessage.Joined(CircuitLimit.NONE, 0).stop());
+        opening.write(new RelayMessage.Joined(CircuitLimit.NONE, 0).stop());
         Multiaddr remote =
             relay.remoteAddress().withPeerId(relay.remotePeer()).encapsulate(CIRCUIT);
         context.tools().counters().count("relay.called");
@@ -120,14 +120,14 @@ final class CircuitTransport implements Transport {
     opening.reset(ErrorCode.PROTOCOL_VIOLATION);
   }
 
-  private Registration endLater(Opening opening) {
+  private Registration endLater(FramedStream opening) {
     return opening.deadline(context.tools().alarms(), deadlineMs);
   }
 
   private final class Calling implements PendingDial {
     private final Dial dial;
     private final CompletableFuture<Connection> result = new CompletableFuture<>();
-    private volatile @Nullable Opening opening;
+    private volatile @Nullable FramedStream opening;
 
     Calling(Dial dial) {
       this.dial = dial;
@@ -152,18 +152,18 @@ final class CircuitTransport implements Transport {
     }
 
     private CompletionStage<Bytes> ask(Substream substream, PeerId target) {
-      Opening asking = new Opening(substream, RelayMessage.MAX_BYTES);
+      FramedStream asking = new FramedStream(substream, RelayMessage.MAX_BYTES);
       opening = asking;
       Registration deadline = endLater(asking);
       if (result.isDone()) {
         asking.reset(ErrorCode.NO_ERROR);
       }
-      asking.say(new RelayMessage.Connect(target).hop(0));
-      return asking.hear().whenComplete((bytes, cause) -> deadline.close());
+      asking.write(new RelayMessage.Connect(target).hop(0));
+      return asking.read().whenComplete((bytes, cause) -> deadline.close());
     }
 
     private CompletionStage<Connection> upgrade(Bytes bytes) {
-      Opening asked = Objects.requireNonNull(opening);
+      FramedStream asked = Objects.requireNonNull(opening);
       try {
         RelayMessage answer = RelayMessage.ofHop(bytes, 0);
         if (answer instanceof RelayMessage.Joined(CircuitLimit limit, long way)) {

@@ -5,7 +5,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
-import io.kaiku.reach.relay.CircuitLimit;
+import io.kaiku.nat.relay.core.CircuitLimit;
 import java.util.concurrent.Flow;
 import java.util.function.LongConsumer;
 

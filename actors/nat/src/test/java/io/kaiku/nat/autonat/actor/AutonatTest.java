@@ -17,7 +17,7 @@ import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
-import io.kaiku.node.carrier.Opening;
+import io.kaiku.node.carrier.FramedStream;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -77,7 +77,7 @@ class AutonatTest {
   @ValueSource(strings = {"/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"})
   void whereOthersReachUsIsKnown(String listen) {
     PeerHandle server = peer("");
-    ReachabilityModule module = new ReachabilityModule(settings(SETTINGS));
+    AutonatClientModule module = new AutonatClientModule(settings(SETTINGS));
     PeerHandle client = peer(SETTINGS, listen, module);
 
     await(client.swarm().dial(address(server)));
@@ -100,15 +100,15 @@ class AutonatTest {
     PeerHandle client = peer("");
     await(client.swarm().dial(address(server)));
     Multiaddr own = client.self().listenAddresses().getFirst();
-    Opening opening =
-        new Opening(
+    FramedStream opening =
+        new FramedStream(
             await(client.swarm().openConnected(server.id(), List.of(AutonatV1.ID))), 10_000);
 
-    opening.say(
+    opening.write(
         AutonatV1.question(
             client.id(), Multiaddr.of(own.toString().replace("127.0.0.1", "127.0.0.9"))));
 
-    AutonatMessage answer = await(opening.hear(bytes -> AutonatV1.readAnswer(bytes, own)));
+    AutonatMessage answer = await(opening.read(bytes -> AutonatV1.readAnswer(bytes, own)));
     assertThat(answer).isEqualTo(new AutonatMessage.Response(AutonatMessage.Outcome.REACHED, 0));
   }
 
@@ -118,11 +118,11 @@ class AutonatTest {
     PeerHandle client = peer("");
     PeerHandle liar = peer("");
     await(liar.swarm().dial(address(client)));
-    Opening opening =
-        new Opening(
+    FramedStream opening =
+        new FramedStream(
             await(liar.swarm().openConnected(client.id(), List.of(AutonatMessage.DIAL_BACK))), 100);
 
-    opening.say(AutonatMessage.nonce(42));
+    opening.write(AutonatMessage.nonce(42));
 
     assertThat(await(opening.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
@@ -133,14 +133,14 @@ class AutonatTest {
     PeerHandle client = peer("");
     await(client.swarm().dial(address(server)));
     List<String> request = List.of(AutonatMessage.REQUEST);
-    Opening opening =
-        new Opening(await(client.swarm().openConnected(server.id(), request)), 10_000);
+    FramedStream opening =
+        new FramedStream(await(client.swarm().openConnected(server.id(), request)), 10_000);
     Multiaddr other = Multiaddr.of("/ip4/127.0.0.2/tcp/1");
-    opening.say(new AutonatMessage.Request(List.of(other), 1).encoded());
-    await(opening.hear());
+    opening.write(new AutonatMessage.Request(List.of(other), 1).encoded());
+    await(opening.read());
 
     Bytes tiny = new AutonatMessage.Data(1).encoded();
-    IntStream.range(0, 50_000).forEach(i -> opening.say(tiny));
+    IntStream.range(0, 50_000).forEach(i -> opening.write(tiny));
 
     assertThat(await(opening.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
@@ -156,41 +156,41 @@ class AutonatTest {
             PeerSupervisor.start(
                 kit.system(), new PeerSettings(identity, config, transports, List.of())));
     peers.add(greedy);
-    CompletableFuture<Opening> asked = new CompletableFuture<>();
+    CompletableFuture<FramedStream> asked = new CompletableFuture<>();
     var unused =
         greedy
             .swarm()
             .handle(
                 List.of(AutonatMessage.REQUEST),
                 substream -> {
-                  Opening opening = new Opening(substream, 10_000);
-                  opening.hear().thenAccept(question -> asked.complete(opening));
+                  FramedStream opening = new FramedStream(substream, 10_000);
+                  opening.read().thenAccept(question -> asked.complete(opening));
                 });
     await(peer("").swarm().dial(address(greedy)));
-    Opening opening = await(asked);
+    FramedStream opening = await(asked);
 
     Bytes wanted = new AutonatMessage.DataWanted(0, 100_000).encoded();
-    IntStream.range(0, 1_000).forEach(i -> opening.say(wanted));
+    IntStream.range(0, 1_000).forEach(i -> opening.write(wanted));
 
     for (int i = 0; i < 25; i++) {
-      await(opening.hear());
+      await(opening.read());
     }
-    assertThatThrownBy(() -> await(opening.hear())).hasMessageContaining("ended");
+    assertThatThrownBy(() -> await(opening.read())).hasMessageContaining("ended");
   }
 
   private PeerHandle peer(String settings) {
     Config all = ConfigFactory.parseString(settings).withFallback(SETTINGS);
-    return peer(all, "/ip4/127.0.0.1/tcp/0", new ReachabilityModule(settings(all)));
+    return peer(all, "/ip4/127.0.0.1/tcp/0", new AutonatClientModule(settings(all)));
   }
 
-  private PeerHandle peer(Config all, String listen, ReachabilityModule module) {
+  private PeerHandle peer(Config all, String listen, AutonatClientModule module) {
     PeerConfig config = PeerConfig.parse(all).withListen(List.of(Multiaddr.of(listen)));
     PeerSettings parts =
         new PeerSettings(
             Identity.generate(KeyType.ED25519, new SecureRandom()),
             config,
             transports,
-            List.of(new DialBackModule(settings(all)), module));
+            List.of(new AutonatServerModule(settings(all)), module));
     PeerHandle peer = await(PeerSupervisor.start(kit.system(), parts));
     peers.add(peer);
     return peer;

@@ -14,7 +14,7 @@ import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
-import io.kaiku.node.carrier.Opening;
+import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.protocol.ProtocolModule;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -47,27 +47,28 @@ class DialBackRouteTest {
 
   @Test
   void aServerWithoutARouteDoesNotVote() {
-    assertThat(outcomeOfFailedDial(new DialBackModule(SETTINGS, host -> false)))
+    assertThat(outcomeOfFailedDial(new AutonatServerModule(SETTINGS, host -> false)))
         .isEqualTo(Outcome.REFUSED);
   }
 
   @Test
   void aServerWithARouteVotesUnreachable() {
-    assertThat(outcomeOfFailedDial(new DialBackModule(SETTINGS))).isEqualTo(Outcome.NOT_REACHED);
+    assertThat(outcomeOfFailedDial(new AutonatServerModule(SETTINGS)))
+        .isEqualTo(Outcome.NOT_REACHED);
   }
 
   /** Asks the server to dial an address at which another peer than the client listens. */
-  private Outcome outcomeOfFailedDial(DialBackModule module) {
+  private Outcome outcomeOfFailedDial(AutonatServerModule module) {
     PeerHandle server = peer(List.of(module));
     PeerHandle client = peer(List.of());
     Multiaddr wrong = peer(List.of()).self().listenAddresses().getFirst();
     await(client.swarm().dial(server.self().listenAddresses().getFirst()));
     var stream = await(client.swarm().openConnected(server.id(), List.of(AutonatMessage.REQUEST)));
-    var exchange = new Opening(stream, AutonatMessage.MAX_BYTES);
+    var exchange = new FramedStream(stream, AutonatMessage.MAX_BYTES);
 
-    exchange.say(new AutonatMessage.Request(List.of(wrong), 1).encoded());
+    exchange.write(new AutonatMessage.Request(List.of(wrong), 1).encoded());
 
-    return ((AutonatMessage.Response) await(exchange.hear(AutonatMessage::decode))).outcome();
+    return ((AutonatMessage.Response) await(exchange.read(AutonatMessage::decode))).outcome();
   }
 
   private PeerHandle peer(List<ProtocolModule<?>> modules) {

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.nat.portmap.core.Upnp;
 import io.kaiku.reach.mapping.PortMappings.Inside;
-import io.kaiku.reach.mapping.Upnp;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -56,7 +56,7 @@ class PermanentMappingTest {
     assertThat(newRouter().map(List.of(tcp(CRASHED))).how()).isEqualTo("by UPnP, permanent");
     assertThat(table).containsOnlyKeys(CRASHED);
 
-    Router next = newRouter();
+    GatewayClient next = newRouter();
     var unused = next.map(List.of(tcp(CURRENT)));
     assertThat(table).containsOnlyKeys(CURRENT);
 
@@ -98,8 +98,8 @@ class PermanentMappingTest {
     assertThat(Upnp.field(table.get(CURRENT), "NewLeaseDuration")).isEqualTo("1200");
   }
 
-  private Router newRouter() {
-    return new Router(new InetSocketAddress(HOST, ssdp.getLocalPort()));
+  private GatewayClient newRouter() {
+    return new GatewayClient(new InetSocketAddress(HOST, ssdp.getLocalPort()));
   }
 
   private static Inside tcp(int port) {

@@ -212,9 +212,9 @@ class RelayTest {
             ConfigFactory.parseString(relay)
                 .withFallback(ConfigFactory.load().getConfig("kaiku.relay")));
     List<ProtocolModule<?>> modules = new ArrayList<>();
-    modules.add(new ReservationsModule(settings, false));
+    modules.add(new RelayClientModule(settings, false));
     if (settings.serves()) {
-      modules.add(new RelayModule(settings));
+      modules.add(new RelayServiceModule(settings));
     }
     PeerConfig config =
         PeerConfig.parse(ConfigFactory.load())

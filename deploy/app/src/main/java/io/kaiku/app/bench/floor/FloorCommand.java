@@ -1,8 +1,8 @@
 package io.kaiku.app.bench.floor;
 
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.wire.tls.PeerCertificate;
@@ -63,7 +63,7 @@ public final class FloorCommand implements Callable<Integer> {
   @Parameters(paramLabel = "noise|tls|quic", description = "What encrypts the bytes.")
   private String transport = "";
 
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   private final MultiThreadIoEventLoopGroup loop =
       new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
@@ -79,15 +79,15 @@ public final class FloorCommand implements Callable<Integer> {
   public Integer call() throws IOException, InterruptedException {
     var listening = listen();
     int port = ((InetSocketAddress) listening.localAddress()).getPort();
-    console.output().event(Fields.event("ready").put("address", port), () -> "ready");
+    console.output().event(JsonFields.event("ready").put("address", port), () -> "ready");
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         var words = line.split(" ");
-        var transfer = Transfer.of(Long.parseLong(words[2]));
+        var transfer = TransferHandler.of(Long.parseLong(words[2]));
         var connection = connect(loopback(Integer.parseInt(words[1])), transfer);
         long nanos = transfer.nanos().join();
         connection.close().sync();
-        console.output().event(Fields.event("took").put("nanos", nanos), () -> nanos + " ns");
+        console.output().event(JsonFields.event("took").put("nanos", nanos), () -> nanos + " ns");
       }
     }
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
@@ -103,20 +103,21 @@ public final class FloorCommand implements Callable<Integer> {
               .option(
                   QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
                   EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
-              .streamHandler(end(Transfer::answering, false))
+              .streamHandler(end(TransferHandler::answering, false))
               .build());
     }
     return new ServerBootstrap()
         .group(loop)
         .channel(EpollServerSocketChannel.class)
-        .childHandler(end(Transfer::answering, false))
+        .childHandler(end(TransferHandler::answering, false))
         .bind(loopback(0))
         .sync()
         .channel();
   }
 
   /** Begins a transfer; what it returns is to be closed after it. */
-  private Channel connect(InetSocketAddress to, Transfer transfer) throws InterruptedException {
+  private Channel connect(InetSocketAddress to, TransferHandler transfer)
+      throws InterruptedException {
     if (transport.equals("quic")) {
       var tls =
           QuicSslContextBuilder.forClient()
@@ -131,7 +132,7 @@ public final class FloorCommand implements Callable<Integer> {
           .option(
               QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
               EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
-          .streamHandler(end(Transfer::answering, false))
+          .streamHandler(end(TransferHandler::answering, false))
           .remoteAddress(to)
           .connect()
           .sync()
@@ -150,7 +151,7 @@ public final class FloorCommand implements Callable<Integer> {
   }
 
   /** One end of a transfer, on a socket or a stream of QUIC. */
-  private ChannelHandler end(Supplier<Transfer> transfer, boolean dials) {
+  private ChannelHandler end(Supplier<TransferHandler> transfer, boolean dials) {
     return new ChannelInitializer<>() {
       @Override
       protected void initChannel(Channel made) throws SSLException {
@@ -158,7 +159,7 @@ public final class FloorCommand implements Callable<Integer> {
             .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(256 << 10))
             .setWriteBufferWaterMark(new WriteBufferWaterMark(256 << 10, 1 << 20));
         switch (transport) {
-          case "noise" -> made.pipeline().addLast(new Frames());
+          case "noise" -> made.pipeline().addLast(new CipherFrameCodec());
           case "tls" -> made.pipeline().addLast(tls(dials).build().newHandler(made.alloc()));
           default -> {}
         }

@@ -39,7 +39,7 @@ final class Scenario {
   final String name;
   final long seed;
   final GossipsubConfig router;
-  final Attack attack;
+  final SybilAttack attack;
   final String protocol;
   final int honest;
   final int dials;
@@ -98,7 +98,7 @@ final class Scenario {
     this.localMicros = 1_000 * ms(file, "latency.local");
     this.nearestMicros = 1_000 * ms(file, "latency.min");
     this.farthestMicros = 1_000 * ms(file, "latency.max");
-    this.attack = Attack.of(file.getConfig("attack"), honest);
+    this.attack = SybilAttack.of(file.getConfig("attack"), honest);
     require(Gossipsub.PROTOCOLS.contains(protocol), "protocol is one of " + Gossipsub.PROTOCOLS);
     require(
         localMicros > 0 && localMicros <= nearestMicros && nearestMicros <= farthestMicros,

@@ -7,11 +7,11 @@ import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ConfigFile;
-import io.kaiku.app.cli.Console;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.Fields;
-import io.kaiku.app.cli.Fit;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.LinearFit;
 import io.kaiku.app.cli.Logging;
+import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
@@ -78,7 +78,7 @@ public final class ScenarioOptions {
   @Option(names = "--member", paramLabel = "I", description = "Which of them this is, from 0.")
   private int member;
 
-  @Mixin private final Console console = new Console();
+  @Mixin private final OutputOptions console = new OutputOptions();
 
   /** Runs it; fails unless every delivery was made, 99 of 100 within 6 s. */
   public int run() throws IOException {
@@ -101,34 +101,35 @@ public final class ScenarioOptions {
         read(
             name,
             String.join("\n", changes) + (messages == null ? "" : "\nmessages = " + messages));
-    List<Report> reports = new ArrayList<>();
-    try (Crew crew = cluster.isEmpty() ? null : new Crew(cluster, member)) {
+    List<ScenarioReport> reports = new ArrayList<>();
+    try (SimCluster crew = cluster.isEmpty() ? null : new SimCluster(cluster, member)) {
       for (int size : peers.isEmpty() ? List.of(file.getInt("peers")) : peers) {
         var sized =
             new Scenario(name, file.withValue("peers", ConfigValueFactory.fromAnyRef(size)), seed);
         var report =
-            new Report(
+            new ScenarioReport(
                 sized,
-                new Simulation(sized, Runtime.getRuntime().availableProcessors(), crew).run());
+                new GossipSimulation(sized, Runtime.getRuntime().availableProcessors(), crew)
+                    .run());
         console.output().event(report.document(), report::text);
         reports.add(report);
       }
     }
     if (reports.size() > 1) {
-      Fit fit =
-          Fit.of(
+      LinearFit fit =
+          LinearFit.of(
               reports.stream().mapToDouble(report -> depth(report.scenario())).toArray(),
               reports.stream().mapToDouble(report -> report.latencyMs(1)).toArray());
       console
           .output()
           .event(
-              Fields.document().put("lastDeliveryMsByLogNOverLogD", fit.document()),
+              JsonFields.document().put("lastDeliveryMsByLogNOverLogD", fit.document()),
               () -> "ms to the last delivery = " + fit.in("log N / log D"));
     }
     if (svg != null) {
       Files.writeString(svg, reports.getLast().svg());
     }
-    return reports.stream().allMatch(Report::passed) ? ExitCode.OK : ExitCode.FAILED;
+    return reports.stream().allMatch(ScenarioReport::passed) ? ExitCode.OK : ExitCode.FAILED;
   }
 
   private static double depth(Scenario scenario) {
@@ -155,7 +156,7 @@ public final class ScenarioOptions {
         throw new IllegalArgumentException(
             "a scenario has no "
                 + setting.getKey()
-                + Spelling.meant(setting.getKey(), keys)
+                + Spelling.closestMatch(setting.getKey(), keys)
                     .map(meant -> "; did you mean " + meant + "?")
                     .orElse("; steady.conf has all keys"));
       }

@@ -19,13 +19,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Every scenario, with fewer peers than {@code kaiku sim} has. */
 class ScenariosSimTest {
-  private static Report run(String name, String changes, int threads) {
+  private static ScenarioReport run(String name, String changes, int threads) {
     var scenario = new Scenario(name, ScenarioOptions.read(name, changes), 1);
-    return new Report(scenario, new Simulation(scenario, threads, null).run());
+    return new ScenarioReport(scenario, new GossipSimulation(scenario, threads, null).run());
   }
 
-  private static Report passed(String name, String changes) {
-    Report report = run(name, changes, 1);
+  private static ScenarioReport passed(String name, String changes) {
+    ScenarioReport report = run(name, changes, 1);
     assertThat(report.passed()).as(report.text()).isTrue();
     return report;
   }
@@ -140,7 +140,7 @@ class ScenariosSimTest {
     String changes =
         "peers = 20, messages = 4, begin = 2s, loss = 0.1, latency.min = 70ms, attack.sybils = 2,"
             + " sizes = [1KiB, 300KiB]";
-    Report alone = run("steady", changes, 1);
+    ScenarioReport alone = run("steady", changes, 1);
     // Below the ephemeral range, so that no other socket takes a port before its process binds it.
     String cluster =
         IntStream.range(19_000, 20_000)

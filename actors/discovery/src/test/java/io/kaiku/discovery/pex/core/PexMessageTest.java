@@ -1,0 +1,52 @@
+package io.kaiku.discovery.pex.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class PexMessageTest {
+  @Test
+  void decodesWhatItEncoded() throws MalformedException {
+    var exchange =
+        new PexMessage(List.of(PexTestPeer.number(1).entry(), PexTestPeer.number(2).entry()));
+
+    assertThat(PexMessage.decode(exchange.encoded())).isEqualTo(exchange);
+  }
+
+  @Test
+  void takesAsManyEntriesAsAllowedAndNoMore() throws MalformedException {
+    var most =
+        new PexMessage(Collections.nCopies(PexMessage.MAX_ENTRIES, PexTestPeer.number(1).entry()));
+    var tooMany =
+        new PexMessage(
+            Collections.nCopies(PexMessage.MAX_ENTRIES + 1, PexTestPeer.number(1).entry()));
+
+    assertThat(PexMessage.decode(most.encoded()).entries()).hasSize(32);
+    assertThatThrownBy(() -> PexMessage.decode(tooMany.encoded()))
+        .isInstanceOf(MalformedException.class);
+  }
+
+  @Test
+  void refusesMoreBytesThanAllowed() {
+    var big = Bytes.wrap(new byte[8_000]);
+    var exchange = new PexMessage(Collections.nCopies(5, new PexEntry(big, big)));
+
+    assertThatThrownBy(() -> PexMessage.decode(exchange.encoded()))
+        .isInstanceOf(MalformedException.class)
+        .hasMessageContaining("65536");
+  }
+
+  @Test
+  void theMostEnvelopesThatAreSentFitOneExchange() throws MalformedException {
+    var half = Bytes.wrap(new byte[PexMessage.MAX_ENTRY_BYTES / PexMessage.MAX_ENTRIES / 2]);
+    var exchange =
+        new PexMessage(Collections.nCopies(PexMessage.MAX_ENTRIES, new PexEntry(half, half)));
+
+    assertThat(PexMessage.decode(exchange.encoded())).isEqualTo(exchange);
+  }
+}

@@ -1,0 +1,56 @@
+package io.kaiku.nat.relay.core;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.kernel.proto.ProtoLimits;
+import io.kaiku.kernel.record.SignedEnvelope;
+import io.kaiku.nat.proto.ReservationVoucher;
+
+/** With which a relay signs that it has a reservation (libp2p specs: relay/circuit-v2.md). */
+public final class Voucher {
+  private static final String DOMAIN = "libp2p-relay-rsvp";
+  private static final Bytes TYPE = Bytes.fromHex("0302");
+
+  private static final ProtoLimits LIMITS =
+      ProtoLimits.message("ReservationVoucher")
+          .maxBytes(512)
+          .bytes(1, 128)
+          .bytes(2, 128)
+          .scalar(3)
+          .build();
+
+  private Voucher() {}
+
+  /**
+   * Signs one.
+   *
+   * @param expiresAtSeconds since 1970
+   */
+  public static Bytes sign(Identity relay, PeerId peer, long expiresAtSeconds) {
+    ReservationVoucher voucher =
+        ReservationVoucher.newBuilder()
+            .setRelay(ProtoBytes.toByteString(relay.peerId().bytes()))
+            .setPeer(ProtoBytes.toByteString(peer.bytes()))
+            .setExpiration(expiresAtSeconds)
+            .build();
+    return SignedEnvelope.seal(relay, DOMAIN, TYPE, ProtoBytes.encode(voucher)).encoded();
+  }
+
+  /** Refuses one that the relay has not signed for this peer, or that has ended. */
+  public static void check(Bytes voucher, PeerId relay, PeerId peer, long nowSeconds)
+      throws MalformedException {
+    SignedEnvelope envelope = SignedEnvelope.open(voucher, DOMAIN);
+    ReservationVoucher said = LIMITS.parse(envelope.payload(), ReservationVoucher.parser());
+    if (!PeerId.of(envelope.signerKey()).equals(relay)
+        || !ProtoBytes.fromByteString(said.getRelay()).equals(relay.bytes())
+        || !ProtoBytes.fromByteString(said.getPeer()).equals(peer.bytes())) {
+      throw new MalformedException("the voucher is not from this relay, or not for this peer");
+    }
+    if (said.getExpiration() <= nowSeconds) {
+      throw new MalformedException("the voucher has ended; is the clock of the relay right?");
+    }
+  }
+}

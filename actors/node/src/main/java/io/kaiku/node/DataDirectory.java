@@ -1,0 +1,295 @@
+package io.kaiku.node;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.text.TextReader;
+import io.kaiku.node.protocol.Notes;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.h2.mvstore.DataUtils;
+import org.h2.mvstore.MVMap;
+import org.h2.mvstore.MVStore;
+import org.h2.mvstore.MVStoreException;
+import org.h2.mvstore.SingleFileStore;
+import org.h2.mvstore.type.ByteArrayDataType;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The database in a peer's data directory: one MVStore file with a map for each module. It survives
+ * a crash, and only one peer can use it at a time.
+ *
+ * <p>Everything in it can be learned again, so a corrupt file is renamed and replaced with an empty
+ * one. MVStore reads pages lazily; all are therefore read once when the file is opened. Damage that
+ * appears later is handled in the same way, but only once, so that a failing disk does not fill up
+ * with copies. No storage failure reaches a module.
+ *
+ * <p>Entries have no checksum. One that makes its module throw is skipped, because the module would
+ * otherwise restart forever. It is not deleted, because the fault may be in the module.
+ */
+final class DataDirectory implements Notes.Book {
+  private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
+
+  private static final String FILE = "known.db";
+  private static final int CACHE_MIB = 4;
+
+  private final Path file;
+  private final AtomicBoolean writes = new AtomicBoolean();
+  private volatile MVStore store;
+
+  /** Guarded by this. */
+  private boolean mayReplace = true;
+
+  private DataDirectory(Path file) throws IOException {
+    this.file = file;
+    MVStore opened;
+    try {
+      opened = openStore();
+    } catch (RuntimeException e) {
+      if (!isCorruption(e)) {
+        throw e;
+      }
+      setAside(e);
+      opened = openStore();
+    }
+    store = opened;
+    if (opened.isReadOnly()) {
+      LOG.warn("{} is read-only for this user, so changes are lost at the next restart", file);
+    }
+    writes.set(true);
+  }
+
+  /**
+   * Opens a directory, creating it if necessary. A corrupt database is set aside.
+   *
+   * @throws UnusableFileException if the directory is inaccessible, in use, or of a newer format
+   */
+  static DataDirectory open(Path folder) {
+    DataDirectory opened;
+    try {
+      Files.createDirectories(DataFormat.check(folder));
+      opened = new DataDirectory(folder.resolve(FILE).toAbsolutePath());
+    } catch (IOException | MVStoreException e) {
+      throw unusable(folder, e);
+    }
+    try {
+      DataFormat.record(folder);
+    } catch (IOException e) { // harmless as long as a missing version means the current one
+      LOG.warn("Cannot write the format version of {}: {}", folder, TextReader.describe(e));
+    }
+    return opened;
+  }
+
+  /** Opens the file and reads every page of every map. */
+  private MVStore openStore() {
+    var fileStore = new SingleFileStore(new HashMap<>(Map.of("cacheSize", CACHE_MIB)));
+    fileStore.open(file.toString(), false, null);
+    MVStore opened = null;
+    try {
+      opened =
+          new MVStore.Builder()
+              .adoptFileStore(fileStore)
+              .backgroundExceptionHandler((thread, failure) -> complainUnlessCorrupt(failure))
+              .open();
+      for (String module : opened.getMapNames()) {
+        MVMap<byte[], byte[]> map = map(opened, module);
+        if (!module.equals(map.getName())) {
+          throw new IllegalStateException(module + " refers to the map of " + map.getName());
+        }
+        map.forEach((key, note) -> {});
+      }
+      return opened;
+    } catch (RuntimeException | AssertionError | OutOfMemoryError e) {
+      try {
+        if (opened == null) {
+          fileStore.close(); // a failed constructor does not always release the file lock
+        } else {
+          opened.closeImmediately();
+        }
+      } catch (MVStoreException alreadyClosed) {
+        e.addSuppressed(alreadyClosed);
+      }
+      // A damaged length field makes MVStore allocate an array of any size.
+      throw e instanceof MVStoreException known
+          ? known
+          : DataUtils.newMVStoreException(DataUtils.ERROR_FILE_CORRUPT, "{0}", e.toString());
+    }
+  }
+
+  private static MVMap<byte[], byte[]> map(MVStore store, String module) {
+    return store.openMap(
+        module,
+        new MVMap.Builder<byte[], byte[]>()
+            .keyType(ByteArrayDataType.INSTANCE)
+            .valueType(ByteArrayDataType.INSTANCE));
+  }
+
+  /**
+   * Returns whether the content of the file caused a failure, as opposed to a lock, a permission, a
+   * full disk or a newer MVStore. Damaged content surfaces as almost any unchecked exception.
+   */
+  private static boolean isCorruption(Throwable failure) {
+    Throwable cause = failure.getCause();
+    return switch (failure) {
+      case EOFException truncated -> true;
+      case IOException e -> false;
+      case InterruptedException e -> false;
+      case OutOfMemoryError e -> false;
+      case MVStoreException e ->
+          switch (e.getErrorCode()) {
+            case DataUtils.ERROR_FILE_LOCKED,
+                DataUtils.ERROR_WRITING_FAILED,
+                DataUtils.ERROR_UNSUPPORTED_FORMAT ->
+                false;
+            case DataUtils.ERROR_CLOSED -> cause != null && isCorruption(cause);
+            default -> cause == null || isCorruption(cause);
+          };
+      default -> cause == null || isCorruption(cause);
+    };
+  }
+
+  private void setAside(Throwable damage) throws IOException {
+    Path aside = file.resolveSibling(FILE + ".broken-" + System.currentTimeMillis());
+    Files.move(file, aside);
+    LOG.warn(
+        "{} is corrupt and was renamed to {}; its peers and records are lost. Cause: {}",
+        file,
+        aside.getFileName(),
+        damage.toString());
+  }
+
+  private static UnusableFileException unusable(Path folder, Exception failure) {
+    int code = failure instanceof MVStoreException e ? e.getErrorCode() : 0;
+    Exception cause = failure.getCause() instanceof IOException io ? io : failure;
+    String why =
+        cause instanceof FileAlreadyExistsException
+            ? "it is not a directory"
+            : TextReader.describe(cause);
+    return switch (code) {
+      case DataUtils.ERROR_FILE_LOCKED ->
+          unusable(folder, "another peer uses it", "give each peer a folder of its own", failure);
+      case DataUtils.ERROR_UNSUPPORTED_FORMAT ->
+          unusable(folder, why, "use the version of h2-mvstore that wrote " + FILE, failure);
+      default -> unusable(folder, why, "give one that it may write to", failure);
+    };
+  }
+
+  private static UnusableFileException unusable(
+      Path folder, String why, String remedy, Throwable cause) {
+    return new UnusableFileException(
+        PeerHandle.DATA_FOLDER, "the folder " + folder + " cannot be used: " + why, remedy, cause);
+  }
+
+  @Override
+  public Notes of(String module) {
+    return new Notes() {
+      @Override
+      public void put(Bytes key, Bytes note) {
+        attempt(module, notes -> notes.put(key.toArray(), note.toArray()));
+      }
+
+      @Override
+      public void remove(Bytes key) {
+        attempt(module, notes -> notes.remove(key.toArray()));
+      }
+
+      @Override
+      public void forEach(BiConsumer<Bytes, Bytes> each) {
+        attempt(module, notes -> visit(notes, each));
+      }
+    };
+  }
+
+  private void visit(MVMap<byte[], byte[]> notes, BiConsumer<Bytes, Bytes> visitor) {
+    int skipped = 0;
+    RuntimeException lastFailure = null;
+    for (Map.Entry<byte[], byte[]> entry : notes.entrySet()) {
+      try {
+        visitor.accept(Bytes.wrap(entry.getKey()), Bytes.wrap(entry.getValue()));
+      } catch (RuntimeException e) {
+        skipped++;
+        lastFailure = e;
+      }
+    }
+    if (lastFailure != null) {
+      LOG.warn(
+          "Skipped {} unreadable entries of {} in {}", skipped, notes.getName(), file, lastFailure);
+    }
+  }
+
+  /** Runs an operation on the map of a module. MVStore detects some damage by assertions. */
+  private void attempt(String module, Consumer<MVMap<byte[], byte[]>> operation) {
+    MVStore target = store;
+    try {
+      operation.accept(map(target, module));
+    } catch (RuntimeException | AssertionError e) {
+      failed(target, e);
+    }
+  }
+
+  private synchronized void failed(MVStore target, Throwable failure) {
+    if (!target.equals(store)) {
+      return; // another thread has replaced it
+    }
+    if (!mayReplace || target.isReadOnly() || !isCorruption(failure)) {
+      complain(failure);
+      return;
+    }
+    mayReplace = false;
+    try {
+      target.closeImmediately();
+      setAside(failure);
+      store = openStore();
+    } catch (IOException | MVStoreException e) {
+      complain(e);
+    }
+  }
+
+  /** Corruption is left to the next operation, because the store cannot be closed from within. */
+  private void complainUnlessCorrupt(Throwable failure) {
+    if (!isCorruption(failure)) {
+      complain(failure);
+    }
+  }
+
+  private void complain(Throwable failure) {
+    if (writes.compareAndSet(true, false)) {
+      LOG.error(
+          "{} is not written any more: after a restart this peer will know less", file, failure);
+    }
+  }
+
+  /** What others still want to write then is of no interest, and no error. */
+  @Override
+  public synchronized void close() {
+    mayReplace = false;
+    boolean whole = writes.getAndSet(false);
+    try {
+      closeStore();
+    } catch (IOException | RuntimeException e) {
+      writes.set(whole);
+      complain(e);
+    }
+  }
+
+  /** Damage to the allocation tables shows only when the store is written, at the latest here. */
+  private void closeStore() throws IOException {
+    try {
+      store.close();
+    } catch (RuntimeException | AssertionError e) {
+      if (!isCorruption(e)) {
+        throw e;
+      }
+      store.closeImmediately();
+      setAside(e);
+    }
+  }
+}

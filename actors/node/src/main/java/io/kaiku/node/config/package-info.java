@@ -1,0 +1,5 @@
+/** node.config. */
+@NullMarked
+package io.kaiku.node.config;
+
+import org.jspecify.annotations.NullMarked;

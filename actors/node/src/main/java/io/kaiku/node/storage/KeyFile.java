@@ -1,0 +1,227 @@
+package io.kaiku.node.storage;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyFiles;
+import io.kaiku.kernel.text.TextReader;
+import io.kaiku.wire.pnet.NetworkKey;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+import java.util.EnumSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * The file that keeps the private key of a peer, readable by its owner only.
+ *
+ * <p>A key that others can read is refused, as OpenSSH does it: whoever has read it is this peer
+ * for everybody else. Where the file system has no owners the check is left out. The group may read
+ * a key that root has provisioned, as Kubernetes does with a Secret.
+ *
+ * <p>Keys from OpenSSL and OpenSSH are read as they are; see {@link KeyFiles#decode}.
+ */
+public final class KeyFile {
+
+  /** Larger than an encrypted RSA key of 8,192 bits. */
+  private static final int MAX_BYTES = 64 << 10;
+
+  private static final Set<PosixFilePermission> OWNER_ONLY =
+      EnumSet.of(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
+
+  private final Path path;
+  private final Optional<char[]> password;
+
+  private KeyFile(Path path, Optional<char[]> password) {
+    this.path = path;
+    this.password = password;
+  }
+
+  /** A plain key file, the protobuf form that other libp2p implementations read. */
+  public static KeyFile plain(Path path) {
+    return new KeyFile(path, Optional.empty());
+  }
+
+  /** A key file encrypted with a password; it also reads a plain one. */
+  public static KeyFile encrypted(Path path, char[] password) {
+    return new KeyFile(path, Optional.of(password.clone()));
+  }
+
+  /**
+   * Reads the key.
+   *
+   * @throws NoSuchFileException if there is no such file
+   * @throws IOException if it cannot be read, others can read it, or it holds no key; the message
+   *     says what to do
+   */
+  public Identity load() throws IOException {
+    if (Files.isDirectory(path)) { // checked first, because `chmod 600` would lock its owner out
+      throw new IOException(path + " is a directory");
+    }
+    refuseIfShared();
+    Bytes content = read();
+    try {
+      return KeyFiles.decode(content, password.orElse(null));
+    } catch (MalformedException malformed) {
+      throw new IOException(
+          path + " holds no key that can be read: " + malformed.getMessage(), malformed);
+    }
+  }
+
+  /**
+   * Writes a new key, whole or not at all.
+   *
+   * @throws FileAlreadyExistsException if there is a file already; it is left alone
+   */
+  public void create(Identity identity, SecureRandom random) throws IOException {
+    Bytes content =
+        password
+            .map(secret -> KeyFiles.encodeEncrypted(identity, secret, random))
+            .orElseGet(identity::encoded);
+    writeNew(path, content, random);
+  }
+
+  /**
+   * Writes a new key of a private network in the same way.
+   *
+   * @throws FileAlreadyExistsException if there is a file already; it is left alone
+   */
+  public static void createNetworkKey(Path path, SecureRandom random) throws IOException {
+    writeNew(path, Bytes.utf8(NetworkKey.generate(random).encoded()), random);
+  }
+
+  private static void writeNew(Path path, Bytes content, SecureRandom random) throws IOException {
+    Path target = path.toAbsolutePath();
+    Path parent = target.getParent();
+    if (parent != null) {
+      Files.createDirectories(parent);
+    }
+    Path draft =
+        target.resolveSibling(target.getFileName() + ".new-" + Long.toHexString(random.nextLong()));
+    try {
+      write(draft, content);
+      publish(draft, target, Files::createLink);
+    } finally {
+      Files.deleteIfExists(draft);
+    }
+  }
+
+  /** Reads the key, or makes one and writes it. */
+  public Identity loadOrCreate(Supplier<Identity> fresh, SecureRandom random) throws IOException {
+    if (!Files.exists(path)) {
+      try {
+        Identity identity = fresh.get();
+        create(identity, random);
+        return identity;
+      } catch (FileAlreadyExistsException another) {
+        return load();
+      }
+    }
+    return load();
+  }
+
+  private Bytes read() throws IOException {
+    long size = Files.size(path);
+    if (size > MAX_BYTES) {
+      throw new IOException(
+          path + " is no key file: it has " + size + " bytes, a key has at most " + MAX_BYTES);
+    }
+    return TextReader.readBytes(Files.newInputStream(path), MAX_BYTES);
+  }
+
+  private void refuseIfShared() throws IOException {
+    if (!isPosix(path)) {
+      return;
+    }
+    Set<PosixFilePermission> granted = Files.getPosixFilePermissions(path);
+    if (isExposed(granted, isOwnedByRoot(path), Files.isWritable(path))) {
+      throw new IOException(
+          "others can read the private key "
+              + path
+              + " ("
+              + PosixFilePermissions.toString(granted)
+              + "); run: chmod 600 "
+              + path
+              + " (for a Kubernetes Secret, set defaultMode: 0440 and an fsGroup)");
+    }
+  }
+
+  /**
+   * Returns whether the permissions are too wide. A process that is not root can read a file of
+   * root only through its group, so that is allowed if the file is read-only for the process.
+   */
+  static boolean isExposed(
+      Set<PosixFilePermission> granted, boolean ownedByRoot, boolean writable) {
+    boolean provisioned =
+        ownedByRoot
+            && !granted.contains(PosixFilePermission.GROUP_WRITE)
+            && !(writable && granted.contains(PosixFilePermission.OWNER_WRITE));
+    return granted.contains(PosixFilePermission.OTHERS_READ)
+        || (granted.contains(PosixFilePermission.GROUP_READ) && !provisioned);
+  }
+
+  private static boolean isOwnedByRoot(Path path) throws IOException {
+    return path.getFileSystem().supportedFileAttributeViews().contains("unix")
+        && Integer.valueOf(0).equals(Files.getAttribute(path, "unix:uid"));
+  }
+
+  private static void write(Path draft, Bytes content) throws IOException {
+    Set<StandardOpenOption> how =
+        EnumSet.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+    Path folder = draft.getParent();
+    boolean posix = folder != null && isPosix(folder);
+    try (FileChannel file =
+        posix
+            ? FileChannel.open(draft, how, PosixFilePermissions.asFileAttribute(OWNER_ONLY))
+            : FileChannel.open(draft, how)) {
+      ByteBuffer rest = content.asByteBuffer();
+      while (rest.hasRemaining()) {
+        file.write(rest);
+      }
+      file.force(true);
+    }
+  }
+
+  /** Creates a hard link, as {@link Files#createLink} does. */
+  interface Linker {
+    void link(Path link, Path existing) throws IOException;
+  }
+
+  /**
+   * Gives the draft its final name, or fails if that exists. A rename would silently replace the
+   * key of a process that started at the same time. On a file system without hard links (FAT, SMB,
+   * many FUSE volumes), the name is therefore reserved by an exclusive create before the rename.
+   */
+  static void publish(Path draft, Path target, Linker linker) throws IOException {
+    try {
+      linker.link(target, draft);
+    } catch (FileAlreadyExistsException exists) {
+      throw exists;
+    } catch (UnsupportedOperationException | FileSystemException noLinks) {
+      Files.createFile(target);
+      try {
+        Files.move(draft, target, StandardCopyOption.ATOMIC_MOVE);
+      } catch (IOException e) {
+        Files.deleteIfExists(target);
+        throw e;
+      }
+    }
+  }
+
+  private static boolean isPosix(Path path) {
+    return Files.getFileAttributeView(path, PosixFileAttributeView.class) != null;
+  }
+}

@@ -1,0 +1,5 @@
+/** node.storage. */
+@NullMarked
+package io.kaiku.node.storage;
+
+import org.jspecify.annotations.NullMarked;

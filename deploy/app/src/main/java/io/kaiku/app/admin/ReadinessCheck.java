@@ -1,0 +1,103 @@
+package io.kaiku.app.admin;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.RemotePeer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * Decides whether a node has joined its network. A node that is configured to find other peers is
+ * ready while it is connected to one. Any other node is the first of its network, and is ready
+ * alone.
+ */
+final class ReadinessCheck {
+  /**
+   * How long a node that only has peers from its data directory waits for one of them. It may be
+   * the seed of all of them, and they may not start, or not be routed to it, until it is ready.
+   */
+  static final Duration REJOIN_TIMEOUT = Duration.ofSeconds(30);
+
+  private static final long RESPONSE_TIMEOUT_S = 5;
+
+  private final Peer peer;
+  private final BooleanSupplier hasSeeds;
+  private final Optional<String> discoveryFailure;
+  private final LongSupplier nanoClock;
+  private final long startedNanos;
+  private volatile boolean rejoining = true;
+
+  /**
+   * Starts the rejoin timeout.
+   *
+   * @param hasSeeds whether seeds are configured now; a reload can change that
+   */
+  ReadinessCheck(Peer peer, BooleanSupplier hasSeeds, LongSupplier nanoClock) {
+    this.peer = peer;
+    this.hasSeeds = hasSeeds;
+    this.discoveryFailure = discoveryFailure(settings(peer));
+    this.nanoClock = nanoClock;
+    this.startedNanos = nanoClock.getAsLong();
+  }
+
+  /** Completes with the reason why the node is not ready, or empty if it is ready. */
+  CompletionStage<Optional<String>> check() {
+    var ifAlone =
+        hasSeeds.getAsBoolean()
+            ? Optional.of("no seed is connected, nor any other peer; see whether they run")
+            : discoveryFailure;
+    if (ifAlone.isEmpty()
+        && (!rejoining || nanoClock.getAsLong() - startedNanos >= REJOIN_TIMEOUT.toNanos())) {
+      return CompletableFuture.completedFuture(Optional.empty());
+    }
+    return peer.peers()
+        .thenApply(known -> reason(known, ifAlone))
+        .toCompletableFuture()
+        .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
+        .exceptionally(failure -> Optional.of("the peer does not answer; its log says why"));
+  }
+
+  private Optional<String> reason(List<RemotePeer> known, Optional<String> ifAlone) {
+    boolean connected = known.stream().anyMatch(RemotePeer::connected);
+    if (connected || known.stream().allMatch(other -> other.addresses().isEmpty())) {
+      rejoining = false;
+    }
+    if (connected) {
+      return Optional.empty();
+    }
+    return ifAlone.isEmpty() && rejoining
+        ? Optional.of("none of the peers stored in the data directory is connected yet")
+        : ifAlone;
+  }
+
+  /** Returns what to report while no peer is connected, or empty if none has to be. */
+  static Optional<String> discoveryFailure(Config settings) {
+    if (!settings.getList("kaiku.rendezvous.points").isEmpty()) {
+      return Optional.of("no rendezvous point is connected, nor any other peer");
+    }
+    if (!settings.getList("kaiku.relay.via").isEmpty()) {
+      return Optional.of("no relay is connected, nor any other peer");
+    }
+    if (!settings.getList("kaiku.gossipsub.direct").isEmpty()) {
+      return Optional.of("no direct peer is connected, nor any other peer");
+    }
+    return settings.getBoolean("kaiku.mdns.mode")
+        ? Optional.of("no peer has been found on the local network")
+        : Optional.empty();
+  }
+
+  private static Config settings(Peer peer) {
+    return ConfigFactory.parseString(
+        peer.settings().entrySet().stream()
+            .map(setting -> setting.getKey() + " = " + setting.getValue())
+            .collect(Collectors.joining("\n")));
+  }
+}

@@ -1,0 +1,161 @@
+package io.kaiku.app.admin;
+
+import com.typesafe.config.Config;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.overlay.Sighting;
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanContext;
+import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.api.trace.TraceFlags;
+import io.opentelemetry.api.trace.TraceState;
+import io.opentelemetry.api.trace.Tracer;
+import io.opentelemetry.context.Context;
+import io.opentelemetry.exporter.otlp.internal.OtlpSpanExporterProvider;
+import io.opentelemetry.sdk.autoconfigure.ResourceConfiguration;
+import io.opentelemetry.sdk.autoconfigure.spi.ConfigProperties;
+import io.opentelemetry.sdk.autoconfigure.spi.ConfigurationException;
+import io.opentelemetry.sdk.autoconfigure.spi.internal.DefaultConfigProperties;
+import io.opentelemetry.sdk.resources.Resource;
+import io.opentelemetry.sdk.trace.IdGenerator;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import kamon.Kamon;
+import kamon.tag.Tag;
+import org.slf4j.bridge.SLF4JBridgeHandler;
+
+/**
+ * Sends the way of traced events to a collector of OpenTelemetry, each hop as a span. A member
+ * tells of itself only: the numbers of trace and spans follow from the event and the peers, so what
+ * members send separately is one tree, and nothing is added to the event.
+ */
+final class TraceExporter implements AutoCloseable {
+  private static final int MAX_QUEUED_SPANS = 1_000;
+  private static final Duration EXPORT_INTERVAL = Duration.ofSeconds(1);
+  private static final long FLUSH_TIMEOUT_S = 2;
+  private static final int TRACE_BYTES = 16;
+  private static final int SPAN_BYTES = 8;
+
+  private final String self;
+  private final String dataCentre;
+  private final NextIds ids = new NextIds();
+  private final SdkTracerProvider provider;
+  private final Tracer tracer;
+  private final Registration listening;
+
+  /**
+   * Starts to export.
+   *
+   * @throws CommandException if a variable or setting is invalid
+   */
+  TraceExporter(Peer peer, Map<String, String> environment, Config config) {
+    this.self = peer.id().toString();
+    this.dataCentre = peer.dataCentre(peer.id());
+    if (!SLF4JBridgeHandler.isInstalled()) {
+      SLF4JBridgeHandler.removeHandlersForRootLogger();
+      SLF4JBridgeHandler.install();
+    }
+    this.provider = provider(OtlpSettings.properties(environment, config), ids);
+    this.tracer = provider.get("kaiku");
+    this.listening = peer.overlay().listen(this::export);
+  }
+
+  private static SdkTracerProvider provider(Map<String, String> settings, IdGenerator ids) {
+    try {
+      var properties = DefaultConfigProperties.createFromMap(settings);
+      var resource = resource(properties);
+      var exporter = new OtlpSpanExporterProvider().createExporter(properties);
+      return SdkTracerProvider.builder()
+          .setResource(resource)
+          .setIdGenerator(ids)
+          .addSpanProcessor(
+              BatchSpanProcessor.builder(exporter)
+                  .setMaxQueueSize(MAX_QUEUED_SPANS)
+                  .setScheduleDelay(EXPORT_INTERVAL)
+                  .build())
+          .build();
+    } catch (ConfigurationException | IllegalArgumentException | IllegalStateException e) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "cannot export traces (" + e.getMessage() + "); correct the OTEL_* environment variables",
+          e);
+    }
+  }
+
+  private static Resource resource(ConfigProperties properties) {
+    var environment = Kamon.environment();
+    var defaults =
+        Resource.getDefault().toBuilder()
+            .put("service.name", "kaiku")
+            .put("service.instance.id", environment.instance())
+            .put("host.name", environment.host());
+    environment
+        .tags()
+        .all()
+        .foreach(tag -> defaults.put(tag.key(), String.valueOf(Tag.unwrapValue(tag))));
+    return defaults.build().merge(ResourceConfiguration.createEnvironmentResource(properties));
+  }
+
+  /** Queues the span of one hop without blocking; the span is dropped if the queue is full. */
+  private synchronized void export(Sighting sighting) {
+    boolean own = sighting.publisher().equals(self);
+    var at = Instant.EPOCH.plusNanos((long) (sighting.atMs() * 1e6));
+    ids.trace = identifier(sighting.event(), TRACE_BYTES);
+    ids.span = identifier(sighting.event() + self, SPAN_BYTES);
+    tracer
+        .spanBuilder((own ? "send " : "receive ") + sighting.topic())
+        .setParent(own ? Context.root() : previousHop(sighting))
+        .setSpanKind(own ? SpanKind.PRODUCER : SpanKind.CONSUMER)
+        .setAttribute("kaiku.peer", self)
+        .setAttribute("kaiku.data_centre", dataCentre)
+        .setAttribute("messaging.system", "kaiku")
+        .setAttribute("messaging.destination.name", sighting.topic())
+        .setAttribute("messaging.message.id", sighting.event())
+        .setStartTimestamp(at)
+        .startSpan()
+        .end(at);
+  }
+
+  private Context previousHop(Sighting sighting) {
+    var span = identifier(sighting.event() + sighting.via(), SPAN_BYTES);
+    return Context.root()
+        .with(
+            Span.wrap(
+                SpanContext.createFromRemoteParent(
+                    ids.trace, span, TraceFlags.getSampled(), TraceState.getDefault())));
+  }
+
+  private static String identifier(String of, int bytes) {
+    return Sha256.of(Bytes.utf8(of)).slice(0, bytes).hex();
+  }
+
+  @Override
+  public void close() {
+    listening.close();
+    provider.shutdown().join(FLUSH_TIMEOUT_S, TimeUnit.SECONDS);
+  }
+
+  /** Gives the SDK the ids of the span that {@link #export} is starting, under its lock. */
+  private static final class NextIds implements IdGenerator {
+    String trace = "";
+    String span = "";
+
+    @Override
+    public String generateTraceId() {
+      return trace;
+    }
+
+    @Override
+    public String generateSpanId() {
+      return span;
+    }
+  }
+}

@@ -1,0 +1,215 @@
+package io.kaiku.app.cli;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigValueType;
+import io.kaiku.kernel.error.Spelling;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine;
+import picocli.CommandLine.IDefaultValueProvider;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.ParameterException;
+
+/**
+ * What the options are that a command line does not give: {@code --data-centre} is as the
+ * environment variable {@code KAIKU_DATA_CENTRE} says, else as {@code kaiku.options.data-centre} in
+ * the file of {@code --config} does.
+ */
+public final class OptionDefaults implements IDefaultValueProvider {
+  private static final String PREFIX = "KAIKU_";
+  private static final Pattern QUOTED = Pattern.compile("([\"']).*\\1", Pattern.DOTALL);
+
+  private final Map<String, String> environment;
+  private final Predicate<String> isReadElsewhere;
+  private final Set<String> quotedVariables = new TreeSet<>();
+  private String path = "";
+  private Config file = ConfigFactory.empty();
+
+  /**
+   * Reads the file when the first option is asked for, and keeps what it says.
+   *
+   * @param isReadElsewhere whether another command has an option for a variable
+   */
+  public OptionDefaults(Map<String, String> environment, Predicate<String> isReadElsewhere) {
+    this.environment = environment;
+    this.isReadElsewhere = isReadElsewhere;
+  }
+
+  /** Makes a command line and its subcommands take their defaults from this provider. */
+  public void install(CommandLine commandLine) {
+    // Without toggling, picocli sets a flag to the opposite of its default, so that --json would
+    // turn off what KAIKU_JSON=true turns on.
+    commandLine.setDefaultValueProvider(this).setToggleBooleanFlags(true);
+    initialiseFlags(commandLine);
+  }
+
+  /** Toggling reads the value of a flag, and a flag that is declared on a method has none yet. */
+  private static void initialiseFlags(CommandLine commandLine) {
+    for (var option : commandLine.getCommandSpec().options()) {
+      if (option.type() == boolean.class && option.getValue() == null) {
+        option.setValue(false);
+      }
+    }
+    commandLine.getSubcommands().values().forEach(OptionDefaults::initialiseFlags);
+  }
+
+  @Override
+  public @Nullable String defaultValue(ArgSpec argument) {
+    var command = argument.command();
+    if (!(argument instanceof OptionSpec option)
+        || !isSettable(option)
+        || command.commandLine().isUsageHelpRequested()
+        || command.usageMessage().hidden()) { // what one process tells another is complete
+      return null;
+    }
+    var values = values(option);
+    if (option.isMultiValue() && !values.isEmpty()) {
+      option.setValue(values); // picocli would take them for one value
+      return null;
+    }
+    return values.isEmpty() ? null : values.getFirst();
+  }
+
+  /** The variable that stands for an option. */
+  public static String variable(OptionSpec option) {
+    return PREFIX + name(option).replace('-', '_').toUpperCase(Locale.ROOT);
+  }
+
+  /**
+   * Logs a warning for each variable whose value is enclosed in quotes. Call it after parsing,
+   * because the options decide the log format.
+   */
+  public void logWarnings() {
+    for (var variable : quotedVariables) {
+      LoggerFactory.getLogger(OptionDefaults.class)
+          .warn(
+              "The quotes in {}={} are part of the value; remove them unless that is intended"
+                  + " (docker --env-file does not remove quotes)",
+              variable,
+              environment.get(variable));
+    }
+  }
+
+  /** Maps the usual spellings of a boolean to true or false, and returns other text unchanged. */
+  static String normalizeBoolean(String text) {
+    return switch (text.strip().toLowerCase(Locale.ROOT)) {
+      case "1", "true", "yes", "on" -> "true";
+      case "0", "false", "no", "off" -> "false";
+      default -> text;
+    };
+  }
+
+  private List<String> values(OptionSpec option) {
+    var value = environment.getOrDefault(variable(option), "").strip();
+    if (!value.isEmpty()) {
+      var values = parse(option, value);
+      if (Stream.concat(Stream.of(value), values.stream()).anyMatch(QUOTED.asMatchPredicate())) {
+        quotedVariables.add(variable(option));
+      }
+      return values;
+    }
+    refuseMisspelt(option);
+    var options = file(option.command());
+    var name = name(option);
+    if (!options.hasPath(name)) {
+      return List.of();
+    }
+    var setting = options.getValue(name);
+    try {
+      boolean isList =
+          setting.valueType() == ConfigValueType.LIST
+              || setting.valueType() == ConfigValueType.OBJECT; // topic.0, topic.1, ...
+      return option.isMultiValue() && isList
+          ? options.getStringList(name)
+          : parse(option, options.getString(name));
+    } catch (ConfigException.WrongType e) {
+      throw new ParameterException(
+          option.command().commandLine(),
+          setting.origin().description()
+              + ": kaiku.options."
+              + name
+              + " must be "
+              + (option.isMultiValue() ? "a list of strings" : "a single value"),
+          e);
+    }
+  }
+
+  /** Parses text from the environment or the file. Commas or white space separate list items. */
+  private static List<String> parse(OptionSpec option, String text) {
+    if (option.isMultiValue()) {
+      return Stream.of(text.split("[\\s,]+")).filter(item -> !item.isEmpty()).toList();
+    }
+    return List.of(option.typeInfo().isBoolean() ? normalizeBoolean(text) : text);
+  }
+
+  /** A variable that no option reads, and that is nearly the one of this option. */
+  private void refuseMisspelt(OptionSpec option) {
+    var read = options(option.command()).map(OptionDefaults::variable).collect(Collectors.toSet());
+    var unread = new TreeSet<String>();
+    for (var variable : environment.keySet()) {
+      if (variable.startsWith(PREFIX) && !read.contains(variable)) {
+        unread.add(variable);
+      }
+    }
+    Spelling.closestMatch(variable(option), unread)
+        .filter(isReadElsewhere.negate())
+        .ifPresent(
+            misspelt -> {
+              throw new ParameterException(
+                  option.command().commandLine(),
+                  "nothing reads the environment variable "
+                      + misspelt
+                      + "; did you mean "
+                      + variable(option)
+                      + "?");
+            });
+  }
+
+  /** Returns the options in the file of {@code --config}, reading it when its path is new. */
+  private Config file(CommandSpec command) {
+    var option = command.findOption("--config");
+    if (option != null) {
+      var given = option.<@Nullable Path>getValue();
+      var now = given == null ? environment.getOrDefault(variable(option), "").strip() : "" + given;
+      if (!now.equals(path)) {
+        path = now;
+        file = ConfigFile.options(Path.of(now), command, names(command));
+      }
+    }
+    return file;
+  }
+
+  private static Set<String> names(CommandSpec command) {
+    return options(command)
+        .map(OptionDefaults::name)
+        .filter(name -> !name.equals("config"))
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  private static Stream<OptionSpec> options(CommandSpec command) {
+    return command.options().stream().filter(OptionDefaults::isSettable);
+  }
+
+  /** An image may well have a variable KAIKU_VERSION. */
+  private static boolean isSettable(OptionSpec option) {
+    return !option.usageHelp() && !option.versionHelp();
+  }
+
+  private static String name(OptionSpec option) {
+    return option.longestName().substring("--".length());
+  }
+}

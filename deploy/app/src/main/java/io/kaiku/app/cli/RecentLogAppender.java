@@ -1,0 +1,47 @@
+package io.kaiku.app.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import ch.qos.logback.core.encoder.Encoder;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+
+/**
+ * The newest lines of the log, for somebody who helps. What libraries say below a warning is left
+ * out: it may have the headers of requests, and so the token.
+ */
+final class RecentLogAppender extends AppenderBase<ILoggingEvent> {
+  private static final int LINES = 500;
+  private static final int LONGEST = 4_000;
+
+  private final Encoder<ILoggingEvent> encoder;
+  private final Deque<String> lines = new ArrayDeque<>();
+
+  RecentLogAppender(Encoder<ILoggingEvent> encoder) {
+    this.encoder = encoder;
+  }
+
+  @Override
+  protected void append(ILoggingEvent event) {
+    if (event.getLevel().isGreaterOrEqual(Level.WARN)
+        || event.getLoggerName().startsWith("io.kaiku.")) {
+      var line = new String(encoder.encode(event), UTF_8).stripTrailing();
+      synchronized (lines) {
+        if (lines.size() == LINES) {
+          lines.remove();
+        }
+        lines.add(line.length() > LONGEST ? line.substring(0, LONGEST) + "…" : line);
+      }
+    }
+  }
+
+  List<String> lines() {
+    synchronized (lines) {
+      return List.copyOf(lines);
+    }
+  }
+}

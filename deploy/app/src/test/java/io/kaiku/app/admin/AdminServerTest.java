@@ -1,0 +1,364 @@
+package io.kaiku.app.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The admin server of a peer with one neighbour, which subscribes to {@code orders/eu}. */
+class AdminServerTest {
+  private static final String TOKEN = "0123456789abcdef";
+  private static final String TOPIC = "orders/eu";
+
+  private static final HttpClient CLIENT = HttpClient.newHttpClient();
+
+  private static Peer neighbour;
+  private static CommandPeer live;
+  private static Telemetry telemetry;
+  private static List<HttpRoute> routes;
+  private static AdminServer server;
+
+  @BeforeAll
+  static void start(@TempDir Path folder) throws IOException {
+    var token = Files.writeString(folder.resolve("token"), TOKEN + "\n");
+    telemetry = Telemetry.start();
+    neighbour = peer("us").startBlocking();
+    neighbour.topic(TOPIC).join();
+    live = CommandPeer.start(peer("eu").seeds(neighbour.addresses().getFirst().toString()));
+    neighbour.topic(TOPIC).ready(0, Duration.ofSeconds(1));
+    live.peer().topic(TOPIC).ready(1, Duration.ofSeconds(20)).toCompletableFuture().join();
+    routes =
+        new AdminApi(
+                live,
+                () -> true,
+                telemetry::text,
+                () -> new TreeMap<>(Map.of("a", true, "b", false)),
+                () -> List.of("a = 1"))
+            .routes();
+    server = start(new TokenFile(token), routes);
+  }
+
+  private static PeerBuilder peer(String dataCentre) {
+    return Peer.builder().listen(CommandPeer.LOOPBACK).dataCentre(dataCentre).dht(true);
+  }
+
+  private static AdminServer start(TokenFile token, List<HttpRoute> routes) {
+    return AdminServer.start(AdminAddress.parse("0"), AccessPolicy.openReads(token), routes);
+  }
+
+  @AfterAll
+  static void stop() {
+    server.close();
+    live.close();
+    neighbour.close();
+    telemetry.close();
+  }
+
+  @Test
+  void everyPathAnswersAsTheDescriptionSays() throws Exception {
+    var description = json(get("/api/openapi.json"));
+    for (var path : description.path("paths").properties()) {
+      for (var method : path.getValue().properties()) {
+        var what = method.getKey() + " " + path.getKey();
+        if (what.equals("get /api/stream")) {
+          continue; // has no end
+        }
+        var url =
+            path.getKey()
+                .replace("{topic}", "orders%2Feu")
+                .replace("{logger}", "io.kaiku.test")
+                .replace("{peer}", json(get("/api/peer")).path("id").asText());
+        var answer = send(url, method.getKey().toUpperCase(java.util.Locale.ROOT), "INFO", TOKEN);
+
+        var content =
+            resolved(description, method.getValue().path("responses").path("200")).path("content");
+        assertThat(answer.statusCode()).as(what).isEqualTo(200);
+        assertThat(answer.headers().firstValue("Content-Type").orElseThrow())
+            .startsWith(content.fieldNames().next());
+        var schema = content.elements().next().path("schema");
+        if (!schema.isMissingNode()) {
+          check(description, schema, json(answer), what);
+        }
+      }
+    }
+  }
+
+  @Test
+  void theDescriptionHasEveryRoute() throws Exception {
+    var described = new TreeSet<String>();
+    for (var path : json(get("/api/openapi.json")).path("paths").properties()) {
+      path.getValue()
+          .fieldNames()
+          .forEachRemaining(
+              method ->
+                  described.add(method.toUpperCase(java.util.Locale.ROOT) + " " + path.getKey()));
+    }
+
+    assertThat(routes)
+        .extracting(route -> route.method() + " " + route.path())
+        .containsExactlyInAnyOrderElementsOf(described);
+  }
+
+  /** That the value has what the schema requires, of the right type, and nothing else. */
+  private static void check(JsonNode description, JsonNode given, JsonNode value, String where) {
+    var schema = resolved(description, given);
+    var type = schema.path("type");
+    if (type.asText().equals("object")) {
+      var names = new ArrayList<String>();
+      schema.path("required").forEach(name -> names.add(name.asText()));
+      assertThat(value.properties())
+          .as(where)
+          .extracting(Map.Entry::getKey)
+          .hasSameElementsAs(names);
+      for (var property : schema.path("properties").properties()) {
+        var name = property.getKey();
+        check(description, property.getValue(), value.path(name), where + "." + name);
+      }
+    } else if (type.asText().equals("array")) {
+      assertThat(value.isArray()).as(where).isTrue();
+      value.forEach(one -> check(description, schema.path("items"), one, where + "[]"));
+    } else {
+      var actual = value.isIntegralNumber() ? "integer" : value.getNodeType().toString();
+      assertThat(type.toString()).as(where).containsIgnoringCase(actual);
+    }
+  }
+
+  private static JsonNode resolved(JsonNode description, JsonNode node) {
+    var reference = node.path("$ref").asText();
+    return reference.isEmpty() ? node : description.at(reference.substring(1));
+  }
+
+  /** After events, a handshake that fails, and a tick of Kamon. */
+  @Test
+  void theTableOfMetricsIsTrue() throws Exception {
+    var written = names(Files.readString(Path.of("README.md")), "`(kaiku_\\w+)`[,| ]");
+    assertThat(written).hasSizeGreaterThan(10);
+    var address = live.peer().addresses().getFirst().toString().split("/");
+    try (var stranger = new Socket(address[2], Integer.parseInt(address[4]))) {
+      say(stranger, "GET / HTTP/1.1\r\n\r\n");
+      stranger.getInputStream().readAllBytes();
+    }
+
+    var shown = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
+    for (int i = 0; i < 150 && !shown.equals(written); i++) {
+      assertThat(new CountDownLatch(1).await(100, TimeUnit.MILLISECONDS)).isFalse();
+      shown = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
+    }
+
+    assertThat(shown).isEqualTo(written);
+    assertThat(get("/metrics").body()).contains("jvm_memory_used_bytes", "jvm_gc_seconds_count");
+  }
+
+  private static SortedSet<String> names(String text, String pattern) {
+    var names = new TreeSet<String>();
+    Pattern.compile(pattern).matcher(text).results().forEach(found -> names.add(found.group(1)));
+    return names;
+  }
+
+  @Test
+  void whoFollowsSeesAllMembers() throws Exception {
+    try (var follower = connect()) {
+      say(follower, "GET /api/stream HTTP/1.0\r\n\r\n");
+      var lines =
+          new BufferedReader(new InputStreamReader(follower.getInputStream(), UTF_8)).lines();
+      var whole =
+          lines
+              .filter(line -> line.startsWith("data: "))
+              .limit(30) // seconds
+              .map(line -> KaikuProcess.json(line.substring(6)))
+              .filter(
+                  overlay ->
+                      overlay
+                          .path("peers")
+                          .findValuesAsText("reports")
+                          .equals(List.of("true", "true")))
+              .findFirst();
+
+      assertThat(whole.orElseThrow().path("peers").findValuesAsText("dataCentre"))
+          .containsExactlyInAnyOrder("eu", "us");
+    }
+  }
+
+  @Test
+  void whoPublishesHearsWhoHasIt() throws Exception {
+    var published = json(send("/api/topics/orders%2Feu/events", "POST", "hello", TOKEN));
+
+    assertThat(published.path("received").path(0).asText()).isEqualTo(neighbour.id().toString());
+    assertThat(published.path("dataCentres").path(0).asText()).isEqualTo("us");
+  }
+
+  @Test
+  void aNodeThatNobodyKnowsIsNotReady() throws Exception {
+    var lonely = CommandPeer.start(peer("ap"));
+    try (lonely;
+        var other =
+            start(
+                new TokenFile(null),
+                new AdminApi(lonely, () -> true, telemetry::text, TreeMap::new, List::of)
+                    .routes())) {
+      var answer = CLIENT.send(request(other, "/readyz").build(), BodyHandlers.ofString());
+
+      assertThat(answer.statusCode()).isEqualTo(503);
+      assertThat(json(answer).path("reasons").path(0).asText()).contains("no seed is connected");
+    }
+    assertThat(lonely.isStopping()).isTrue();
+  }
+
+  @Test
+  void nothingChangesWithoutTheToken() throws Exception {
+    for (var wrong : List.of("", "0123456789abcdeX", TOKEN + "0")) {
+      var answer = send("/api/reload", "POST", "", wrong);
+
+      assertThat(answer.statusCode()).isEqualTo(401);
+      assertThat(answer.headers().firstValue("WWW-Authenticate")).hasValue("Bearer");
+    }
+    assertThat(get("/api/diagnosis").statusCode()).isEqualTo(401);
+    try (var open = start(new TokenFile(null), routes)) {
+      var reload = request(open, "/api/reload").POST(BodyPublishers.noBody()).build();
+      var answer = CLIENT.send(reload, BodyHandlers.ofString());
+
+      assertThat(answer.statusCode()).isEqualTo(403);
+      assertThat(answer.body()).contains("--admin-token-file");
+    }
+  }
+
+  @Test
+  void mistakesAreNamed() throws Exception {
+    var level = send("/api/log-levels/io.kaiku", "PUT", "LOUD", TOKEN);
+    var topic = send("/api/topics/" + "x".repeat(600) + "/events", "POST", "x", TOKEN);
+    var large = send("/api/topics/large/events", "POST", "x".repeat((1 << 20) + 1), TOKEN);
+    var method = send("/api/peers", "DELETE", "", TOKEN);
+    var path = get("/api/pears");
+
+    assertThat(level.statusCode()).isEqualTo(400);
+    assertThat(level.body()).contains("use TRACE, DEBUG, INFO");
+    assertThat(topic.statusCode()).isEqualTo(400);
+    assertThat(large.statusCode()).isEqualTo(413);
+    assertThat(method.statusCode()).isEqualTo(405);
+    assertThat(method.headers().firstValue("Allow")).hasValue("GET");
+    assertThat(path.statusCode()).isEqualTo(404);
+    assertThat(json(path).path("error").asText()).contains("/api/openapi.json");
+  }
+
+  /** A web site whose name is made to lead here must not read what we say. */
+  @Test
+  void strangersNamesDoNotLeadHere() throws Exception {
+    assertThat(statusFor("rebound.example.org")).isEqualTo(421);
+    for (var ours : List.of("localhost:9", "127.0.0.1", "[::1]:9", "eu-1:9100", "a.localhost")) {
+      assertThat(statusFor(ours)).as(ours).isEqualTo(200);
+    }
+  }
+
+  private static int statusFor(String host) throws IOException {
+    try (var socket = connect()) {
+      say(socket, "GET /livez HTTP/1.1\r\nHost: " + host + "\r\n\r\n");
+      return Integer.parseInt(
+          new String(socket.getInputStream().readNBytes(12), UTF_8).substring(9));
+    }
+  }
+
+  @Test
+  void browsersAreToldToBeCareful() throws Exception {
+    assertThat(get("/api/peer").headers().map())
+        .containsEntry("Cache-Control", List.of("no-store"))
+        .containsEntry("X-Content-Type-Options", List.of("nosniff"))
+        .containsKey("Content-Security-Policy");
+    assertThat(get("/").headers().map().get("Content-Security-Policy").getFirst())
+        .contains("default-src 'self'", "frame-ancestors 'none'");
+  }
+
+  @Test
+  void carelessClientsStopNobody() throws Exception {
+    var careless = new ArrayList<Socket>();
+    try {
+      for (int i = 0; i < 400; i++) { // more than there are places
+        var socket = connect();
+        careless.add(socket);
+        switch (i % 3) {
+          case 0 -> {} // says nothing
+          case 1 -> // does not end its body
+              say(
+                  socket,
+                  "POST /api/topics/a/events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n"
+                      + "Authorization: Bearer "
+                      + TOKEN
+                      + "\r\n\r\nx");
+          default -> // reads nothing
+              say(socket, "GET /api/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(99));
+        }
+      }
+
+      assertThat(get("/livez").statusCode()).isEqualTo(200);
+    } finally {
+      for (var socket : careless) {
+        socket.close();
+      }
+    }
+  }
+
+  private static Socket connect() throws IOException {
+    var url = URI.create(server.url());
+    return new Socket(url.getHost(), url.getPort());
+  }
+
+  private static void say(Socket socket, String text) throws IOException {
+    socket.getOutputStream().write(text.getBytes(UTF_8));
+  }
+
+  private static HttpResponse<String> get(String path) throws Exception {
+    return send(path, "GET", "", "");
+  }
+
+  private static HttpResponse<String> send(String path, String method, String body, String token)
+      throws Exception {
+    var request = request(server, path);
+    if (method.equals("GET")) {
+      request.GET();
+    } else {
+      request.method(method, BodyPublishers.ofString(body));
+    }
+    if (!token.isEmpty()) {
+      request.header("Authorization", "Bearer " + token);
+    }
+    return CLIENT.send(request.build(), BodyHandlers.ofString());
+  }
+
+  private static HttpRequest.Builder request(AdminServer to, String path) {
+    return HttpRequest.newBuilder(URI.create(to.url()).resolve(path))
+        .timeout(Duration.ofSeconds(20));
+  }
+
+  private static JsonNode json(HttpResponse<String> answer) {
+    return KaikuProcess.json(answer.body());
+  }
+}

@@ -1,0 +1,123 @@
+package io.kaiku.app.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnknownFieldSet;
+import com.sun.net.httpserver.HttpServer;
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.Peer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Two peers, and a collector that takes what they send in the protocol of OpenTelemetry. */
+class TraceExporterTest {
+  private static final long PATIENCE_S = 60;
+
+  private final BlockingQueue<Hop> hops = new LinkedBlockingQueue<>();
+
+  /** A span, as far as its place in the tree goes. */
+  private record Hop(ByteString trace, ByteString span, ByteString parent, String name) {}
+
+  @Test
+  void whatPeersSendSeparatelyIsOneTree() throws Exception {
+    var collector = collector();
+    var config =
+        ConfigFactory.parseMap(
+                Map.of(
+                    "kamon.otel.trace.endpoint",
+                    "http://127.0.0.1:" + collector.getAddress().getPort(),
+                    "kamon.otel.trace.protocol",
+                    "http/protobuf"))
+            .withFallback(ConfigFactory.load());
+    try (var publisher = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking();
+        var subscriber =
+            Peer.builder()
+                .listen(CommandPeer.LOOPBACK)
+                .seeds(publisher.addresses().getFirst().toString())
+                .startBlocking()) {
+      var traces =
+          List.of(
+              new TraceExporter(publisher, Map.of(), config),
+              new TraceExporter(subscriber, Map.of(), config));
+      subscriber.topic("orders").join();
+      publisher
+          .topic("orders")
+          .ready(1, Duration.ofSeconds(PATIENCE_S))
+          .toCompletableFuture()
+          .join();
+      publisher.topic("orders").publish(Bytes.utf8("first")).toCompletableFuture().join();
+
+      var one = next();
+      var other = next();
+      boolean inOrder = one.name.equals("send orders");
+      var sent = inOrder ? one : other;
+      var received = inOrder ? other : one;
+      assertThat(sent.name).isEqualTo("send orders");
+      assertThat(sent.parent).isEqualTo(ByteString.EMPTY);
+      assertThat(received.name).isEqualTo("receive orders");
+      assertThat(received.parent).isEqualTo(sent.span);
+      assertThat(received.trace).isEqualTo(sent.trace);
+      traces.forEach(TraceExporter::close);
+    } finally {
+      collector.stop(0);
+    }
+  }
+
+  private Hop next() throws InterruptedException {
+    var hop = hops.poll(PATIENCE_S, TimeUnit.SECONDS);
+    assertThat(hop).as("a span").isNotNull();
+    return hop;
+  }
+
+  private HttpServer collector() throws IOException {
+    var collector =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    collector.createContext(
+        "/v1/traces",
+        exchange -> {
+          var request = UnknownFieldSet.parseFrom(exchange.getRequestBody().readAllBytes());
+          // resource_spans, scope_spans, spans
+          in(in(in(Stream.of(request), 1), 2), 2).map(TraceExporterTest::hop).forEach(hops::add);
+          exchange.sendResponseHeaders(200, -1);
+          exchange.close();
+        });
+    collector.start();
+    return collector;
+  }
+
+  private static Stream<UnknownFieldSet> in(Stream<UnknownFieldSet> messages, int field) {
+    return messages
+        .flatMap(message -> message.getField(field).getLengthDelimitedList().stream())
+        .map(
+            bytes -> {
+              try {
+                return UnknownFieldSet.parseFrom(bytes);
+              } catch (InvalidProtocolBufferException e) {
+                throw new AssertionError("this is no protobuf", e);
+              }
+            });
+  }
+
+  private static Hop hop(UnknownFieldSet span) {
+    return new Hop(bytes(span, 1), bytes(span, 2), bytes(span, 4), bytes(span, 5).toStringUtf8());
+  }
+
+  private static ByteString bytes(UnknownFieldSet span, int field) {
+    return span.getField(field).getLengthDelimitedList().stream()
+        .findFirst()
+        .orElse(ByteString.EMPTY);
+  }
+}

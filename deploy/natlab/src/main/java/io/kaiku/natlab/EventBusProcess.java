@@ -1,0 +1,87 @@
+package io.kaiku.natlab;
+
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.RemotePeer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.codec.Codec;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * A service that embeds the bus, publishes numbered events, and tells each change of its state.
+ *
+ * <p>Arguments: its data centre, settings, and seeds. Input: {@code publish N} begins as soon as N
+ * others listen, {@code pause} ends that, {@code stop} closes the bus.
+ */
+public final class EventBusProcess {
+  private final String name;
+  private final EventBus bus;
+  private final EventTopic<String> topic;
+  private final Set<String> handled = ConcurrentHashMap.newKeySet();
+  private final AtomicInteger twice = new AtomicInteger();
+  private volatile int audience = Integer.MAX_VALUE;
+  private boolean publishing;
+  private int published;
+  private int states;
+  private Map<String, Object> told = Map.of();
+
+  private EventBusProcess(String name, String settings, String[] seeds) {
+    this.name = name;
+    this.bus = EventBus.builder().dataCentre(name).config(settings).seeds(seeds).startBlocking();
+    this.topic = bus.topic("news", Codec.json(String.class));
+    var unused = topic.subscribe(event -> twice.addAndGet(handled.add(event.value()) ? 0 : 1));
+  }
+
+  /** Runs until its input ends. */
+  public static void main(String[] arguments) {
+    var service =
+        new EventBusProcess(
+            arguments[0], arguments[1], Arrays.copyOfRange(arguments, 2, arguments.length));
+    Lab.every(20, service::tick);
+    Lab.obey(service::obey);
+  }
+
+  private void obey(String[] words) {
+    switch (words[0]) {
+      case "publish" -> audience = Integer.parseInt(words[1]);
+      case "pause" -> audience = Integer.MAX_VALUE;
+      default -> {
+        bus.close();
+        System.exit(0);
+      }
+    }
+  }
+
+  private void tick() {
+    publishing =
+        audience < Integer.MAX_VALUE
+            && (publishing || topic.raw().peers().peers().size() >= audience);
+    if (publishing) {
+      var unused = topic.publish(name + " " + ++published + " ".repeat(200));
+    }
+    Peer peer = bus.peer();
+    Map<String, Object> state = new HashMap<>();
+    state.put("publishing", publishing);
+    state.put("published", published);
+    state.put("handled", handled.stream().filter(event -> !event.startsWith(name)).count());
+    state.put("twice", twice.get());
+    state.put("relays", peer.reach().relays().size());
+    state.put("relayed", peer.reach().relayed().size());
+    state.put(
+        "connected",
+        peer.peers().toCompletableFuture().join().stream().filter(RemotePeer::connected).count());
+    state.put("addresses", peer.addresses().toString());
+    state.put("reached", peer.reach().addresses().values().stream().filter(yes -> yes).count());
+    state.put("mapping", peer.reach().mapped().map(mapped -> mapped.how()).orElse(""));
+    if (!state.equals(told)) {
+      told = Map.copyOf(state);
+      state.put("number", states++);
+      Lab.tell("state", state);
+    }
+  }
+}

@@ -1,0 +1,156 @@
+package io.kaiku.natlab;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.interop.PeerProcess;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.stream.IntStream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Every kind of NAT dials every other through a relay, over TCP and over QUIC. */
+@Command(name = "matrix", description = "Punches between all pairs of NATs, over TCP and QUIC.")
+final class HolePunchMatrix implements Callable<Integer> {
+  private static final List<String> TRANSPORTS = List.of("tcp", "quic");
+  private static final String CONE = "port-restricted cone NAT";
+
+  /** The kinds of the lab, and as what a peer behind each is to know it. */
+  private static final Map<String, String> KINDS = new LinkedHashMap<>();
+
+  static {
+    KINDS.put("public", "open host");
+    KINDS.put("firewall", "firewall");
+    KINDS.put("full-cone", "restricted or full cone NAT");
+    KINDS.put("restricted", "restricted or full cone NAT");
+    KINDS.put("port-restricted", CONE);
+    KINDS.put("other-port", CONE);
+    KINDS.put("address-dependent", "symmetric NAT");
+    KINDS.put("sequential", "sequential symmetric NAT");
+    KINDS.put("random", "symmetric NAT");
+    KINDS.put("no-udp", CONE);
+    KINDS.put("double", CONE);
+    KINDS.put("reset", CONE);
+    KINDS.put("naive", CONE);
+  }
+
+  private static final Set<String> LENIENT = Set.of("public", "full-cone", "restricted");
+  private static final Set<String> UNFORESEEN = Set.of("address-dependent", "random");
+
+  @Option(names = "--from", split = ",", paramLabel = "KIND", description = "Who dials; all kinds.")
+  private List<String> rows = new ArrayList<>(KINDS.keySet());
+
+  @Option(
+      names = "--to",
+      split = ",",
+      paramLabel = "KIND",
+      description = "Who is called; all kinds.")
+  private List<String> columns = new ArrayList<>(KINDS.keySet());
+
+  private record Site(String kind, PeerProcess process) {
+    /** The PeerId of one of its peers, once that has a reservation and knows its NAT. */
+    String id(int transport) {
+      String nat = kind.equals("no-udp") && transport == 1 ? "" : KINDS.get(kind);
+      return process
+          .await(
+              "the diagnosis '" + nat + "' over " + TRANSPORTS.get(transport),
+              event ->
+                  event.path("place").asInt(-1) == transport
+                      && event.path("nat").asText().equals(nat))
+          .path("id")
+          .asText();
+    }
+  }
+
+  private final List<String> wrong = new ArrayList<>();
+  private int sites = 3;
+
+  @Override
+  public Integer call() {
+    // A peer has more hopeless partners here, for longer, than a relay for strangers allows.
+    List<PeerProcess> servers =
+        IntStream.rangeClosed(1, 3)
+            .mapToObj(site -> Lab.kaiku(Lab.site(site, "public"), "relay", "--json", "--unlimited"))
+            .toList();
+    List<String> seeds =
+        IntStream.range(0, 3).mapToObj(i -> Lab.tcp(i + 1, servers.get(i))).toList();
+    String overTcp = String.join(",", seeds);
+    String overQuic = overTcp.replaceFirst("(.*)/tcp/4001", "$1/udp/4001/quic-v1");
+    List<Site> dialers = rows.stream().map(kind -> site(kind, overTcp, overQuic)).toList();
+    List<Site> called = columns.stream().map(kind -> site(kind, overTcp, overQuic)).toList();
+    for (int transport = 0; transport < TRANSPORTS.size(); transport++) {
+      table(transport, seeds.getFirst(), dialers, called);
+    }
+    wrong.forEach(System.out::println);
+    return wrong.isEmpty() ? 0 : 1;
+  }
+
+  private Site site(String kind, String... peers) {
+    PeerProcess process = Lab.java(Lab.site(++sites, kind), HolePunchProcess.class, peers);
+    process.await("a reservation", PeerProcess.is("reserved")); // one JVM starts at a time
+    return new Site(kind, process);
+  }
+
+  private void table(int transport, String relay, List<Site> dialers, List<Site> called) {
+    System.out.printf(Locale.ROOT, "%n%-18s", TRANSPORTS.get(transport));
+    called.forEach(site -> System.out.printf(Locale.ROOT, "%7.6s", site.kind));
+    List<Long> times = new ArrayList<>();
+    int punchable = 0;
+    int wasted = 0;
+    for (Site from : dialers) {
+      System.out.printf(Locale.ROOT, "%n%-18s", from.kind);
+      for (Site to : called) {
+        String address = relay + "/p2p-circuit/p2p/" + to.id(transport);
+        var unused = from.id(transport);
+        from.process.command(transport + " " + address);
+        JsonNode result =
+            from.process.await(
+                "an echo from " + to.kind, event -> event.path("address").asText().equals(address));
+        boolean direct = result.path("direct").asBoolean();
+        boolean can = canBePunched(from.kind, to.kind, transport);
+        punchable += can ? 1 : 0;
+        wasted += can ? 0 : result.path("failed").asInt();
+        if (direct) {
+          times.add(result.path("ms").asLong());
+        } else if (can) {
+          wrong.add(from.kind + " to " + to.kind + " is not direct: " + result.path("attempts"));
+        }
+        System.out.printf(
+            Locale.ROOT,
+            "%7s",
+            direct
+                ? result.path("ms")
+                : can ? "FAILED" : result.path("failed").asInt() > 0 ? "wasted" : "relay");
+      }
+    }
+    int hopeless = dialers.size() * called.size() - punchable;
+    Collections.sort(times);
+    System.out.printf(
+        Locale.ROOT,
+        "%n%d of %d pairs that can be punched are direct at the first try, the median %d ms after"
+            + " CONNECT came;%n%d others talk by relay, after %d wasted tries%n",
+        times.size(),
+        punchable,
+        times.isEmpty() ? 0 : times.get(times.size() / 2),
+        hopeless,
+        wasted);
+    if (wasted > 0.3 * hopeless) {
+      wrong.add("more tries were wasted than a tenth of go-libp2p's three a pair");
+    }
+  }
+
+  private static boolean canBePunched(String one, String other, int transport) {
+    List<String> both = List.of(one, other);
+    if (transport == 1 && both.contains("no-udp")) {
+      return false;
+    }
+    return !Collections.disjoint(both, LENIENT)
+        || (Collections.disjoint(both, UNFORESEEN)
+            && Collections.frequency(both, "sequential") < 2);
+  }
+}

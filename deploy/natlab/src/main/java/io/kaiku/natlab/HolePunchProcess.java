@@ -1,0 +1,92 @@
+package io.kaiku.natlab;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.reach.Port;
+import io.kaiku.reach.dcutr.Upgrades;
+import io.kaiku.reach.nat.Nat;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Reach;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/**
+ * The peers of one site in the {@link HolePunchMatrix}: one for each transport, written as users
+ * would.
+ *
+ * <p>Arguments: for each peer, its seeds with commas between them. It listens on their transport.
+ * Each line of its input names a peer by its place among the arguments, and an address to dial.
+ */
+public final class HolePunchProcess {
+  private static final String ECHO = "/echo/1.0.0";
+
+  private HolePunchProcess() {}
+
+  /** Runs until its input ends. */
+  public static void main(String[] arguments) {
+    List<Peer> peers = Arrays.stream(arguments).map(HolePunchProcess::start).toList();
+    Set<Object> told = new HashSet<>();
+    Lab.every(
+        500, () -> IntStream.range(0, peers.size()).forEach(i -> tellNews(i, peers.get(i), told)));
+    Lab.obey(words -> dial(peers.get(Integer.parseInt(words[0])), words[1]));
+  }
+
+  private static Peer start(String seeds) {
+    Peer peer =
+        Peer.builder()
+            .config(
+                "kaiku.peers.target-degree = 1, kaiku.relay.find = 0, kaiku.autonat.serve.mode ="
+                    + " off")
+            .listen(
+                seeds.contains("/udp/") ? "/ip4/0.0.0.0/udp/4001/quic-v1" : "/ip4/0.0.0.0/tcp/4001")
+            .seeds(seeds.split(","))
+            .relays(seeds.split(",")[0])
+            .startBlocking();
+    var unused = peer.accept(stream -> stream.publisher().subscribe(stream.subscriber()), ECHO);
+    return peer;
+  }
+
+  private static void tellNews(int place, Peer peer, Set<Object> told) {
+    Reach reach = peer.reach();
+    Optional<Nat> nat = reach.ports().stream().map(Port::nat).findFirst();
+    Map<String, ?> state =
+        Map.of(
+            "place", place, "id", peer.id().toString(), "nat", nat.map(Nat::toString).orElse(""));
+    if (!reach.relays().isEmpty() && told.add(state)) {
+      Lab.tell("reserved", state);
+    }
+  }
+
+  private static void dial(Peer peer, String address) {
+    PeerId other = peer.connect(address).toCompletableFuture().join();
+    boolean direct = peer.reach().direct(other).toCompletableFuture().join();
+    var echo = peer.openLimited(other, ECHO).toCompletableFuture().join();
+    Source.single(ByteString.fromString("?"))
+        .via(echo.flow())
+        .runWith(Sink.head(), peer.system())
+        .toCompletableFuture()
+        .join();
+    var attempts = peer.reach().punches().stream().filter(one -> one.peer().equals(other)).toList();
+
+    Lab.tell(
+        "dialed",
+        Map.of(
+            "address",
+            address,
+            "direct",
+            direct && !echo.limited(),
+            "failed",
+            attempts.stream().filter(one -> one.outcome() == Upgrades.Outcome.FAILED).count(),
+            "ms",
+            attempts.isEmpty() ? 0 : attempts.getFirst().tookMs(),
+            "attempts",
+            attempts.toString()));
+  }
+}

@@ -1,0 +1,167 @@
+package io.kaiku.natlab;
+
+import io.kaiku.interop.PeerProcess;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** What is no libp2p: Debian's coturn as a STUN server, and its miniupnpd as a router. */
+final class ThirdPartyCases {
+  private ThirdPartyCases() {}
+
+  @Command(
+      name = "stun",
+      description = "`kaiku doctor` names each kind of NAT; needs the package coturn.")
+  static final class Stun implements Runnable {
+    private static final Map<String, String> FINDINGS =
+        Map.of(
+            "public", "open host at .*, hairpin.*",
+            "firewall", "firewall at .*",
+            "full-cone", "full cone NAT at .*",
+            "restricted", "restricted cone NAT at .*",
+            "port-restricted",
+                "port-restricted cone NAT at .* keeps ports, no hairpin.* outlives 2 s .* gone"
+                    + " after 4 s.*",
+            "other-port", "port-restricted cone NAT at .* changes ports.*",
+            "address-dependent", "symmetric NAT at .*",
+            "sequential", "sequential symmetric NAT at .*",
+            "random", "symmetric NAT at .*",
+            "no-udp", "no server answers.*");
+
+    @Option(
+        names = "--behind",
+        split = ",",
+        paramLabel = "KIND",
+        description = "All kinds, unless told.")
+    private List<String> kinds = FINDINGS.keySet().stream().sorted().toList();
+
+    @Override
+    public void run() {
+      Lab.sh(
+          "turnserver -n --daemon --stun-only --no-cli --no-tls --no-dtls --no-tcp -L 45.0.0.1 -L"
+              + " 45.0.0.2 --log-file /run/turn.log --pidfile /run/turn.pid --db /run/turn.db");
+      for (int site = 1; site <= kinds.size(); site++) {
+        String kind = kinds.get(site - 1);
+        String host = Lab.site(site, kind);
+        boolean forgetful = kind.equals("port-restricted");
+        if (forgetful) {
+          Lab.sh(
+              "echo 3 | ip netns exec router"
+                  + site
+                  + " tee /proc/sys/net/netfilter/nf_conntrack_udp_timeout");
+        }
+        String finding =
+            Lab.kaiku(
+                    host,
+                    "doctor",
+                    "--json",
+                    "--stun",
+                    "45.0.0.1",
+                    "--lifetime",
+                    forgetful ? "4" : "0")
+                .await("a diagnosis", event -> event.path("check").asText().equals("stun"))
+                .path("finding")
+                .asText();
+        System.out.printf(Locale.ROOT, "%-18s %s%n", kind, finding);
+        Lab.require(finding.matches(FINDINGS.get(kind)), "expected " + FINDINGS.get(kind));
+      }
+    }
+  }
+
+  @Command(
+      name = "mapping",
+      description =
+          "Ports are mapped by PCP, NAT-PMP and UPnP; needs the package miniupnpd-nftables.")
+  static final class Mapping implements Runnable {
+    private static final String SETTINGS =
+        "kaiku.reach.port-mapping = on, kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/4001\","
+            + " \"/ip4/0.0.0.0/udp/4001/quic-v1\"]";
+
+    /** Each is the first that works at the site of its index plus 2, which drops these packets. */
+    private static final List<String> DIALECTS = List.of("PCP", "NAT-PMP", "UPnP");
+
+    private static final List<String> DROPPED =
+        List.of("udp dport 1900", "udp dport 5351 @th,64,8 2", "udp dport 5351");
+
+    @Option(
+        names = "--no-restart",
+        description = "Leave out the restart of the routers, which takes 30 s.")
+    private boolean noRestart;
+
+    @Override
+    public void run() {
+      String seed = Lab.tcp(1, Lab.relay(1));
+      Map<Integer, PeerProcess> services = new TreeMap<>();
+      for (int site = 2; site <= 4; site++) {
+        services.put(site, Lab.java(router(site), EventBusProcess.class, "eu", SETTINGS, seed));
+      }
+      services.forEach(
+          (site, service) ->
+              Lab.step(
+                  "reached over TCP and QUIC by " + DIALECTS.get(site - 2),
+                  () -> mapped(site, service, 2)));
+      if (!noRestart) {
+        services.keySet().forEach(Mapping::restart);
+        Lab.step(
+            "again after the routers have restarted with other addresses",
+            () -> services.forEach((site, service) -> mapped(site, service, 9)));
+      }
+      Lab.step(
+          "no mapping is left after a stop",
+          () ->
+              services.forEach(
+                  (site, service) -> {
+                    service.command("stop");
+                    service.awaitSuccess();
+                    Lab.sh(
+                        "! ip netns exec router"
+                            + site
+                            + " nft list table inet filter | grep dnat");
+                  }));
+    }
+
+    private static void mapped(int site, PeerProcess service, int host) {
+      Lab.until(
+          service,
+          "both ports mapped and reached",
+          state ->
+              state.path("mapping").asText().equals("by " + DIALECTS.get(site - 2))
+                  && state
+                      .path("addresses")
+                      .asText()
+                      .contains("/45." + site + ".0." + host + "/udp/4001")
+                  && state.path("reached").asInt() == 2);
+    }
+
+    private static void restart(int site) {
+      Lab.sh(
+          """
+          kill -9 $(cat /run/upnp#.pid); rm /run/upnp#.pid
+          "$LAB" renumber #
+          """
+              .replace("#", "" + site));
+      var unused = router(site);
+    }
+
+    /** A symmetric NAT, so that nothing gets in by chance; returns its host. */
+    private static String router(int site) {
+      String host = Lab.site(site, "random");
+      Lab.sh(
+          """
+          ip netns exec router# nft 'table inet filter {
+            chain miniupnpd {}; chain prerouting_miniupnpd {}; chain postrouting_miniupnpd {}
+            chain prerouting { type nat hook prerouting priority -100; jump prerouting_miniupnpd; }
+            chain input { type filter hook input priority 0; DROPPED drop; }; }'
+          printf '%s\\n' ext_ifname=wan listening_ip=lan enable_natpmp=yes enable_upnp=yes secure_mode=yes \\
+            uuid=00000000-0000-0000-0000-00000000000# > /run/upnp#.conf
+          ip netns exec router# miniupnpd -f /run/upnp#.conf -P /run/upnp#.pid
+          """
+              .replace("#", "" + site)
+              .replace("DROPPED", DROPPED.get(site - 2)));
+      return host;
+    }
+  }
+}

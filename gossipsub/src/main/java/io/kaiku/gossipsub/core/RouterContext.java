@@ -1,0 +1,93 @@
+package io.kaiku.gossipsub.core;
+
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
+import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** What the parts of one router share. */
+final class RouterContext {
+  final PeerId self;
+  final GossipsubConfig config;
+  final ScoreParams.Thresholds thresholds;
+  final LinkStatus links;
+  final RandomGenerator random;
+
+  /** A secret of our hash tables. */
+  final long salt;
+
+  final NeighbourTable peers = new NeighbourTable();
+  final PeerScorer scores;
+  final RemoteTopics otherTopics;
+  final SeenMessages seen;
+  final LocalTopics topics;
+  final MessageCache cache;
+  final ValidationQueue validation;
+  final RpcBatcher outflow = new RpcBatcher();
+
+  /** The time of the step that is being taken. */
+  long nowMs;
+
+  /** Whether {@link GossipsubTimer#REPAIR} is set. */
+  boolean repairing;
+
+  RouterContext(
+      PeerId self,
+      GossipsubConfig config,
+      LinkStatus links,
+      RandomGenerator random,
+      @Nullable SeenMessages inherited) {
+    this.self = self;
+    this.config = config;
+    this.thresholds = config.score().thresholds();
+    this.links = links;
+    this.random = random;
+    this.salt = random.nextLong();
+    var limits = config.limits();
+    this.scores = new PeerScorer(config.score());
+    this.otherTopics =
+        new RemoteTopics(limits.peer().maxTopics(), limits.maxOtherTopicsBytes(), salt);
+    this.seen = inherited != null ? inherited : new SeenMessages(config, salt);
+    this.topics = new LocalTopics(config, peers, otherTopics, seen);
+    this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
+    this.validation = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
+  }
+
+  /** Does not take something of a peer, and says so to whoever may want to know. */
+  void refuse(PeerId from, DropReason why, int count, String topic) {
+    if (count > 0) {
+      outflow.emit(new GossipsubEvent.Dropped(from, why, count, topic));
+    }
+  }
+
+  /** The period of announcements and of the requests that follow them. */
+  long repairMs() {
+    return Math.ceilDiv(config.timing().heartbeatMs(), 5);
+  }
+
+  void repairSoon() {
+    if (!repairing) {
+      repairing = true;
+      outflow.after(repairMs(), GossipsubTimer.REPAIR);
+    }
+  }
+
+  /** Up to so many peers of a topic that match, chosen at random, in random order. */
+  List<Neighbour> choose(LocalTopic topic, int count, Predicate<Neighbour> matching) {
+    return count <= 0 ? List.of() : draw(peers.of(topic.peers, matching), count);
+  }
+
+  /** Draws up to so many to the front of the list, and returns them. */
+  <T> List<T> draw(List<T> all, int count) {
+    int drawn = Math.min(count, all.size());
+    for (int i = 0; i < drawn; i++) {
+      Collections.swap(all, i, i + random.nextInt(all.size() - i));
+    }
+    return all.subList(0, drawn);
+  }
+}

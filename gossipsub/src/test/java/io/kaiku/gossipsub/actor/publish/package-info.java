@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.gossipsub.actor.publish;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,275 @@
+package io.kaiku.gossipsub.core;
+
+import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.graft;
+import static io.kaiku.gossipsub.core.TestRouter.ids;
+import static io.kaiku.gossipsub.core.TestRouter.ihave;
+import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.prune;
+import static io.kaiku.gossipsub.core.TestRouter.signedBy;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.PeerLink;
+import java.util.List;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Each term of the score, and what follows from it. */
+class PeerScorerTest {
+  private static final String EXPECTING =
+      "topic.score.mesh-deliveries { threshold = 5, decay = 1, activation = 3s }";
+
+  private TestRouter router = TestRouter.with("", "");
+  private int authors = 1_000;
+
+  private Rpc news(String topic) {
+    return carrying(signedBy(++authors, topic, "news"));
+  }
+
+  private void sends(int peer, String topic, int count, ValidationResult verdict) {
+    for (int i = 0; i < count; i++) {
+      router.judges(peer, news(topic), verdict);
+    }
+  }
+
+  @Test
+  void timeInMeshAndFirstDeliveriesAreCappedAndDecay() {
+    router.withPeers("t", 1, 1);
+    sends(1, "t", 70, ValidationResult.ACCEPT);
+    assertThat(router.scoreOf(1).firstDeliveries()).isEqualTo(50);
+
+    assertThat(router.beats(10).scoreOf(1).total())
+        .isCloseTo(50 * Math.pow(0.98, 10) + 0.01, within(1e-9));
+    assertThat(router.beats(1_000).scoreOf(1).total()).isEqualTo(0.5);
+  }
+
+  /** GS14: one is first, one in time, one late, and one sends the same again and again. */
+  @Test
+  void whoBringsTooLittleIsPrunedAndThatSticks() {
+    router = TestRouter.with(EXPECTING, "").withPeers("t", 1, 4);
+    for (int i = 0; i < 5; i++) {
+      Rpc rpc = news("t");
+      router.judges(1, rpc, ValidationResult.ACCEPT).receives(2, rpc);
+      for (int again = 0; i == 0 && again < 5; again++) {
+        router.receives(4, rpc);
+      }
+      router.nowMs += 51;
+      router.receives(3, rpc);
+    }
+    assertThat(router.beats(2).gossipsub.meshOf("t")).hasSize(4);
+
+    assertThat(router.beats().gossipsub.meshOf("t")).containsExactly(peer(1), peer(2));
+    assertThat(router.scoreOf(4).meshDeliveries()).isEqualTo(-16);
+    assertThat(router.down(3).up(3).scoreOf(3).total()).isEqualTo(-25);
+  }
+
+  @Test
+  void announcementsDoNotStandInForCopiesThatWereWanted() {
+    router = TestRouter.with(EXPECTING, "").withKaiku("t", "", 1, 1);
+
+    assertThat(router.receives(1, ihave("t", ids(50))).beats(4).gossipsub.meshOf("t")).isEmpty();
+  }
+
+  @Test
+  void ignoredMessagesAreFreeSomeRejectedOnesAreAndNoForgeryIs() {
+    router.withPeers("t", 1, 3);
+    sends(1, "t", 100, ValidationResult.IGNORE);
+    sends(2, "t", 13, ValidationResult.REJECT);
+    sends(3, "t", 4, ValidationResult.FORGED);
+
+    assertThat(router.scoreOf(1).total()).isZero();
+    assertThat(router.scoreOf(2).total()).isEqualTo(-9);
+    assertThat(router.receives(3, news("t")).refused(DropReason.GRAYLISTED)).isOne();
+    assertThat(router.publishes(1, "t", Bytes.EMPTY).pushed()).containsExactly(1, 2);
+    assertThat(router.beats(300).gossipsub.meshOf("t")).as("forgiven").hasSize(3);
+  }
+
+  @Test
+  void meritsInManyTopicsDoNotPayForFaultsInOne() {
+    router.withPeers("t", 1, 1);
+    for (int i = 0; i < 30; i++) {
+      router.joins("farm " + i);
+      sends(1, "farm " + i, 50, ValidationResult.ACCEPT);
+    }
+    sends(1, "t", 2, ValidationResult.FORGED);
+
+    assertThat(router.scoreOf(1).total()).isEqualTo(100 - 30 * 30);
+  }
+
+  @Test
+  void faultsOutliveAConnectionForAWhile() {
+    router.up(1);
+    sends(1, "t", 1, ValidationResult.FORGED);
+
+    assertThat(router.down(1).beats(599).up(1).scoreOf(1).total()).isEqualTo(-100);
+    assertThat(router.down(1).beats(601).up(1).scoreOf(1).total()).isZero();
+  }
+
+  /** GS17. */
+  @ParameterizedTest
+  @CsvSource({
+    "/ip4/45.1.1.1/tcp/#, -8000",
+    "/ip6/2a00:1::#/tcp/1, -8000",
+    "/ip4/45.1.1.#/tcp/1, 0",
+    "/ip4/45.2.2.2/tcp/#, 0",
+    "/ip4/10.0.0.1/tcp/#, 0",
+    "/ip4/45.1.1.1/tcp/#/p2p-circuit, 0"
+  })
+  void fiftyPeersAtOneAddressAreGraylistedUnlessItIsAllowed(String address, double score) {
+    router = TestRouter.with("score.colocation.allowed += \"45.2.2.0/24\"", "");
+    for (int i = 1; i <= 50; i++) {
+      router.handle(
+          new In.PeerUp<>(
+              peer(i),
+              new PeerLink(
+                  Direction.INBOUND,
+                  "/meshsub/1.1.0",
+                  false,
+                  Multiaddr.of(address.replace("#", "" + i)))));
+    }
+    assertThat(router.scoreOf(1).total()).isEqualTo(score);
+
+    IntStream.rangeClosed(11, 50).forEach(router::down);
+    assertThat(router.scoreOf(1).total()).isZero();
+  }
+
+  /** GS6. */
+  @ParameterizedTest
+  @CsvSource({"9, -40", "10, -10"})
+  void aGraftSoonAfterAPruneCountsTwice(int seconds, double score) {
+    router = TestRouter.with("score.behaviour.threshold = 0", "").withPeers("t", 1, 1);
+
+    assertThat(
+            router
+                .receives(1, prune("t", 60))
+                .beats(seconds)
+                .receives(1, graft("t"))
+                .scoreOf(1)
+                .behaviour())
+        .isEqualTo(score);
+  }
+
+  @Test
+  void aRestartedPeerIsNotBlamedForEachOfItsTopics() {
+    router.up(1);
+    for (int i = 0; i < 100; i++) {
+      router.joins("t" + i).receives(1, prune("t" + i, 60)).receives(1, graft("t" + i));
+    }
+
+    assertThat(router.scoreOf(1).total()).isZero();
+  }
+
+  /** GS3. */
+  @Test
+  void whoKeepsAnnouncingWhatItDoesNotSendIsNotListenedTo() {
+    router.withPeers("t", 1, 1);
+    ids(20).forEach(id -> router.receives(1, ihave("t", List.of(id))).beats());
+
+    assertThat(router.scoreOf(1).behaviour()).isLessThan(-500);
+    assertThat(router.receives(1, ihave("t", ids(30))).addressees()).isEmpty();
+  }
+
+  @Test
+  void aPoorMeshGraftsTwoBetterPeersEachMinute() {
+    router.withPeers("t", 1, 20).rates(18, 5).rates(19, 5).beats(59);
+    assertThat(router.gossipsub.meshOf("t")).hasSize(4);
+
+    assertThat(router.beats().gossipsub.meshOf("t")).hasSize(6).contains(peer(18), peer(19));
+  }
+
+  /** GS18. */
+  @Test
+  void aSlowPeerLosesItsMeritsAndOthersAreGraftedBesideIt() {
+    router.withPeers("t", 1, 20);
+    sends(1, "t", 5, ValidationResult.ACCEPT);
+    router.links.slow.add(peer(1));
+
+    assertThat(router.beats().scoreOf(1).total()).isZero();
+    assertThat(router.gossipsub.meshOf("t")).hasSize(7);
+  }
+
+  /** GS8. */
+  @Test
+  void onlyPeersInGoodStandingNameOthersOrAreNamed() {
+    router.links.record = Bytes.utf8("record");
+    IntStream.rangeClosed(1, 12).forEach(peer -> router.up(peer).receives(peer, graft("t")));
+    Rpc naming = router.rates(1, -1).up(13).receives(13, graft("t")).sentTo(13).getFirst();
+    assertThat(naming.control().prune().getFirst().peers())
+        .extracting(Rpc.PeerInfo::peerId)
+        .hasSize(11)
+        .doesNotContain(peer(1).bytes());
+    assertThat(router.receives(2, naming).events(GossipsubEvent.PeersExchanged.class))
+        .as("we lack nobody")
+        .isEmpty();
+
+    router = TestRouter.with("", "").withPeers("t", 1, 2).rates(1, -1);
+    assertThat(router.receives(1, naming).events(GossipsubEvent.PeersExchanged.class)).isEmpty();
+    assertThat(router.receives(2, naming).events(GossipsubEvent.PeersExchanged.class)).hasSize(1);
+  }
+
+  @Test
+  void namedPeersAreDialedFourOfANetworkAMinute() {
+    var budget = new PeerExchangeBudget(0);
+    IntFunction<List<Multiaddr>> host =
+        number -> List.of(Multiaddr.of("/ip4/45.1.1." + number + "/tcp/1"));
+
+    assertThat(IntStream.range(1, 9).filter(i -> budget.tryDial(host.apply(i), 0))).hasSize(4);
+    assertThat(budget.tryDial(host.apply(9), 60_000)).isTrue();
+  }
+
+  /** GS12. */
+  @Test
+  void whileTheQueueOverflowsPlacesGoToThoseWhoseMessagesWereGood() {
+    router =
+        TestRouter.with("topic { max-pending = 10, score.weight = 0 }", "").withPeers("t", 1, 2);
+    sends(1, "t", 20, ValidationResult.REJECT);
+    sends(2, "t", 20, ValidationResult.ACCEPT);
+    int[] throttled = new int[3];
+    for (int i = 0; i < 1_000; i++) {
+      throttled[1 + i % 2] += router.receives(1 + i % 2, news("t")).refused(DropReason.THROTTLED);
+    }
+
+    assertThat(throttled[1]).isGreaterThan(450);
+    assertThat(throttled[2]).isZero();
+    assertThat(RouterFootprint.of(router.gossipsub).pending()).isEqualTo(10);
+    assertThat(router.beats(60).receives(1, news("t")).events(GossipsubEvent.Validate.class))
+        .hasSize(1);
+  }
+
+  /** GS11: the last two are of a clock that has gone back, and of js-libp2p. */
+  @ParameterizedTest
+  @CsvSource({"0, 1", "-1, 1", "1, 0", "-60000000000, 0", "-777777777777777777, 0"})
+  void numbersOfLongAgoAreRefusedAlsoAfterARestart(long offset, int refused) {
+    long seqno = (1L << 60) + 50;
+    router.up(1).judges(1, numbered(seqno), ValidationResult.ACCEPT).beats(50);
+    assertThat(router.receives(1, numbered(seqno - 2)).refused(DropReason.REPLAYED))
+        .as("overtaken")
+        .isZero();
+    var restarted = TestRouter.with("", "").up(1);
+    router.gossipsub.replays().marks().forEach(restarted.gossipsub.replays()::restore);
+
+    assertThat(router.beats(100).receives(1, numbered(seqno + offset)).refused(DropReason.REPLAYED))
+        .isEqualTo(refused);
+    assertThat(restarted.receives(1, numbered(seqno + offset)).refused(DropReason.REPLAYED))
+        .isEqualTo(refused);
+  }
+
+  private static Rpc numbered(long seqno) {
+    return carrying(
+        new MessageAuthor(peer(9).bytes(), Bytes.EMPTY, signed -> Bytes.EMPTY, seqno)
+            .create("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, false));
+  }
+}

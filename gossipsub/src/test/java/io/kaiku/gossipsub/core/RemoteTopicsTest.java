@@ -1,0 +1,99 @@
+package io.kaiku.gossipsub.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.simkit.SeedRunner;
+import io.kaiku.simkit.SimPeer;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+
+class RemoteTopicsTest {
+  private static final PeerLink LINK =
+      new PeerLink(Direction.INBOUND, "/meshsub/1.1.0", false, Multiaddr.of("/memory/1"));
+
+  private final NeighbourTable peers = new NeighbourTable();
+  private final Neighbour one =
+      peers.up(SimPeer.numbered(1), LINK, false, new PeerScorer.Account());
+  private final Neighbour two =
+      peers.up(SimPeer.numbered(2), LINK, false, new PeerScorer.Account());
+
+  @Test
+  void thePeersOfATopicAreFoundWhenItIsTaken() {
+    var topics = new RemoteTopics(100, 1 << 20, 7);
+    topics.add(one, "a");
+    topics.add(two, "a");
+    topics.add(two, "a");
+    topics.add(two, "b");
+    topics.remove(two, "c");
+    assertThat(peers.of(topics.of("a", peers.all()), peer -> true)).containsExactly(one, two);
+    assertThat(peers.of(topics.take("b", peers.all()), peer -> true)).containsExactly(two);
+    assertThat(topics.of("b", peers.all()).isEmpty()).isTrue();
+    topics.forget(one);
+    assertThat(peers.of(topics.of("a", peers.all()), peer -> true)).containsExactly(two);
+    topics.remove(two, "a");
+    assertThat(topics.bytes()).isZero();
+  }
+
+  /** GS2: a hundred thousand topics. */
+  @Test
+  void aPeerHasSoManyTopicsAndLeavesNothingBehind() {
+    var topics = new RemoteTopics(10_000, 1 << 20, 7);
+    int taken = 0;
+    for (int i = 0; i < 100_000; i++) {
+      taken += topics.add(one, "topic " + i) ? 1 : 0;
+    }
+    assertThat(taken).isEqualTo(10_000);
+    assertThat(topics.bytes()).isLessThanOrEqualTo(21 * 10_000);
+    topics.forget(one);
+    assertThat(topics.bytes()).isZero();
+  }
+
+  @Test
+  void whoTakesAllThereIsLeavesOthersTheirHundred() {
+    var topics = new RemoteTopics(10_000, 4_096, 7);
+    for (int i = 0; i < 10_000; i++) {
+      topics.add(one, "topic " + i);
+    }
+    int taken = 0;
+    for (int i = 0; i < 200; i++) {
+      taken += topics.add(two, "other " + i) ? 1 : 0;
+    }
+    assertThat(taken).isEqualTo(100);
+    assertThat(topics.bytes()).isLessThanOrEqualTo(2 * 4_096 + 21 * 100);
+  }
+
+  @Test
+  void itIsASet() {
+    SeedRunner.each(
+        50,
+        seed -> {
+          var random = new SplittableRandom(seed);
+          var topics = new RemoteTopics(400, 1 << 20, seed);
+          Set<String> model = new HashSet<>();
+          for (int i = 0; i < 5_000; i++) {
+            String topic = "topic " + random.nextInt(600);
+            if (random.nextInt(4_000) > i) {
+              boolean fits = model.contains(topic) || model.size() < 400;
+              assertThat(topics.add(one, topic)).isEqualTo(fits);
+              if (fits) {
+                model.add(topic);
+              }
+            } else {
+              topics.remove(one, topic);
+              model.remove(topic);
+            }
+            String asked = "topic " + random.nextInt(600);
+            assertThat(topics.of(asked, peers.all()).get(one.number))
+                .isEqualTo(model.contains(asked));
+          }
+          topics.forget(one);
+          assertThat(topics.bytes()).isZero();
+        });
+  }
+}

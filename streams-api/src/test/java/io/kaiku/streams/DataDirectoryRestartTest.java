@@ -1,0 +1,190 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.testing.FixedPorts;
+import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a peer still knows after it was started again with its data folder. */
+class DataDirectoryRestartTest {
+  private static final int SEEDS = 3;
+
+  private static ActorSystem<Void> system;
+
+  @TempDir private Path folder;
+
+  @BeforeAll
+  static void start() {
+    system = ActorSystem.create(Behaviors.empty(), "restart");
+  }
+
+  @AfterAll
+  static void stop() {
+    system.terminate();
+  }
+
+  @Test
+  void aNetworkFormsAgainWithoutAnyOfItsSeeds() {
+    formsAgainWithoutSeeds(12);
+  }
+
+  @Test
+  @Tag("long")
+  void aNetworkOfFiftyFormsAgainWithoutAnyOfItsSeeds() {
+    formsAgainWithoutSeeds(50);
+  }
+
+  private void formsAgainWithoutSeeds(int size) {
+    List<Peer> peers = new ArrayList<>();
+    try {
+      for (int i = 0; i < size; i++) {
+        PeerBuilder builder = peer(i).listen("127.0.0.1:" + FixedPorts.reserved());
+        peers.add(i == 0 ? builder.startBlocking() : builder.seeds(seeds(peers)).startBlocking());
+      }
+      Poll.until("all are one network", () -> reached(peers) == size);
+      Poll.until("nobody knows the seeds only", () -> peers.stream().allMatch(this::hasFriends));
+
+      List<Peer> seeds = peers.subList(0, SEEDS);
+      seeds.forEach(Peer::close);
+      seeds.clear();
+      for (int i = 0; i < peers.size(); i += 2) {
+        Peer before = peers.get(i);
+        String address = before.addresses().getFirst().withoutPeerId().toString();
+        before.close();
+        Peer after = peer(i + SEEDS).listen(address).startBlocking();
+        assertThat(after.id()).isEqualTo(before.id());
+        peers.set(i, after);
+      }
+
+      Poll.until("all others are one network again", () -> reached(peers) == peers.size());
+    } finally {
+      peers.forEach(Peer::close);
+    }
+  }
+
+  private PeerBuilder peer(int number) {
+    return Peer.builder().system(system).dataFolder(folder.resolve("peer-" + number));
+  }
+
+  private static String[] seeds(List<Peer> peers) {
+    return peers.stream()
+        .limit(SEEDS)
+        .map(peer -> peer.addresses().getFirst().toString())
+        .toArray(String[]::new);
+  }
+
+  private boolean hasFriends(Peer peer) {
+    return connected(peer).size() > SEEDS;
+  }
+
+  /** How many of them the first one reaches by their connections. */
+  private static int reached(List<Peer> peers) {
+    Map<PeerId, Peer> byId = new HashMap<>();
+    peers.forEach(peer -> byId.put(peer.id(), peer));
+    Set<PeerId> reached = new HashSet<>();
+    Deque<Peer> next = new ArrayDeque<>(List.of(peers.getFirst()));
+    while (!next.isEmpty()) {
+      Peer peer = next.remove();
+      if (reached.add(peer.id())) {
+        connected(peer).stream().map(byId::get).filter(byId::containsValue).forEach(next::add);
+      }
+    }
+    return reached.size();
+  }
+
+  private static List<PeerId> connected(Peer peer) {
+    return Poll.done(peer.peers()).stream()
+        .filter(RemotePeer::connected)
+        .map(RemotePeer::id)
+        .toList();
+  }
+
+  @Test
+  void aServerOfTheDhtStillHasItsValuesAndKnowsTheOthers() {
+    Bytes key = Bytes.utf8("/text/greeting");
+    Bytes song = Dht.keyOf("a song");
+    try (Peer other = server("other").startBlocking()) {
+      String seed = other.addresses().getFirst().toString();
+      try (Peer first = server("server").seeds(seed).startBlocking()) {
+        assertThat(Poll.done(other.dht().put(key, Bytes.utf8("good morning")))).isEqualTo(1);
+        assertThat(Poll.done(other.dht().provide(song))).isEqualTo(1);
+        Poll.until("the server knows the other", () -> knows(first, other));
+      }
+      try (Peer again = server("server").startBlocking()) {
+        Poll.until("it still knows the other", () -> connected(other).contains(again.id()));
+        Poll.until("it still has the value", () -> has(other, key, "good morning"));
+      }
+    }
+  }
+
+  private PeerBuilder server(String name) {
+    return Peer.builder()
+        .system(system)
+        .listen("127.0.0.1:0")
+        .dht(true)
+        .openNamespaces(List.of("text"))
+        .dataFolder(folder.resolve(name));
+  }
+
+  private static boolean has(Peer peer, Bytes key, String value) {
+    return Poll.done(
+        peer.dht()
+            .get(key)
+            .handle(
+                (found, failure) ->
+                    failure == null && found.filter(Bytes.utf8(value)::equals).isPresent()));
+  }
+
+  private static boolean knows(Peer server, Peer other) {
+    return Poll.done(server.dht().table()).stream().anyMatch(all -> all.contains(other.id()));
+  }
+
+  @Test
+  void aFolderIsForOnePeer() throws IOException {
+    try (Peer peer = peer(0).listen().startBlocking()) {
+      assertThatThrownBy(() -> peer(0).listen().startBlocking())
+          .isInstanceOf(KaikuException.Misconfigured.class)
+          .hasMessageContaining("another peer uses it; give each peer a folder of its own");
+      assertThat(peer.id()).isNotNull();
+    }
+    Path file = folder.resolve("file");
+    Files.writeString(file, "text");
+    assertThatThrownBy(() -> Peer.builder().dataFolder(file).startBlocking())
+        .isInstanceOf(KaikuException.class)
+        .hasMessageContaining(file.toString());
+  }
+
+  @Test
+  void whatCannotBeReadIsPutAside() throws IOException {
+    Path own = folder.resolve("peer-0");
+    peer(0).listen().startBlocking().close();
+    Files.write(own.resolve("known.db"), new byte[64 << 10]);
+
+    peer(0).listen().startBlocking().close();
+
+    try (var files = Files.list(own)) {
+      assertThat(files).anyMatch(file -> file.getFileName().toString().contains(".broken-"));
+    }
+  }
+}

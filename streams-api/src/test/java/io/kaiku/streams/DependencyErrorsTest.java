@@ -1,0 +1,147 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import java.io.File;
+import java.io.IOException;
+import java.net.MalformedURLException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** What those see who embed Kaiku and have not every library, or another version of one. */
+class DependencyErrorsTest {
+  /**
+   * Keeps the loaders from being collected. When a copy of Netty's native library is unloaded, it
+   * unregisters the native methods of the copy on the class path, which all other tests use.
+   */
+  private static final List<ClassLoader> LOADERS = new ArrayList<>();
+
+  @Test
+  void startsWithoutWhatIsOptional() throws Exception {
+    assertThat(call(Starts.class, "kamon.", "com.esotericsoftware.", "org.h2."))
+        .isEqualTo("started");
+  }
+
+  @Test
+  void saysWhichDependencyKryoIs() {
+    assertThatThrownBy(() -> call(UsesKryo.class, "com.esotericsoftware."))
+        .hasMessageContaining("add the dependency com.esotericsoftware:kryo:" + version("kryo"));
+  }
+
+  @Test
+  void saysWhichDependencyADataFolderNeeds() {
+    assertThatThrownBy(() -> call(HasDataFolder.class, "org.h2."))
+        .hasMessageContaining(
+            "add the dependency com.h2database:h2-mvstore:" + version("h2-mvstore"));
+  }
+
+  @Test
+  void saysWhatToDoWithAnOlderNetty() {
+    assertThatThrownBy(() -> call(Starts.class, "io.netty.channel.IoHandlerFactory"))
+        .hasMessageContaining("<netty.version>" + version("netty-common") + "</netty.version>");
+  }
+
+  @Test
+  void namesTheBomWhenPekkoIsTooOld() {
+    assertThatThrownBy(
+            () -> call(Starts.class, "org.apache.pekko.actor.typed.javadsl.AbstractMatching"))
+        .hasMessageContaining(
+            "pekko-bom_2.13</artifactId><version>" + version("pekko-actor_2.13") + "</version>");
+  }
+
+  /** Starts a bus that uses what every bus uses. */
+  public static final class Starts implements Callable<String> {
+    @Override
+    public String call() {
+      try (EventBus bus = EventBus.builder().listen("127.0.0.1:0").startBlocking()) {
+        bus.topic("greetings", Codec.json(String.class)).subscribe(event -> {});
+        return "started";
+      }
+    }
+  }
+
+  /** Asks for the codec that needs a library. */
+  public static final class UsesKryo implements Callable<String> {
+    @Override
+    public String call() {
+      return Codec.kryo(String.class).register(String.class).build().contentType();
+    }
+  }
+
+  /** Keeps what it knows. */
+  public static final class HasDataFolder implements Callable<String> {
+    @Override
+    public String call() throws IOException {
+      Path folder = Files.createTempDirectory("kaiku");
+      EventBus.builder().dataFolder(folder).startBlocking().close();
+      return "started";
+    }
+  }
+
+  /** Calls a class that sees the class path of this test, but no class whose name begins so. */
+  private static Object call(Class<? extends Callable<String>> type, String... hidden)
+      throws Exception {
+    Thread thread = Thread.currentThread();
+    ClassLoader before = thread.getContextClassLoader();
+    try (var classes = new Partial(hidden)) {
+      LOADERS.add(classes);
+      thread.setContextClassLoader(classes);
+      var callable = classes.loadClass(type.getName()).getConstructor().newInstance();
+      return ((Callable<?>) callable).call();
+    } finally {
+      thread.setContextClassLoader(before);
+    }
+  }
+
+  private static Stream<Path> classPath() {
+    return Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
+        .map(Path::of);
+  }
+
+  /** The version of a library that the build has chosen. */
+  private static String version(String artifact) {
+    return classPath()
+        .map(entry -> entry.getFileName().toString())
+        .filter(file -> file.matches(artifact + "-\\d.*\\.jar"))
+        .map(file -> file.substring(artifact.length() + 1, file.length() - ".jar".length()))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  private static final class Partial extends URLClassLoader {
+    private final String[] hidden;
+
+    Partial(String... hidden) {
+      super(
+          classPath().map(Partial::url).toArray(URL[]::new), ClassLoader.getPlatformClassLoader());
+      this.hidden = hidden;
+    }
+
+    @Override
+    protected Class<?> findClass(String name) throws ClassNotFoundException {
+      if (Arrays.stream(hidden).anyMatch(name::startsWith)) {
+        throw new ClassNotFoundException(name);
+      }
+      return super.findClass(name);
+    }
+
+    private static URL url(Path entry) {
+      try {
+        return entry.toUri().toURL();
+      } catch (MalformedURLException e) {
+        throw new IllegalArgumentException(entry.toString(), e);
+      }
+    }
+  }
+}

@@ -1,0 +1,102 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.streams.testing.Poll;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.Done;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.stream.javadsl.Flow;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A peer that stops finishes what others have asked of it, and takes nothing new. */
+class PeerShutdownTest {
+  private static final String YAMUX = "/ip4/127.0.0.1/tcp/0";
+  private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
+
+  private static ActorSystem<Void> system;
+
+  @BeforeAll
+  static void start() {
+    system = ActorSystem.create(Behaviors.empty(), "stopping");
+  }
+
+  @AfterAll
+  static void stop() {
+    system.terminate();
+  }
+
+  private static Peer peer(String address, String settings) {
+    return Peer.builder().system(system).listen(address).config(settings).startBlocking();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {YAMUX, QUIC})
+  void whatIsUnderWayMayFinishAndNothingNewBegins(String address) {
+    CompletableFuture<ByteString> asked = new CompletableFuture<>();
+    CompletableFuture<ByteString> answer = new CompletableFuture<>();
+    try (Peer client = peer(address, "");
+        Peer server = peer(address, "kaiku.node.shutdown { flush = 50s, deadline = 60s }")) {
+      server.handle(
+          "/ask",
+          peer ->
+              Flow.of(ByteString.class)
+                  .mapAsync(
+                      1,
+                      question -> {
+                        asked.complete(question);
+                        return answer;
+                      }));
+      server.handle("/new", peer -> Flow.fromSinkAndSource(Sink.cancelled(), Source.empty()));
+      Poll.done(client.connect(server.addresses().getFirst()));
+      CompletionStage<ByteString> answered =
+          Source.single(ByteString.fromString("?"))
+              .via(client.flow(server.id(), "/ask"))
+              .runFold(ByteString.emptyByteString(), ByteString::concat, system);
+      Poll.done(asked);
+
+      CompletionStage<Done> stopped = server.stop();
+      Poll.until(
+          "new ones are refused", () -> endOf(client, server, "/new").equals(ErrorCode.SHUTDOWN));
+      assertThat(stopped.toCompletableFuture()).isNotDone();
+      byte[] large = new byte[8 << 20];
+      answer.complete(ByteString.fromArray(large));
+
+      assertThat(Poll.done(answered).size()).isEqualTo(large.length);
+      Poll.done(stopped);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {YAMUX, QUIC})
+  void whatNeverEndsIsCutOff(String address) {
+    try (Peer client = peer(address, "");
+        Peer server = peer(address, "kaiku.node.shutdown.flush = 100ms")) {
+      CompletableFuture<PeerSubstream> accepted = new CompletableFuture<>();
+      server.accept(accepted::complete, "/endless");
+      Poll.done(client.connect(server.addresses().getFirst()));
+      PeerSubstream endless = Poll.done(client.open(server.id(), "/endless"));
+      Poll.done(accepted);
+
+      Poll.done(server.stop());
+
+      assertThat(Poll.done(endless.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+    }
+  }
+
+  /** Ends its own side at once, and tells how the whole ended. */
+  private static ErrorCode endOf(Peer client, Peer server, String protocol) {
+    PeerSubstream opened = Poll.done(client.open(server.id(), protocol));
+    Source.<ByteString>empty().via(opened.flow()).runWith(Sink.ignore(), system);
+    return Poll.done(opened.closed()).code();
+  }
+}

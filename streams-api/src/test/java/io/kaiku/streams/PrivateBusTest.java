@@ -1,0 +1,171 @@
+package io.kaiku.streams;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.Overflow;
+import io.kaiku.streams.topic.Topic;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Members exchange events; who is none learns no protocol, no topic and no other peer. */
+@ResourceLock(CapturedLog.LOCK)
+class PrivateBusTest {
+  private static ActorSystem<Void> system;
+
+  @TempDir private Path folder;
+
+  @BeforeAll
+  static void start() {
+    system = ActorSystem.create(Behaviors.empty(), "members");
+  }
+
+  @AfterAll
+  static void stop() {
+    system.terminate();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void whoHasNotTheNetworkKeyLearnsNothing(boolean hasAnother) throws IOException {
+    Path ours = folder.resolve("ours");
+    Path another = folder.resolve("another");
+    Keys.createNetworkKey(ours);
+    Keys.createNetworkKey(another);
+    try (Peer one = peer().networkKeyFile(ours).startBlocking();
+        Peer two = peer().networkKeyFile(ours).startBlocking();
+        Peer outsider = (hasAnother ? peer().networkKeyFile(another) : peer()).startBlocking()) {
+      exchange(one, two);
+      assertThatThrownBy(() -> Poll.done(outsider.connect(one.addresses().getFirst())))
+          .cause()
+          .hasMessageContaining("network key");
+      assertThatThrownBy(() -> Poll.done(one.connect(outsider.addresses().getFirst()))).isNotNull();
+      learnsNothing(outsider);
+    }
+  }
+
+  @Test
+  void whoIsNotOnTheListLearnsNothing() throws IOException {
+    Path members = folder.resolve("members");
+    Keys one = key("one");
+    Keys two = key("two");
+    Files.writeString(members, one.load().peerId() + "\n" + two.load().peerId() + "\n");
+    try (CapturedLog logged = new CapturedLog();
+        Peer first = peer().identity(one.load()).membersFile(members).startBlocking();
+        Peer second = peer().identity(two.load()).membersFile(members).startBlocking();
+        Peer outsider = peer().startBlocking()) {
+      exchange(first, second);
+      var unused = outsider.connect(first.addresses().getFirst());
+      logged.has(outsider.id().toString(), "is not in the file of kaiku.node.members-file");
+      assertThatThrownBy(() -> Poll.done(first.connect(outsider.addresses().getFirst())))
+          .cause()
+          .hasMessageContaining("kaiku.node.members-file");
+      Poll.until(
+          "the outsider is alone",
+          () -> Poll.done(outsider.peers()).stream().noneMatch(RemotePeer::connected));
+      learnsNothing(outsider);
+
+      Files.writeString(members, one.load().peerId().toString());
+      first.reloadMembers();
+      Poll.until(
+          "who left the list is gone",
+          () -> Poll.done(first.peers()).stream().noneMatch(RemotePeer::connected));
+
+      Files.writeString(members, "nonsense");
+      assertThatThrownBy(first::reloadMembers)
+          .isInstanceOf(KaikuException.Misconfigured.class)
+          .hasMessageContaining(members.toString());
+    }
+  }
+
+  @Test
+  void aTopicIsClosedToOthersByItsName() {
+    Keys one = key("one");
+    Keys two = key("two");
+    String both = "[\"" + one.load().peerId() + "\", \"" + two.load().peerId() + "\"]";
+    String rules =
+        "kaiku.streams.topics.\"orders\" { publishers = " + both + ", subscribers = " + both + " }";
+    try (Peer first = peer().identity(one.load()).config(rules).startBlocking();
+        Peer second = peer().identity(two.load()).config(rules).startBlocking();
+        Peer other = peer().startBlocking()) {
+      Poll.done(other.connect(first.addresses().getFirst()));
+      Poll.done(other.connect(second.addresses().getFirst()));
+      var unusedByOther = other.topic("orders").join();
+      var unusedBySecond = second.topic("orders").join();
+      var unusedByFirst = first.topic("open").join();
+      Poll.done(other.topic("open").ready(1, Duration.ofSeconds(20)));
+      exchange(first, second);
+      assertThat(first.topic("orders").peers().peers()).containsExactly(second.id());
+      assertThat(other.topic("orders").peers().peers()).isEmpty();
+    }
+  }
+
+  @Test
+  void anOpenPeerSaysSoAtItsStart() {
+    try (CapturedLog logged = new CapturedLog();
+        Peer open = Peer.builder().system(system).listen("0.0.0.0:0").startBlocking()) {
+      logged.has("may join", "kaiku.node.network-key-file", "kaiku.node.members-file");
+      assertThat(open.addresses()).isNotEmpty();
+    }
+  }
+
+  @Test
+  void aMissingFileRefusesTheStart() {
+    PeerBuilder builder = peer().networkKeyFile(folder.resolve("none"));
+    assertThatThrownBy(builder::startBlocking)
+        .isInstanceOfSatisfying(
+            KaikuException.Misconfigured.class,
+            e -> assertThat(e.setting()).isEqualTo("kaiku.node.network-key-file"))
+        .hasMessageContaining("kaiku key network");
+  }
+
+  private static void exchange(Peer from, Peer to) {
+    Topic there = to.topic("orders");
+    var heard =
+        there
+            .source(Buffer.of(Overflow.BACKPRESSURE))
+            .map(Object::toString)
+            .runWith(Sink.head(), system);
+    Poll.done(from.connect(to.addresses().getFirst()));
+    Poll.done(from.topic("orders").ready(1, Duration.ofSeconds(20)));
+    Poll.done(from.topic("orders").publish(Bytes.utf8("sold")));
+    assertThat(Poll.done(heard)).isNotEmpty();
+  }
+
+  /** Its own view is all that it could tell anybody. */
+  private static void learnsNothing(Peer outsider) {
+    assertThat(Poll.done(outsider.peers()))
+        .allSatisfy(
+            peer -> {
+              assertThat(peer.connected()).isFalse();
+              assertThat(peer.protocols()).isEmpty();
+            });
+    assertThat(outsider.topic("orders").peers().peers()).isEmpty();
+  }
+
+  private Keys key(String name) {
+    Keys keys = Keys.plain(folder.resolve(name));
+    var unused = keys.loadOrCreate();
+    return keys;
+  }
+
+  private static PeerBuilder peer() {
+    return Peer.builder().system(system).listen("127.0.0.1:0");
+  }
+}

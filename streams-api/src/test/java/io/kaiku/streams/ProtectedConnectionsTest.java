@@ -1,0 +1,71 @@
+package io.kaiku.streams;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.hostile.bad.HostilePeer;
+import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/** A peer with more connections than it wants keeps those that it needs. */
+class ProtectedConnectionsTest {
+  private static ActorSystem<Void> system;
+
+  @BeforeAll
+  static void start() {
+    system = ActorSystem.create(Behaviors.empty(), "crowd");
+  }
+
+  @AfterAll
+  static void stop() {
+    system.terminate();
+  }
+
+  @Test
+  void itsSeedAndItsMeshStayWhenOthersMustGo() throws IOException {
+    try (Peer seed = peer("").startBlocking();
+        Peer crowded =
+            peer("kaiku.swarm.connections { low = 2, high = 5, grace = 0s, silence = 100ms }")
+                .seeds(seed.addresses().getFirst().toString())
+                .startBlocking();
+        HostilePeer first = HostilePeer.dial(crowded.addresses().getFirst());
+        HostilePeer second = HostilePeer.dial(crowded.addresses().getFirst());
+        Peer member = peer("").startBlocking();
+        Peer friend = peer("").startBlocking()) {
+      Poll.done(crowded.seeded());
+      crowded.protect(friend.id());
+      crowded.protect(friend.id()).close();
+      Poll.done(friend.connect(crowded.addresses().getFirst()));
+      Poll.done(member.connect(crowded.addresses().getFirst()));
+      for (Peer peer : new Peer[] {crowded, member}) {
+        peer.topic("t").join();
+      }
+      Poll.until("they are a mesh", () -> crowded.topic("t").peers().mesh().contains(member.id()));
+
+      try (HostilePeer last = HostilePeer.dial(crowded.addresses().getFirst())) {
+        Set<PeerId> needed = Set.of(seed.id(), member.id(), friend.id());
+        Poll.until("the others are gone", () -> connected(crowded).equals(needed));
+        for (HostilePeer stranger : List.of(first, second, last)) {
+          stranger.awaitEnd();
+        }
+      }
+    }
+  }
+
+  private static Set<PeerId> connected(Peer peer) {
+    return Poll.done(peer.peers()).stream()
+        .filter(RemotePeer::connected)
+        .map(RemotePeer::id)
+        .collect(Collectors.toSet());
+  }
+
+  private static PeerBuilder peer(String settings) {
+    return Peer.builder().system(system).listen("127.0.0.1:0").config(settings);
+  }
+}

@@ -1,0 +1,254 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.discovery.pex.core.PeerExchange;
+import io.kaiku.gossipsub.actor.GossipsubModule;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.identify.actor.IdentifyModule;
+import io.kaiku.identify.actor.IdentifySettings;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.node.NodeTransports;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.PeerSettings;
+import io.kaiku.node.PeerSupervisor;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.Overflow;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Buses that are closed at every moment and from every thread, each with a system of its own. */
+@ResourceLock(CapturedLog.LOCK)
+class EventBusCloseTest {
+  private static final List<String> FIVE = IntStream.range(0, 5).mapToObj(i -> "e" + i).toList();
+
+  private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
+  private EventBus other;
+
+  @BeforeEach
+  void start() {
+    other = builder().startBlocking();
+    other.topic("t", Codec.utf8()).subscribe(event -> heard.add(event.value()));
+  }
+
+  @AfterEach
+  void stop() {
+    other.close();
+  }
+
+  private static EventBusBuilder builder() {
+    return EventBus.builder().network("test").listen("127.0.0.1:0");
+  }
+
+  private EventBusBuilder member() {
+    return builder().seeds(TestBuses.hostAndPort(other));
+  }
+
+  @Test
+  void whatIsPublishedAtOnceAndThenClosedArrives() {
+    try (EventBus brief = member().startBlocking()) {
+      EventTopic<String> topic = brief.topic("t", Codec.utf8());
+      FIVE.forEach(
+          event -> {
+            var ignored = topic.publish(event);
+          });
+    }
+    Poll.until("all have arrived", () -> heard.size() == FIVE.size());
+    assertThat(heard).containsExactlyElementsOf(FIVE);
+  }
+
+  @Test
+  void handlersTakeWhatTheyWereGivenBeforeItIsClosed() {
+    Semaphore allowed = new Semaphore(0);
+    BlockingQueue<String> handled = new LinkedBlockingQueue<>();
+    EventBus bus = builder().startBlocking();
+    EventTopic<String> topic = bus.topic("t", Codec.utf8());
+    var subscription =
+        topic.subscribe(
+            event -> {
+              allowed.acquire();
+              handled.add(event.value());
+            });
+    FIVE.forEach(event -> Poll.done(topic.publish(event)));
+    Poll.until("they wait", () -> subscription.counts().offered() == FIVE.size());
+
+    CompletableFuture<Void> closed = CompletableFuture.runAsync(bus::close);
+    allowed.release(4);
+    Poll.until("four are handled", () -> handled.size() == 4);
+    assertThat(closed).isNotDone();
+    allowed.release();
+
+    Poll.done(closed);
+    assertThat(handled).containsExactlyElementsOf(FIVE);
+  }
+
+  @Test
+  void aHandlerThatNeverEndsIsGivenUp() {
+    CountDownLatch never = new CountDownLatch(1);
+    EventBus bus = builder().config("kaiku.streams.close.handlers = 100ms").startBlocking();
+    EventTopic<String> topic = bus.topic("t", Codec.utf8());
+    var subscription = topic.subscribe(event -> never.await());
+    FIVE.forEach(event -> Poll.done(topic.publish(event)));
+    Poll.until("the handler has the first event", () -> subscription.counts().delivered() == 1);
+
+    try (CapturedLog logged = new CapturedLog()) {
+      Poll.done(CompletableFuture.runAsync(bus::close));
+      logged.has("closed before a subscriber of t had taken 4 events");
+    }
+    assertThat(subscription.counts().missed()).isEqualTo(4);
+    never.countDown();
+  }
+
+  @Test
+  void logsOwnEventsThatArePublishedWhileClosing() {
+    EventBus bus = builder().startBlocking();
+    EventTopic<String> replies = bus.topic("replies", Codec.utf8());
+    var repliesEnded = replies.subscribe(event -> heard.add(event.value())).ended();
+    EventTopic<String> requests = bus.topic("requests", Codec.utf8());
+    requests.subscribe(
+        event -> {
+          Poll.done(repliesEnded);
+          Poll.done(replies.publish("late"));
+        });
+    Poll.done(requests.publish("x"));
+
+    try (CapturedLog logged = new CapturedLog()) {
+      bus.close();
+      logged.has("published to replies while the peer is closing");
+    }
+  }
+
+  @Test
+  void aHandlerMayCloseItsBus() {
+    CompletableFuture<String> closed = new CompletableFuture<>();
+    EventBus bus = builder().startBlocking();
+    EventTopic<String> topic = bus.topic("t", Codec.utf8());
+    topic.subscribe(
+        event -> {
+          bus.close();
+          closed.complete(event.value());
+        });
+    FIVE.forEach(
+        event -> {
+          var ignored = topic.publish(event);
+        });
+    assertThat(Poll.done(closed)).isEqualTo("e0");
+  }
+
+  @Test
+  void whoIsToldThatItHasStartedMayCloseIt() {
+    Poll.done(member().start().thenAccept(EventBus::close));
+  }
+
+  @Test
+  void whoIsToldThatAnEventIsPublishedMayCloseIt() {
+    EventBus bus = member().startBlocking();
+    Poll.done(bus.topic("t", Codec.utf8()).publish("x").thenAccept(published -> bus.close()));
+    assertThat(Poll.done(bus.peer().stopped())).isNotNull();
+  }
+
+  /** The stage completes when the wait for the subscriber's data centre times out. */
+  @Test
+  void aPublishCallbackThatWaitedForPeerMetadataRunsOnAVirtualThreadAndMayClose() {
+    EventBus bus = builder().config("kaiku.streams.publish.labels = 200ms").startBlocking();
+    NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
+    PeerHandle silent = startSubscriberThatSendsNoMetadata(transports);
+    try {
+      Poll.done(bus.peer().connect(silent.self().listenAddresses().getFirst()));
+      EventTopic<String> topic = bus.topic("t", Codec.utf8());
+      Poll.done(topic.ready());
+      CompletableFuture<Thread> callback = new CompletableFuture<>();
+
+      Thread.startVirtualThread(
+          () -> {
+            var unused =
+                topic
+                    .publish("x")
+                    .thenRun(
+                        () -> {
+                          bus.close();
+                          callback.complete(Thread.currentThread());
+                        });
+          });
+
+      assertThat(Poll.done(callback)).matches(Thread::isVirtual, "is virtual");
+      assertThat(bus.stop().toCompletableFuture()).isDone();
+    } finally {
+      bus.close();
+      Poll.done(silent.stop());
+      Poll.done(transports.close());
+    }
+  }
+
+  private PeerHandle startSubscriberThatSendsNoMetadata(NodeTransports transports) {
+    var gossipsub = new GossipsubModule(GossipsubSettings.load());
+    var identify =
+        new IdentifyModule(
+            IdentifySettings.parse(ConfigFactory.load().getConfig("kaiku.identify")));
+    PeerConfig config =
+        PeerConfig.parse(ConfigFactory.empty())
+            .withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0")));
+    Identity identity = Identity.ed25519(Bytes.wrap(new byte[32]));
+    PeerHandle peer =
+        Poll.done(
+            PeerSupervisor.start(
+                other.peer().system(),
+                new PeerSettings(identity, config, transports, List.of(identify, gossipsub))));
+    var unused = peer.swarm().handle(List.of(PeerExchange.PROTOCOL), substream -> {});
+    gossipsub.pubSub(peer).join("t", null);
+    return peer;
+  }
+
+  @Test
+  void whoIsToldOfAPeerMayCloseIt() {
+    EventBus bus = member().startBlocking();
+    CountDownLatch closed = new CountDownLatch(1);
+    bus.peer()
+        .onPeers(
+            change -> {
+              bus.close();
+              closed.countDown();
+            });
+    Poll.until("it is closed", () -> closed.getCount() == 0);
+  }
+
+  /** Its streams end with the system that they run in, so they cannot wait for that. */
+  @Test
+  void aStreamOfItsOwnMayCloseIt() {
+    EventBus bus = builder().startBlocking();
+    EventTopic<String> topic = bus.topic("t", Codec.utf8());
+    var ended =
+        topic
+            .source(Buffer.of(Overflow.BACKPRESSURE))
+            .runForeach(event -> bus.close(), bus.peer().system());
+    Poll.until("it subscribes", () -> topic.raw().peers().joined());
+    Poll.done(topic.publish("x"));
+    Poll.done(bus.peer().system().getWhenTerminated());
+    Poll.done(ended.handle((done, failure) -> true));
+  }
+
+  @Test
+  void closingTwiceAndAtOnceIsClosingOnce() {
+    EventBus bus = member().startBlocking();
+    List<CompletableFuture<Void>> closing =
+        IntStream.range(0, 10).mapToObj(i -> CompletableFuture.runAsync(bus::close)).toList();
+    closing.forEach(Poll::done);
+    bus.close();
+  }
+}

@@ -1,0 +1,58 @@
+package io.kaiku.streams.testing;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.slf4j.LoggerFactory;
+
+/** What a default logback would show of Kaiku while this is open. */
+public final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
+  /** The resource that a test class locks to use this class, which reconfigures a shared logger. */
+  public static final String LOCK = "logger io.kaiku";
+
+  private final Logger logger = kaikuLogger();
+  private final Queue<String> lines = new ConcurrentLinkedQueue<>();
+
+  public CapturedLog() {
+    start();
+    logger.setLevel(Level.INFO);
+    logger.setAdditive(false);
+    logger.addAppender(this);
+  }
+
+  /** SLF4J returns a substitute while another thread initialises it. */
+  private static Logger kaikuLogger() {
+    Poll.until("SLF4J is initialised", () -> LoggerFactory.getLogger("io.kaiku") instanceof Logger);
+    return (Logger) LoggerFactory.getLogger("io.kaiku");
+  }
+
+  /** Waits for a line that has all of these texts. */
+  public void has(String... texts) {
+    try {
+      Poll.until(
+          String.join(" … ", texts),
+          () ->
+              lines.stream()
+                  .anyMatch(
+                      line ->
+                          java.util.Arrays.stream(texts).allMatch(text -> line.contains(text))));
+    } catch (AssertionError missing) {
+      throw new AssertionError(missing.getMessage() + "; logged: " + lines, missing);
+    }
+  }
+
+  @Override
+  protected void append(ILoggingEvent event) {
+    lines.add(event.getFormattedMessage());
+  }
+
+  @Override
+  public void close() {
+    logger.detachAppender(this);
+    logger.setAdditive(true);
+    logger.setLevel(null);
+  }
+}
