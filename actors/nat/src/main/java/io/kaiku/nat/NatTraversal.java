@@ -1,0 +1,118 @@
+package io.kaiku.nat;
+
+import com.typesafe.config.Config;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.NameResolver;
+import io.kaiku.nat.address.actor.AddressModule;
+import io.kaiku.nat.address.actor.NatSettings;
+import io.kaiku.nat.address.actor.StunClient;
+import io.kaiku.nat.autonat.actor.AutonatClientModule;
+import io.kaiku.nat.autonat.actor.AutonatServerModule;
+import io.kaiku.nat.autonat.actor.AutonatSettings;
+import io.kaiku.nat.dcutr.actor.DcutrModule;
+import io.kaiku.nat.portmap.actor.PortMappingModule;
+import io.kaiku.nat.relay.actor.RelayClientModule;
+import io.kaiku.nat.relay.actor.RelayServiceModule;
+import io.kaiku.nat.relay.actor.RelaySettings;
+import io.kaiku.node.protocol.Alarms;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.reach.Port;
+import io.kaiku.reach.dcutr.Upgrades;
+import io.kaiku.reach.mapping.PortMappings;
+import io.kaiku.reach.nat.NatDiagnosis;
+import io.kaiku.reach.relay.RelayService;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+
+/**
+ * Creates the NAT traversal modules of one peer and exposes their state. A disabled module does not
+ * run and reports an empty state. Thread-safe.
+ */
+public final class NatTraversal {
+  private final List<ProtocolModule<?>> enabled = new ArrayList<>();
+  private final NatSettings settings;
+  private final AddressModule address;
+  private final DcutrModule dcutr;
+  private final PortMappingModule portMapping;
+  private final RelayServiceModule relayService;
+
+  /**
+   * Creates the modules from the settings below {@code kaiku}.
+   *
+   * @param identify requests our observed address from the remote end of a connection
+   * @throws IllegalArgumentException if a setting is invalid
+   */
+  public NatTraversal(
+      Config kaiku, BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
+    settings = NatSettings.parse(kaiku);
+    address = addIf(true, new AddressModule(settings, identify));
+    dcutr = addIf(settings.punches(), new DcutrModule(settings, address::look));
+    portMapping = addIf(settings.mapsPorts(), new PortMappingModule(settings.withPrivate()));
+
+    RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
+    addIf(true, new RelayClientModule(relay, settings.withPrivate()));
+    relayService = addIf(relay.serves(), new RelayServiceModule(relay));
+
+    AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
+    addIf(autonat.asks(), new AutonatClientModule(autonat));
+    addIf(autonat.serves(), new AutonatServerModule(autonat));
+  }
+
+  private <M extends ProtocolModule<?>> M addIf(boolean isEnabled, M module) {
+    if (isEnabled) {
+      enabled.add(module);
+    }
+    return module;
+  }
+
+  /** Returns the modules that the peer must run. */
+  public List<ProtocolModule<?>> modules() {
+    return List.copyOf(enabled);
+  }
+
+  /** Records the address at which the remote end of a connection observes this peer. */
+  public void onObservedAddress(Connection connection, Multiaddr observed) {
+    address.observed(connection, observed);
+  }
+
+  /** Returns the external address and NAT type of each listening port. */
+  public List<Port> ports() {
+    return address.ports();
+  }
+
+  /** Returns the number of reservations and circuits of the relay service. */
+  public RelayService.Load relayLoad() {
+    return relayService.load();
+  }
+
+  /** Returns the latest result of port mapping, or empty if there is none yet. */
+  public Optional<PortMappings.Mapped> portMapping() {
+    return portMapping.mapped();
+  }
+
+  /** Returns the most recent hole punch attempts, newest first. */
+  public List<Upgrades.Attempt> punchAttempts() {
+    return dcutr.attempts();
+  }
+
+  /** Returns whether at least one STUN server is configured. */
+  public boolean hasStunServers() {
+    return !settings.stunServers().isEmpty();
+  }
+
+  /**
+   * Runs the tests of RFC 5780 against the configured STUN servers. Blocks for several seconds plus
+   * {@code lifetime}.
+   *
+   * @param lifetime the longest idle time with which a mapping is tested
+   * @throws java.util.concurrent.CompletionException if the name of a server cannot be resolved
+   */
+  public NatDiagnosis diagnose(NameResolver resolver, Duration lifetime) {
+    return StunClient.run(resolver, settings.stunServers(), lifetime);
+  }
+}
