@@ -6,15 +6,16 @@ import io.kaiku.swarm.dial.DialPolicy;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /**
- * What a peer is made of.
+ * Everything that is needed to start a peer.
  *
- * @param identity who it is
- * @param config how it behaves
- * @param transports how it reaches others
- * @param modules what it speaks; their names differ
- * @param dialing how it dials
+ * @param identity the peer's key pair
+ * @param config the peer's configuration
+ * @param transports creates the peer's transports
+ * @param modules the protocols that the peer runs
+ * @param dialing the policy that selects and ranks the addresses to dial
  */
 public record PeerSettings(
     Identity identity,
@@ -23,7 +24,10 @@ public record PeerSettings(
     List<ProtocolModule<?>> modules,
     DialPolicy dialing) {
 
-  /** With the default policy. */
+  private static final Set<String> RESERVED_NAMES = Set.of("swarm", "peerstore");
+  private static final Pattern GROUPED_PATH = Pattern.compile("[\\w-]+/[\\w-]+");
+
+  /** Creates settings with the default dial policy. */
   public PeerSettings(
       Identity identity,
       PeerConfig config,
@@ -32,15 +36,36 @@ public record PeerSettings(
     this(identity, config, transports, modules, DialPolicy.DEFAULT);
   }
 
-  /** Checks the names of modules. */
+  /**
+   * Creates settings.
+   *
+   * @throws IllegalArgumentException if the name or actor path of a module is invalid, is used
+   *     twice, or is one of the reserved names {@code swarm} and {@code peerstore}
+   */
   public PeerSettings {
     modules = List.copyOf(modules);
-    Set<String> names = new HashSet<>(Set.of("swarm", "peerstore"));
+    Set<String> names = new HashSet<>(RESERVED_NAMES);
+    Set<String> paths = new HashSet<>(RESERVED_NAMES);
+    Set<String> groups = new HashSet<>();
     for (ProtocolModule<?> module : modules) {
-      if (!names.add(module.name())) {
-        throw new IllegalArgumentException(
-            "two children of the peer would be named " + module.name());
+      String path = module.actorPath();
+      addUnique(names, module.name());
+      addUnique(paths, path);
+      if (path.contains("/")) {
+        if (!GROUPED_PATH.matcher(path).matches()) {
+          throw new IllegalArgumentException(
+              "the actor path of a module must have the form name or group/name, but is " + path);
+        }
+        groups.add(path.substring(0, path.indexOf('/')));
       }
+    }
+    groups.forEach(group -> addUnique(paths, group));
+  }
+
+  private static void addUnique(Set<String> used, String name) {
+    if (!used.add(name)) {
+      throw new IllegalArgumentException(
+          "the name " + name + " is already in use in this peer; give the module another name");
     }
   }
 }

@@ -5,7 +5,6 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.PeerstoreActor;
 import io.kaiku.node.swarm.PeerstorePersistence;
 import io.kaiku.node.swarm.SwarmActor;
@@ -17,93 +16,91 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
-import java.util.function.Supplier;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.Signal;
-import org.apache.pekko.actor.typed.SupervisorStrategy;
 import org.apache.pekko.actor.typed.javadsl.AbstractMatchingBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
 
 /**
- * The root of one local peer: starts its children, replaces them when they fail, stops everything
- * in order.
+ * The root actor of a local peer. It starts and supervises the peer's actors, and shuts the peer
+ * down gracefully.
  *
  * <pre>
  * PeerSupervisor
- * ├─ swarm            └─ remote-&lt;PeerId&gt; for each connected peer
  * ├─ peerstore
- * └─ one child per {@link ProtocolModule}, by its name
+ * ├─ swarm
+ * │  └─ remote-&lt;PeerId&gt;   one for each connected peer
+ * ├─ gossipsub, …           one for each {@link ProtocolModule} that is in no group
+ * └─ relay, …               one for each group of modules
+ *    └─ client, …           one for each module of the group
  * </pre>
  *
- * <p>A child that throws is restarted with back-off and keeps its mailbox; one that was stopped by
- * somebody else is replaced. What they share is older than they are: no connection and no substream
- * of a user ends with an actor.
+ * <p>The state that these actors share is kept outside of them, in the {@link PeerHandle}. The
+ * failure of an actor therefore closes no connection and no substream of the application.
+ *
+ * <p>A shutdown has three phases, each with a timeout in {@link PeerConfig.Shutdown}: the modules
+ * flush and the application's inbound substreams end, the remote peers confirm that they have
+ * received all data, and the connections close.
  */
 public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSupervisor.Command> {
 
-  private static final double JITTER = 0.2;
+  private static final Duration HOUSEKEEPING_INTERVAL = Duration.ofSeconds(5);
 
-  /**
-   * Messages kept for a child that is about to be started again. Pekko keeps 1,000 and drops the
-   * rest in silence, which users would wait for in vain; what remote peers cause has its credit.
-   */
-  private static final int KEPT = Integer.MAX_VALUE;
+  /** A longer pause of the process is logged, because remote peers drop messages by then. */
+  private static final long MAX_PAUSE_MS = 5_000;
 
-  private static final Duration LOOK_INTERVAL = Duration.ofSeconds(5);
+  /** The entry in {@link #unflushed} for the substreams that the application is serving. */
+  private static final String INBOUND_SUBSTREAMS = "inbound substreams";
 
-  /** Neighbours drop what a peer does not take for longer. */
-  private static final long STANDSTILL_MS = 5_000;
-
-  /** What others have opened and users serve, among the modules that have yet to end. */
-  private static final String SERVED = "substreams of others";
-
-  private static final String OPEN =
-      "whoever reaches {} may join, read and publish: give all members a network key"
-          + " (kaiku.node.network-key-file; `kaiku key network FILE` makes one) or list them"
+  private static final String OPEN_NETWORK_WARNING =
+      "any host that can reach {} may join, read and publish: give all members a network key"
+          + " (kaiku.node.network-key-file; create one with `kaiku key network FILE`) or list them"
           + " (kaiku.node.members-file)";
 
-  private static final String UNDIALABLE =
+  private static final String UNDIALABLE_WARNING =
       "other hosts cannot dial this peer: its listen addresses {} yield only loopback addresses."
           + " On an IPv6-only host, listen on /ip6/:: instead of /ip4/0.0.0.0 (kaiku.node.listen);"
           + " otherwise check the network interfaces, or set kaiku.node.announce";
 
-  /** What the supervisor is told. */
+  /** A message to the supervisor. */
   public sealed interface Command {}
 
-  /** Stop the peer in order. */
+  /** Starts a graceful shutdown. */
   public record Stop() implements Command {}
 
-  /** Something that the supervisor has still to do. */
-  private record Step(Supplier<Behavior<Command>> step) implements Command {}
-
-  private record Child<X>(String name, Supplier<Behavior<X>> behavior, Slot<X> slot) {}
+  /** A task to run in the actor. */
+  private record Task(Runnable action) implements Command {}
 
   private final PeerHandle peer;
   private final PeerConfig config;
+  private final ActorRef<Command> self;
   private final TimerScheduler<Command> timers;
   private final CompletableFuture<PeerHandle> started;
   private final AnchoredClock clock;
   private final Set<String> unflushed = new LinkedHashSet<>();
-  private long lookedMs;
-  private boolean stopping;
+  private long lastHousekeepingMs;
+  private volatile boolean stopping; // the supervisors of groups read it too
   private boolean awaitingReceipt;
   private boolean closing;
+  private boolean finished;
   private Throwable startFailure =
-      new IllegalStateException("the peer was stopped while it started");
+      new IllegalStateException("the peer was stopped while it was starting");
 
   /**
-   * Starts a peer as an actor of its own below the system.
+   * Starts a peer as a system actor.
    *
-   * @return the peer, listening; fails with {@link io.kaiku.kernel.net.TransportException} if an
-   *     address cannot be bound, and then nothing is left behind: what was bound is free again
+   * @return completes when the peer is listening. It fails with a {@link
+   *     io.kaiku.kernel.net.TransportException} if an address cannot be bound, after the addresses
+   *     that were already bound have been released
    */
   public static CompletionStage<PeerHandle> start(ActorSystem<?> system, PeerSettings settings) {
     CompletableFuture<PeerHandle> started = new CompletableFuture<>();
@@ -111,17 +108,19 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
         "kaiku-" + settings.identity().peerId() + "-" + Long.toHexString(System.nanoTime());
     try {
       var unused = system.systemActorOf(create(settings, started), name, Props.empty());
-    } catch (IllegalStateException ended) {
+    } catch (IllegalStateException terminated) {
       started.completeExceptionally(
           new IllegalStateException(
               "the ActorSystem " + system.name() + " has ended; start the peer on a running one",
-              ended));
+              terminated));
     }
     return started;
   }
 
   /**
-   * The behavior of a peer, for those who spawn it themselves; {@code started} is completed by it.
+   * Returns the behavior of a peer, for callers that spawn the actor themselves.
+   *
+   * @param started is completed like the result of {@link #start}
    */
   public static Behavior<Command> create(
       PeerSettings settings, CompletableFuture<PeerHandle> started) {
@@ -132,12 +131,12 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
                   try {
                     PeerHandle peer = new PeerHandle(settings, actor.getSystem(), actor.getSelf());
                     return new PeerSupervisor(actor, timers, peer, started);
-                  } catch (UnusableFileException refused) {
-                    started.completeExceptionally(refused);
+                  } catch (UnusableFileException e) {
+                    started.completeExceptionally(e);
                     return Behaviors.stopped();
-                  } catch (RuntimeException | Error impossible) {
-                    started.completeExceptionally(impossible);
-                    throw impossible;
+                  } catch (RuntimeException | Error unexpected) {
+                    started.completeExceptionally(unexpected);
+                    throw unexpected;
                   }
                 }));
   }
@@ -150,27 +149,34 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     super(actor);
     this.peer = peer;
     this.config = peer.settings.config();
+    this.self = actor.getSelf();
     this.timers = timers;
     this.started = started;
     this.clock = peer.tools().clock();
-    Peerstore peers = new Peerstore(peer.id(), config.swarm().peerstore());
-    PeerstorePersistence notes = PeerstorePersistence.read(peer.notesOf("peerstore"), peers);
-    Supplier<Behavior<Peerbook.Update>> peerstore =
-        () -> PeerstoreActor.create(peers, notes, clock, peer.hub.table());
-    spawn(new Child<>("peerstore", peerstore, peer.peerstoreActor));
-    spawn(new Child<>("swarm", () -> SwarmActor.create(peer.hub, restart()), peer.swarmActor));
-    peer.settings.modules().forEach(this::spawnModule);
-    lookedMs = clock.nowMs();
-    timers.startTimerWithFixedDelay(new Step(this::look), LOOK_INTERVAL);
-    tellWhen(peer.hub.listen(), this::bound);
+
+    var children = new Supervision<Command>(actor, timers, Task::new, peer, () -> stopping);
+    Peerstore peerstore = new Peerstore(peer.id(), config.swarm().peerstore());
+    PeerstorePersistence persistence =
+        PeerstorePersistence.read(peer.notesOf("peerstore"), peerstore);
+    children.spawn(
+        "peerstore",
+        PeerstoreActor.create(peerstore, persistence, clock, peer.hub.table()),
+        peer.peerstoreActor::replace);
+    children.spawn(
+        "swarm", SwarmActor.create(peer.hub, children.restartStrategy()), peer.swarmActor::replace);
+    onComplete(children.spawnModules(peer.settings.modules()), none -> listen());
+
+    lastHousekeepingMs = clock.nowMs();
+    timers.startTimerWithFixedDelay(new Task(this::housekeeping), HOUSEKEEPING_INTERVAL);
   }
 
   @Override
   public Behavior<Command> onMessage(Command command) {
-    return switch (command) {
+    switch (command) {
       case Stop() -> stop();
-      case Step(var step) -> step.get();
-    };
+      case Task(Runnable action) -> action.run();
+    }
+    return finished ? Behaviors.stopped() : this;
   }
 
   @Override
@@ -184,160 +190,116 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     return this;
   }
 
-  /** Goes on in the actor when the stage is over, with what went wrong. */
-  private void tellWhen(
-      CompletionStage<Void> over, Function<@Nullable Throwable, Behavior<Command>> next) {
-    var self = getContext().getSelf();
+  /** Runs {@code next} in the actor when a stage completes, with its failure or with null. */
+  private void onComplete(CompletionStage<Void> stage, Consumer<@Nullable Throwable> next) {
     var unused =
-        over.whenComplete((nothing, failure) -> self.tell(new Step(() -> next.apply(failure))));
+        stage.whenComplete((none, failure) -> self.tell(new Task(() -> next.accept(failure))));
   }
 
-  /** Goes on after this time, if the same step is not begun anew. */
-  private void after(Duration delay, Object key, Supplier<Behavior<Command>> step) {
-    timers.startSingleTimer(key, new Step(step), delay);
+  private void schedule(Duration delay, Runnable action) {
+    timers.startSingleTimer(new Task(action), delay);
   }
 
-  /** Asks the module for a behavior at every start, so that an incarnation inherits nothing. */
-  private <X> void spawnModule(ProtocolModule<X> module) {
-    Supplier<Behavior<X>> incarnations =
-        () -> Behaviors.setup(actor -> module.behavior(peer.context(module)));
-    spawn(new Child<>(module.name(), incarnations, peer.protocol(module)));
-  }
-
-  private <X> void spawn(Child<X> child) {
-    Behavior<X> supervised = Behaviors.supervise(child.behavior().get()).onFailure(restart());
-    ActorRef<X> actor = getContext().spawn(supervised, child.name());
-    getContext().watchWith(actor, new Step(() -> childStopped(child)));
-    child.slot().replace(actor);
-  }
-
-  private SupervisorStrategy restart() {
-    PeerConfig.Restart restart = config.restart();
-    return SupervisorStrategy.restartWithBackoff(restart.minBackoff(), restart.maxBackoff(), JITTER)
-        .withResetBackoffAfter(restart.maxBackoff())
-        .withStashCapacity(KEPT);
-  }
-
-  private Behavior<Command> look() {
+  private void housekeeping() {
     clock.catchUp(System.currentTimeMillis());
-    long stoodStillMs = clock.nowMs() - lookedMs - LOOK_INTERVAL.toMillis();
-    if (stoodStillMs > STANDSTILL_MS) {
-      getContext()
-          .getLog()
+    long pauseMs = clock.nowMs() - lastHousekeepingMs - HOUSEKEEPING_INTERVAL.toMillis();
+    if (pauseMs > MAX_PAUSE_MS) {
+      log()
           .warn(
-              "this process stood still for {} s: it was stopped or starved, or its machine slept;"
-                  + " events of that time may be missing",
-              stoodStillMs / 1_000);
+              "this process was paused for {} s (suspended, starved of CPU, or its host slept);"
+                  + " events from that period may be missing",
+              pauseMs / 1_000);
     }
-    lookedMs = clock.nowMs();
+    lastHousekeepingMs = clock.nowMs();
     peer.tools().log().summarise();
     if (!config.swarm().access().membership().isOpen()) {
       var unused = Thread.ofVirtual().name("kaiku-members").start(peer::lookForMembers);
     }
-    return this;
   }
 
-  private Behavior<Command> bound(@Nullable Throwable failure) {
-    if (failure == null) {
-      List<Multiaddr> addresses = peer.self().listenAddresses();
-      getContext().getLog().info("peer {} listens on {}", peer.id(), addresses);
-      if (config.swarm().access().isOpen() && addresses.stream().anyMatch(this::isBeyondHost)) {
-        getContext().getLog().warn(OPEN, addresses);
-      }
-      if (isUndialable()) {
-        getContext().getLog().warn(UNDIALABLE, config.listen());
-      }
-      started.complete(peer);
-      return this;
-    }
-    startFailure = SwarmException.causeOf(failure);
-    stopping = true;
-    after(config.shutdown().deadline(), "deadline", this::deadlineOver);
-    return closeConnections();
-  }
-
-  /** Returns whether wildcard listeners were configured but yield only loopback addresses. */
-  private boolean isUndialable() {
-    return config.announce().isEmpty()
-        && config.listen().stream().anyMatch(at -> at.scope() == AddressScope.UNSPECIFIED)
-        && peer.self().listenAddresses().stream().noneMatch(this::isBeyondHost);
-  }
-
-  private boolean isBeyondHost(Multiaddr address) {
-    return address.scope() != AddressScope.LOOPBACK;
-  }
-
-  /** Nobody stops a child but this supervisor when it stops itself, so somebody killed it. */
-  private Behavior<Command> childStopped(Child<?> child) {
+  private void listen() {
     if (!stopping) {
-      peer.tools().counters().count("child.replaced");
-      getContext()
-          .getLog()
-          .warn("child {} of peer {} was stopped; it is replaced", child.name(), peer.id());
-      after(config.restart().minBackoff(), child, () -> replace(child));
+      onComplete(peer.hub.listen(), this::onBound);
     }
-    return this;
   }
 
-  private Behavior<Command> replace(Child<?> child) {
-    if (!stopping) {
-      spawn(child);
+  private void onBound(@Nullable Throwable failure) {
+    if (failure != null) {
+      startFailure = SwarmException.causeOf(failure);
+      stopping = true;
+      schedule(config.shutdown().deadline(), this::onShutdownTimeout);
+      closeConnections();
+      return;
     }
-    return this;
+    List<Multiaddr> addresses = peer.self().listenAddresses();
+    boolean external = addresses.stream().anyMatch(at -> at.scope() != AddressScope.LOOPBACK);
+    boolean wildcard =
+        config.listen().stream().anyMatch(at -> at.scope() == AddressScope.UNSPECIFIED);
+    log().info("peer {} listens on {}", peer.id(), addresses);
+    if (external && config.swarm().access().isOpen()) {
+      log().warn(OPEN_NETWORK_WARNING, addresses);
+    }
+    if (!external && wildcard && config.announce().isEmpty()) {
+      log().warn(UNDIALABLE_WARNING, config.listen());
+    }
+    started.complete(peer);
   }
 
-  private Behavior<Command> stop() {
+  private void stop() {
     if (stopping) {
-      return this;
+      return;
     }
     stopping = true;
-    after(config.shutdown().deadline(), "deadline", this::deadlineOver);
-    after(config.shutdown().flush(), "flush", this::awaitReceipt);
-    unflushed.add(SERVED);
-    tellWhen(peer.hub.stopAccepting(), failure -> flushed(SERVED));
-    peer.settings.modules().forEach(this::sayFarewell);
-    return this;
+    schedule(config.shutdown().deadline(), this::onShutdownTimeout);
+    schedule(config.shutdown().flush(), this::awaitReceipt);
+    unflushed.add(INBOUND_SUBSTREAMS);
+    onComplete(peer.hub.stopAccepting(), failure -> onFlushed(INBOUND_SUBSTREAMS));
+    peer.settings.modules().forEach(this::flush);
   }
 
-  private <X> void sayFarewell(ProtocolModule<X> module) {
-    var self = getContext().getSelf();
+  private <X> void flush(ProtocolModule<X> module) {
     String name = module.name();
-    Optional<X> farewell = module.farewell(() -> self.tell(new Step(() -> flushed(name))));
-    if (farewell.isPresent()) {
+    Optional<X> message = module.farewell(() -> self.tell(new Task(() -> onFlushed(name))));
+    if (message.isPresent()) {
       unflushed.add(name);
-      peer.protocol(module).tell(farewell.get());
+      peer.protocol(module).tell(message.get());
     }
   }
 
-  private Behavior<Command> flushed(String module) {
-    return unflushed.remove(module) && unflushed.isEmpty() ? awaitReceipt() : this;
+  private void onFlushed(String module) {
+    if (unflushed.remove(module) && unflushed.isEmpty()) {
+      awaitReceipt();
+    }
   }
 
-  private Behavior<Command> awaitReceipt() {
+  private void awaitReceipt() {
     if (!awaitingReceipt) {
       awaitingReceipt = true;
       if (!unflushed.isEmpty()) {
-        getContext().getLog().info("peer {} stops before {} have ended", peer.id(), unflushed);
+        log().info("peer {} is stopping without waiting any longer for {}", peer.id(), unflushed);
       }
-      after(config.shutdown().receipt(), "receipt", this::closeConnections);
-      tellWhen(peer.hub.received(), failure -> closeConnections());
+      schedule(config.shutdown().receipt(), this::closeConnections);
+      onComplete(peer.hub.received(), failure -> closeConnections());
     }
-    return this;
   }
 
-  private Behavior<Command> closeConnections() {
+  private void closeConnections() {
     if (!closing) {
       closing = true;
-      tellWhen(peer.hub.closeAll(), failure -> Behaviors.stopped());
+      onComplete(peer.hub.closeAll(), failure -> finished = true);
     }
-    return this;
   }
 
-  private Behavior<Command> deadlineOver() {
-    Duration deadline = config.shutdown().deadline();
-    getContext()
-        .getLog()
-        .warn("peer {} took more than {} to stop; what is open is abandoned", peer.id(), deadline);
-    return Behaviors.stopped();
+  private void onShutdownTimeout() {
+    log()
+        .warn(
+            "peer {} did not stop within {}; abandoning its open connections",
+            peer.id(),
+            config.shutdown().deadline());
+    finished = true;
+  }
+
+  private Logger log() {
+    return getContext().getLog();
   }
 }

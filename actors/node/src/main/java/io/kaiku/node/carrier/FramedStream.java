@@ -10,6 +10,7 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
+import io.kaiku.node.concurrent.DrainLoop;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.Registration;
 import java.util.ArrayDeque;
@@ -18,55 +19,79 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Flow;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A substream that begins with messages, each behind its length, and goes on as plain bytes, of
- * which none is lost: to whoever takes it over it is a {@link Substream} like any other.
+ * A substream that starts with length-prefixed messages and may continue with raw bytes, as a relay
+ * circuit does after its handshake. Thread-safe.
+ *
+ * <p>Use {@link #read} and {@link #write} for the messages. Afterwards the instance works as a
+ * plain {@link Substream}: bytes that arrived together with the last message are not lost.
  */
 public final class FramedStream implements Substream {
+
   private static final Logger LOG = LoggerFactory.getLogger(FramedStream.class);
 
+  /** Decodes a message. */
+  @FunctionalInterface
+  public interface Decoder<M> {
+    M decode(Bytes message) throws MalformedException;
+  }
+
   private final Substream substream;
-  private final Reading reading;
-  private final Writing writing = new Writing();
+  private final Reader reader;
+  private final Writer writer = new Writer();
+  private volatile Registration deadline = () -> {};
 
-  /**
-   * Begins to read and to write.
-   *
-   * @param maxMessage the longest message that may come, in bytes
-   */
-  public FramedStream(Substream substream, int maxMessage) {
+  /** Takes over both directions of a substream. Longer inbound messages are malformed. */
+  public FramedStream(Substream substream, int maxMessageBytes) {
     this.substream = substream;
-    this.reading = new Reading(maxMessage);
-    substream.outbound().onSubscribe(writing);
-    substream.inbound().subscribe(reading);
-  }
-
-  /** Resets it after so long, unless that is called off or it has ended. */
-  public Registration deadline(Alarms alarms, long inMs) {
-    Registration alarm = alarms.in(inMs, () -> reset(ErrorCode.NO_ERROR));
-    var unused = closed().thenRun(alarm::close);
-    return alarm;
-  }
-
-  /** Sends a message. */
-  public void write(Bytes message) {
-    writing.say(Varint.delimited(message));
+    this.reader = new Reader(maxMessageBytes);
+    substream.outbound().onSubscribe(writer);
+    substream.inbound().subscribe(reader);
   }
 
   /**
-   * The next message; fails with {@link MalformedException} if it is too long, or with {@link
-   * SubstreamResetException}. To be called again when it is there.
+   * Resets the stream if it is still open after a timeout. Replaces any earlier deadline.
+   *
+   * @return a registration that cancels this deadline
+   */
+  public Registration deadline(Alarms alarms, long timeoutMs) {
+    clearDeadline();
+    Registration timer = alarms.in(timeoutMs, () -> reset(ErrorCode.NO_ERROR));
+    deadline = timer;
+    var unused = closed().thenRun(timer::close);
+    return timer;
+  }
+
+  /** Cancels the current deadline, if there is one. */
+  public void clearDeadline() {
+    deadline.close();
+  }
+
+  /** Queues a message, to which it adds the length prefix. */
+  public void write(Bytes message) {
+    writer.write(Varint.delimited(message));
+  }
+
+  /** Closes the stream for writing after the queued messages. */
+  public void closeWrite() {
+    writer.onComplete();
+  }
+
+  /**
+   * Reads the next message. Only one read may be outstanding.
+   *
+   * @return the message; fails with {@link MalformedException} if it is too long or the stream ends
+   *     first, and with {@link SubstreamResetException} if the stream is reset
    */
   public CompletionStage<Bytes> read() {
-    return reading.hear();
+    return reader.read();
   }
 
-  /** The same, decoded; what is malformed resets the substream. */
+  /** Reads and decodes the next message, and resets the stream if the decoder rejects it. */
   public <M> CompletionStage<M> read(Decoder<M> decoder) {
     return read()
         .thenCompose(
@@ -78,13 +103,6 @@ public final class FramedStream implements Substream {
                 return CompletableFuture.failedFuture(malformed);
               }
             });
-  }
-
-  /** Reads a message. */
-  @FunctionalInterface
-  public interface Decoder<M> {
-    /** What the bytes say. */
-    M decode(Bytes message) throws MalformedException;
   }
 
   @Override
@@ -107,16 +125,16 @@ public final class FramedStream implements Substream {
     return substream.direction();
   }
 
-  /** What comes behind the messages that were heard. */
+  /** Returns the bytes that follow the messages already read. */
   @Override
   public Flow.Publisher<Bytes> inbound() {
-    return reading;
+    return reader;
   }
 
-  /** Goes behind the messages that were said. */
+  /** Returns the sink for bytes that follow the messages already written. */
   @Override
   public Flow.Subscriber<Bytes> outbound() {
-    return writing;
+    return writer;
   }
 
   @Override
@@ -135,96 +153,98 @@ public final class FramedStream implements Substream {
   }
 
   /**
-   * Runs steps in their order and one at a time, and lets no thread wait. Locks would not do: a
-   * relay joins openings of two event loops, and each calls into the other.
+   * Runs tasks one at a time and in order, without blocking. A lock could deadlock, because a relay
+   * joins two streams on different event loops and each calls into the other.
    */
-  private final class Turns {
-    private final Queue<Runnable> steps = new ConcurrentLinkedQueue<>();
-    private final AtomicInteger waiting = new AtomicInteger();
+  private final class TaskQueue {
+    private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+    private final DrainLoop loop = new DrainLoop(this::runQueued);
 
-    void take(Runnable step) {
-      steps.add(step);
-      if (waiting.getAndIncrement() == 0) {
-        runAll();
-      }
+    void execute(Runnable task) {
+      tasks.add(task);
+      loop.signal();
     }
 
-    /** What is thrown costs the substream, of whose end the later steps tell. */
-    private void runAll() {
-      do {
+    /** Resets the stream if a task throws. Later tasks still run, so that they report the reset. */
+    private void runQueued() {
+      for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
         try {
-          steps.remove().run();
-        } catch (RuntimeException | Error thrown) {
-          LOG.warn("{} is reset, for who uses it has failed", substream, thrown);
+          task.run();
+        } catch (RuntimeException | Error e) {
+          LOG.warn("resetting {} because its handler threw an exception", substream, e);
           reset(ErrorCode.NO_ERROR);
         }
-      } while (waiting.decrementAndGet() > 0);
+      }
     }
   }
 
-  /** Takes messages off, and hands over the rest. */
-  private final class Reading
+  /** Decodes messages on demand, and then forwards the remaining bytes to a subscriber. */
+  private final class Reader
       implements Flow.Subscriber<Bytes>, Flow.Publisher<Bytes>, Flow.Subscription {
-    private final Turns turns = new Turns();
+    private final TaskQueue serial = new TaskQueue();
     private final FrameDecoder decoder;
-    private Flow.@Nullable Subscription source;
-    private @Nullable CompletableFuture<Bytes> wanted;
-    private Flow.@Nullable Subscriber<? super Bytes> successor;
-    private Bytes rest = Bytes.EMPTY;
+    private Flow.@Nullable Subscription upstream;
+    private @Nullable CompletableFuture<Bytes> pendingRead;
+    private Flow.@Nullable Subscriber<? super Bytes> downstream;
+
+    /** Bytes that arrived after the last message and that the subscriber has not requested yet. */
+    private Bytes leftover = Bytes.EMPTY;
+
     private boolean ended;
     private @Nullable Throwable failure;
 
-    Reading(int maxMessage) {
-      this.decoder = new FrameDecoder(maxMessage);
+    Reader(int maxMessageBytes) {
+      this.decoder = new FrameDecoder(maxMessageBytes);
     }
 
-    CompletionStage<Bytes> hear() {
+    CompletionStage<Bytes> read() {
       CompletableFuture<Bytes> next = new CompletableFuture<>();
-      turns.take(
+      serial.execute(
           () -> {
-            wanted = next;
+            pendingRead = next;
             poll();
           });
       return next;
     }
 
     private void poll() {
-      CompletableFuture<Bytes> waiting = wanted;
-      if (waiting == null) {
+      CompletableFuture<Bytes> read = pendingRead;
+      if (read == null) {
         return;
       }
       try {
         Bytes message = decoder.poll();
         if (message != null) {
-          wanted = null;
-          waiting.complete(message);
+          pendingRead = null;
+          read.complete(message);
         } else if (failure != null) {
-          waiting.completeExceptionally(failure);
+          read.completeExceptionally(failure);
         } else if (ended) {
-          waiting.completeExceptionally(new MalformedException("it ended before its message"));
-        } else if (source != null) {
-          source.request(1);
+          read.completeExceptionally(
+              new MalformedException("the substream ended before the expected message"));
+        } else if (upstream != null) {
+          upstream.request(1);
         }
       } catch (MalformedException tooLong) {
-        waiting.completeExceptionally(tooLong);
+        read.completeExceptionally(tooLong);
       }
     }
 
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
-      turns.take(
+      serial.execute(
           () -> {
-            source = subscription;
+            upstream = subscription;
             poll();
           });
     }
 
     @Override
     public void onNext(Bytes chunk) {
-      turns.take(
+      serial.execute(
           () -> {
-            if (successor != null) {
-              successor.onNext(chunk);
+            if (downstream != null) {
+              downstream.onNext(chunk);
             } else {
               decoder.feed(chunk);
               poll();
@@ -234,7 +254,7 @@ public final class FramedStream implements Substream {
 
     @Override
     public void onError(Throwable cause) {
-      turns.take(
+      serial.execute(
           () -> {
             failure = cause;
             end();
@@ -243,92 +263,89 @@ public final class FramedStream implements Substream {
 
     @Override
     public void onComplete() {
-      turns.take(
-          () -> {
-            end();
-          });
+      serial.execute(this::end);
     }
 
     private void end() {
       ended = true;
-      if (successor == null) {
+      if (downstream == null) {
         poll();
-      } else if (rest.isEmpty()) {
-        tellEnd(successor);
+      } else if (leftover.isEmpty()) {
+        terminate(downstream);
       }
     }
 
-    private void tellEnd(Flow.Subscriber<? super Bytes> to) {
+    private void terminate(Flow.Subscriber<? super Bytes> subscriber) {
       if (failure == null) {
-        to.onComplete();
+        subscriber.onComplete();
       } else {
-        to.onError(failure);
+        subscriber.onError(failure);
       }
     }
 
     @Override
     public void subscribe(Flow.Subscriber<? super Bytes> subscriber) {
-      turns.take(
+      serial.execute(
           () -> {
-            rest = decoder.takeRest();
-            successor = subscriber;
+            leftover = decoder.takeRest();
+            downstream = subscriber;
             subscriber.onSubscribe(this);
-            if (ended && rest.isEmpty()) {
-              tellEnd(subscriber);
+            if (ended && leftover.isEmpty()) {
+              terminate(subscriber);
             }
           });
     }
 
     @Override
     public void request(long n) {
-      turns.take(
+      serial.execute(
           () -> {
-            Flow.Subscriber<? super Bytes> to = successor;
-            long more = n;
-            if (to != null && !rest.isEmpty()) {
-              Bytes first = rest;
-              rest = Bytes.EMPTY;
-              to.onNext(first);
+            Flow.Subscriber<? super Bytes> subscriber = downstream;
+            long remaining = n;
+            if (subscriber != null && !leftover.isEmpty()) {
+              Bytes first = leftover;
+              leftover = Bytes.EMPTY;
+              subscriber.onNext(first);
               if (ended) {
-                tellEnd(to);
+                terminate(subscriber);
               }
-              more = n == Long.MAX_VALUE ? n : n - 1;
+              remaining = n == Long.MAX_VALUE ? n : n - 1;
             }
-            if (more > 0 && source != null) {
-              source.request(more);
+            if (remaining > 0 && upstream != null) {
+              upstream.request(remaining);
             }
           });
     }
 
     @Override
     public void cancel() {
-      turns.take(
+      serial.execute(
           () -> {
-            if (source != null) {
-              source.cancel();
+            if (upstream != null) {
+              upstream.cancel();
             }
           });
     }
   }
 
-  /** Sends messages, and then what its successor has. */
-  private final class Writing implements Flow.Subscription, Flow.Subscriber<Bytes> {
-    private final Turns turns = new Turns();
+  /** Writes the queued messages, and then passes the remaining demand to a source of raw bytes. */
+  private final class Writer implements Flow.Subscription, Flow.Subscriber<Bytes> {
+    private final TaskQueue serial = new TaskQueue();
     private final Queue<Bytes> messages = new ArrayDeque<>(2);
-    private Flow.@Nullable Subscription successor;
+    private Flow.@Nullable Subscription source;
     private long demand;
     private boolean cancelled;
     private boolean finishing;
 
-    void say(Bytes message) {
-      turns.take(
+    void write(Bytes message) {
+      serial.execute(
           () -> {
             messages.add(message);
-            write();
+            flush();
           });
     }
 
-    private void write() {
+    private void flush() {
       while (demand > 0 && !messages.isEmpty()) {
         demand--;
         substream.outbound().onNext(messages.remove());
@@ -337,42 +354,42 @@ public final class FramedStream implements Substream {
         substream.outbound().onComplete();
         return;
       }
-      if (successor != null && demand > 0) {
+      if (source != null && demand > 0) {
         long granted = demand;
         demand = 0;
-        successor.request(granted);
+        source.request(granted);
       }
     }
 
     @Override
     public void request(long n) {
-      turns.take(
+      serial.execute(
           () -> {
             demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
-            write();
+            flush();
           });
     }
 
     @Override
     public void cancel() {
-      turns.take(
+      serial.execute(
           () -> {
             cancelled = true;
-            if (successor != null) {
-              successor.cancel();
+            if (source != null) {
+              source.cancel();
             }
           });
     }
 
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
-      turns.take(
+      serial.execute(
           () -> {
-            successor = subscription;
+            source = subscription;
             if (cancelled) {
               subscription.cancel();
             }
-            write();
+            flush();
           });
     }
 
@@ -388,10 +405,10 @@ public final class FramedStream implements Substream {
 
     @Override
     public void onComplete() {
-      turns.take(
+      serial.execute(
           () -> {
             finishing = true;
-            write();
+            flush();
           });
     }
   }

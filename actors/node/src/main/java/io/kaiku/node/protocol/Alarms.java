@@ -1,13 +1,19 @@
 package io.kaiku.node.protocol;
 
-/** Runs something later: deadlines of what lives outside of actors. Thread-safe. */
+/**
+ * A scheduler for one-shot timers outside of actors, such as the timeout of a substream.
+ * Thread-safe.
+ */
 @FunctionalInterface
 public interface Alarms {
 
   /**
-   * Runs a task once, on a thread that must not be blocked.
+   * Schedules a task to run once. If the actor system has terminated, the task runs immediately on
+   * the calling thread.
    *
-   * @return closing it calls the task off, if it has not begun
+   * @param delayMs the delay in milliseconds
+   * @param task runs on a shared thread and must not block
+   * @return a registration that cancels the task, unless the task has already started
    */
   Registration in(long delayMs, Runnable task);
 }

@@ -7,82 +7,120 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * How the messages of one machine travel. Every method is called in the actor that runs the
- * machine; what a carrier learns on other threads it hands to its {@link Host}.
+ * The protocol handler of a machine: it opens and accepts substreams, and encodes, sends and
+ * receives the machine's messages on them.
  *
- * @param <M> the machine's messages
+ * <p>Most protocols use a ready-made carrier: {@link io.kaiku.node.carrier.Requests} for requests
+ * and responses, or {@link io.kaiku.node.carrier.LinkCarrier} for a long-lived stream of one-way
+ * messages. A machine that exchanges no messages uses {@code new Carrier<>() {}}.
+ *
+ * <p>An instance belongs to one incarnation of an actor. Its methods are called in that actor,
+ * except {@link #ask}, and must not block. A carrier passes what happens on other threads to the
+ * actor through its {@link Host}.
+ *
+ * @param <M> the machine's message type
  */
 public interface Carrier<M> {
 
-  /** Begins, once. */
+  /** Starts the carrier. Called once, before any other method. */
   default void start(Host<M> host) {}
 
-  /** The peer speaks the protocol and is connected; called before the machine hears of it. */
+  /**
+   * Reports a connected peer that supports the protocol. Called before the machine receives {@code
+   * PeerUp}.
+   */
   default void peerUp(PeerId peer, PeerLink link) {}
 
-  /** A peer that is up has a further connection. */
+  /** Reports an additional connection to a peer that is already up. */
   default void connectedAgain(PeerId peer) {}
 
   /**
-   * Whether it can go on without loss when the network has taken the last connection to a peer, and
-   * there is another soon. Then the peer is dialed, and stays up for the machine for some seconds.
+   * Returns whether this carrier can continue on a new connection without losing messages. Called
+   * when the last connection to a peer has failed or was supplanted. If the result is true, the
+   * actor redials the peer for up to 15 seconds, and the machine receives no {@code PeerDown}
+   * during that time.
    */
   default boolean resumes(PeerId peer) {
     return false;
   }
 
-  /** The peer is gone; called before the machine hears of it. */
+  /**
+   * Reports a peer that has disconnected or no longer supports the protocol. Called before the
+   * machine receives {@code PeerDown}.
+   */
   default void peerDown(PeerId peer) {}
 
   /**
-   * Runs {@code then} in the actor when everything that came from a peer before it went is handed
-   * to the machine.
+   * Runs {@code then} in the actor once all messages that a peer sent before {@link #peerDown} have
+   * been passed to the machine. The actor delays {@code PeerDown} until then, for at most 5
+   * seconds.
    */
   default void drained(PeerId peer, Runnable then) {
     then.run();
   }
 
   /**
-   * A peer that was {@link Host#broken} has sent something; called after the machine heard PeerUp.
+   * Reports a message from a peer that was {@linkplain Host#broken reported as broken}. Called
+   * after the machine has received {@code PeerUp} for that peer again.
    */
   default void heard(PeerId peer) {}
 
-  /** Sends at best effort, in order per peer and class. */
+  /**
+   * Sends a one-way message at best effort. Messages of the same priority to the same peer keep
+   * their order.
+   *
+   * @throws IllegalStateException if this carrier does not support one-way messages
+   */
   default void send(PeerId to, M message) {
-    throw new IllegalStateException("it carries questions and answers only, not " + message);
+    throw new IllegalStateException("this carrier cannot send one-way messages: " + message);
   }
 
-  /** A step of the machine is over: what it has sent may have waited for this. */
+  /**
+   * Marks the end of a batch of {@link #send} calls. Called after each step of the machine, so that
+   * a carrier can wake its writers once per step.
+   */
   default void handOver() {}
 
-  /** Asks; fails when there is no answer. Thread-safe. */
-  default CompletionStage<M> ask(PeerId to, M question) {
-    throw new IllegalStateException("it carries no questions, not " + question);
+  /**
+   * Sends a request. Must be thread-safe, because child actors call it too.
+   *
+   * @return the response; completes exceptionally if no valid response arrives
+   * @throws IllegalStateException if this carrier does not support requests
+   */
+  default CompletionStage<M> ask(PeerId to, M request) {
+    throw new IllegalStateException("this carrier cannot send requests: " + request);
   }
 
-  /** Answers what the host has heard under this number. */
-  default void reply(long exchange, M answer) {
-    throw new IllegalStateException("it carries no answers, not " + answer);
+  /**
+   * Sends the response to an inbound request.
+   *
+   * @param requestId the id that this carrier passed to {@link Host#asked}
+   * @throws IllegalStateException if this carrier does not support requests
+   */
+  default void reply(long requestId, M response) {
+    throw new IllegalStateException("this carrier cannot send responses: " + response);
   }
 
-  /** Runs {@code flushed} when everything that waits is written or lost. */
+  /** Runs {@code flushed} once every queued message has been written or dropped. */
   default void flush(Runnable flushed) {
     flushed.run();
   }
 
-  /** Ends: substreams are closed, what waits is lost. */
+  /** Stops the carrier: resets its substreams and drops queued messages. */
   default void stop() {}
 
   /**
-   * The carrier of a parent, as its child has it.
+   * A view of a parent's carrier through which a child actor sends requests and one-way messages.
+   * The parent starts and stops the carrier and handles all inbound traffic.
    *
-   * @param carrier that of the parent
-   * @param host the parent
+   * @param carrier the parent's carrier
+   * @param host the parent actor
    */
   record Shared<M>(Carrier<M> carrier, Host<M> host) implements Carrier<M> {
+
     @Override
-    public CompletionStage<M> ask(PeerId to, M question) {
-      return carrier.ask(to, question);
+    public CompletionStage<M> ask(PeerId to, M request) {
+      return carrier.ask(to, request);
     }
 
     @Override
@@ -96,58 +134,61 @@ public interface Carrier<M> {
   }
 
   /**
-   * The actor, as a carrier sees it. Thread-safe.
+   * The interface through which a carrier calls its actor. Methods are thread-safe unless noted
+   * otherwise.
    *
-   * @param <M> the machine's messages
+   * @param <M> the machine's message type
    */
   interface Host<M> {
 
     /**
-     * Hands a message to the machine.
+     * Passes a one-way message to the machine.
      *
-     * @param taken run on any thread when the machine has handled it, or when it is dropped: the
-     *     credit of its sender
+     * @param release returns the flow-control credit of the message to its sender; runs on any
+     *     thread once the machine has handled the message or the actor has dropped it
      */
-    void received(PeerId from, M message, Runnable taken);
+    void received(PeerId from, M message, Runnable release);
 
     /**
-     * Hands a question to the machine, which answers by {@link Carrier#reply}.
+     * Passes an inbound request to the machine, whose response arrives at {@link Carrier#reply}.
      *
-     * @param heard run in the actor when the machine has handled it
+     * @param requestId identifies the request among those of this carrier
+     * @param handled runs in the actor once the machine has handled the request, or the actor has
+     *     dropped it because the peer is no longer up
      */
-    void asked(PeerId from, long exchange, M question, Runnable heard);
+    void asked(PeerId from, long requestId, M request, Runnable handled);
 
-    /** A peer sent what cannot be decoded. */
-    void violated(PeerId from, MalformedException what);
+    /** Reports that a peer has sent a malformed message. */
+    void violated(PeerId from, MalformedException cause);
 
-    /** Tells what became of things that were sent under a key. */
+    /** Reports the delivery outcome of messages that were sent with a key. */
     void carried(PeerId peer, List<? extends CarrierEvent> events);
 
     /**
-     * Nothing reaches the peer any more, though it is connected: the machine hears PeerDown. Only
-     * in the actor.
+     * Reports that messages cannot be sent to a peer although it is still connected. The machine
+     * receives {@code PeerDown}. Must be called in the actor.
      */
     void broken(PeerId peer);
 
     /**
-     * A new way to a peer that was {@link #broken}, which has forgotten us: the machine hears
-     * PeerUp. Only in the actor.
+     * Reports a new substream to a peer that was {@linkplain #broken reported as broken}. The
+     * machine receives {@code PeerUp} and can send its state again. Has no effect for other peers.
+     * Must be called in the actor.
      */
     void mended(PeerId peer);
 
-    /** See {@link MachineShell#rerouted}. Only in the actor. */
+    /** Calls {@link MachineShell#rerouted}. Must be called in the actor. */
     default void rerouted(PeerId peer) {}
 
-    /** Runs a step of the carrier in the actor. */
-    void step(Runnable step);
+    /** Runs a task in the actor, unless this incarnation ends first. */
+    void step(Runnable task);
 
     /**
-     * Runs a step of the carrier in the actor, in {@code delayMs} milliseconds, unless it is
-     * restarted before.
+     * Runs a task in the actor after a delay in milliseconds, unless this incarnation ends first.
      */
-    void stepLater(long delayMs, Runnable step);
+    void stepLater(long delayMs, Runnable task);
 
-    /** What the actor may touch. */
+    /** Returns the services of the local peer. */
     ProtocolContext context();
   }
 }

@@ -1,26 +1,32 @@
 package io.kaiku.node.protocol;
 
-/** What became of something that was given to a carrier under a key; told once. */
+/**
+ * The delivery outcome of a message that was sent with a key. A carrier reports it at most once.
+ */
 public sealed interface CarrierEvent {
-  /** The key that was given when it was encoded. */
+
+  /** Returns the key that the codec assigned to the message. */
   Object key();
 
-  /** The peer has confirmed that it has it. */
+  /** The remote peer has acknowledged the message. */
   record Received(Object key) implements CarrierEvent {}
 
-  /** It was written to the peer's substream under its window; there will be no confirmation. */
+  /**
+   * The message was written to the substream, but no acknowledgement will follow: the protocol has
+   * none, or the substream has ended.
+   */
   record Written(Object key) implements CarrierEvent {}
 
-  /** It will not be written. */
+  /** The message was dropped from the send queue. */
   record Lost(Object key, Cause cause) implements CarrierEvent {}
 
-  /** Why something was not written. */
+  /** The reason why a message was dropped. */
   enum Cause {
-    /** The queue was full and this was the least important or the oldest. */
+    /** The send queue was full, and the message was the oldest one of the lowest priority. */
     OVERFLOW,
-    /** It waited longer than it was worth. */
+    /** The message waited longer than its time to live. */
     EXPIRED,
-    /** It was cancelled by its key. */
+    /** The message was cancelled by its key. */
     CANCELLED,
     /** The substream or the connection ended. */
     DISCONNECTED

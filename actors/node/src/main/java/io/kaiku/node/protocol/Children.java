@@ -19,41 +19,51 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * The children of one incarnation of a protocol, so many at most. Each does one thing, such as one
- * lookup or one topic. When it throws, a {@link #child} is restarted alone and a {@link #task}
- * stops. When the protocol is restarted they all end. Only to be used in the actor of the protocol.
+ * A bounded set of named child actors of one protocol actor, such as one child per lookup or per
+ * topic.
+ *
+ * <p>A {@link #child} that throws is restarted with back-off, and a {@link #task} that throws is
+ * stopped. Neither affects its parent or its siblings. All children stop when the parent stops or
+ * restarts.
+ *
+ * <p>Not thread-safe: use an instance only in the parent actor. A name must always be used with the
+ * same message type.
  */
 public final class Children {
+
   private static final SupervisorStrategy RESTART =
       SupervisorStrategy.restartWithBackoff(Duration.ofMillis(100), Duration.ofSeconds(10), 0.2);
 
   private final ActorContext<?> parent;
-  private final int most;
+  private final int maxChildren;
   private final Map<String, ActorRef<?>> byName = new HashMap<>();
-  private long started;
+  private long spawned;
 
-  /** No child was started yet. */
-  public Children(ActorContext<?> parent, int most) {
+  /** Creates an empty set that holds at most {@code maxChildren} children of {@code parent}. */
+  public Children(ActorContext<?> parent, int maxChildren) {
     this.parent = parent;
-    this.most = most;
+    this.maxChildren = maxChildren;
   }
 
   /**
-   * The child of this name, which is started if there is none.
+   * Returns the long-lived child with the given name, and starts it if it is not running.
    *
-   * @param behavior a machine, by {@link MachineActor#child}, or any other
-   * @return empty if there are too many
+   * @param name any string
+   * @param behavior supplies the child's behavior, typically from {@link MachineActor#child}
+   * @return the child, or empty if the limit on children is reached
    */
   public <X> Optional<ActorRef<X>> child(String name, Supplier<Behavior<X>> behavior) {
     return spawn(name, () -> Behaviors.supervise(behavior.get()).onFailure(RESTART));
   }
 
   /**
-   * Like {@link #child}, for a child that is started by a single message and then runs to its end.
-   * It is never restarted, because a new incarnation would wait for that message forever.
+   * Like {@link #child}, for a child that is started by a single message and then runs to
+   * completion. It is never restarted, because a new incarnation would wait for that message
+   * forever.
    *
-   * @param aborted called in the child, at most once, if it throws or is stopped before its end
-   * @return empty if there are too many children
+   * @param aborted called in the child, at most once, if it throws or is stopped before it
+   *     completes
+   * @return the child, or empty if the limit on children is reached
    */
   public <X> Optional<ActorRef<X>> task(
       String name, Supplier<Behavior<X>> behavior, Consumer<Throwable> aborted) {
@@ -62,31 +72,32 @@ public final class Children {
         () -> Behaviors.intercept(() -> new AbortInterceptor<X>(aborted), behavior.get()).narrow());
   }
 
-  @SuppressWarnings("unchecked") // a name always stands for the same kind of child
+  @SuppressWarnings("unchecked") // a name is always used with the same message type
   private <X> Optional<ActorRef<X>> spawn(String name, Supplier<Behavior<X>> behavior) {
-    ActorRef<?> known = byName.get(name);
-    if (known != null && isAlive(known)) {
-      return Optional.of((ActorRef<X>) known);
+    ActorRef<?> existing = byName.get(name);
+    if (existing != null && isAlive(existing)) {
+      return Optional.of((ActorRef<X>) existing);
     }
-    if (byName.size() >= most && !byName.values().removeIf(child -> !isAlive(child))) {
+    if (byName.size() >= maxChildren && !byName.values().removeIf(child -> !isAlive(child))) {
       return Optional.empty();
     }
-    String path = URLEncoder.encode(name, StandardCharsets.UTF_8) + "-" + ++started;
+    String path = URLEncoder.encode(name, StandardCharsets.UTF_8) + "-" + ++spawned;
     ActorRef<X> child = parent.spawn(behavior.get(), path);
     byName.put(name, child);
     return Optional.of(child);
   }
 
   /**
-   * Leaves a child to itself: another takes its name, and its place.
+   * Sends a last message to a child and removes the child from this set, which frees its name and
+   * its slot immediately. Does nothing if there is no such child.
    *
-   * @param farewell what it is told, so that it ends when it has done its work
+   * @param stopMessage must make the child stop itself once it has finished its work
    */
-  @SuppressWarnings("unchecked") // a name always stands for the same kind of child
-  public <X> void retire(String name, X farewell) {
+  @SuppressWarnings("unchecked") // a name is always used with the same message type
+  public <X> void retire(String name, X stopMessage) {
     ActorRef<?> child = byName.remove(name);
     if (child != null) {
-      ((ActorRef<X>) child).tell(farewell);
+      ((ActorRef<X>) child).tell(stopMessage);
     }
   }
 
@@ -113,7 +124,7 @@ public final class Children {
     }
 
     @Override
-    @SuppressWarnings("unchecked") // the message is passed on as it came
+    @SuppressWarnings("unchecked") // the message is forwarded unchanged
     public Behavior<X> aroundReceive(
         TypedActorContext<Object> context, Object message, ReceiveTarget<X> target) {
       return observe(() -> target.apply(context, (X) message));

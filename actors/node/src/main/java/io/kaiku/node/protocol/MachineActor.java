@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -37,71 +38,81 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One machine, one mailbox: turns what happens into {@link In}, and performs each {@link Out} on
- * the world.
+ * The actor that runs a {@link Machine}. It turns commands, messages, timers and peer changes into
+ * {@link In} values, and performs each {@link Out} that the machine produces.
  *
- * <p>Everything in the mailbox that a remote peer caused is bounded: messages by the credit of
- * their substreams, changes of peers by their {@link PeerFeed}.
+ * <p>Remote peers cannot grow the mailbox without bound: their messages are limited by the
+ * flow-control credit of their substreams, and their connection changes are coalesced by a {@link
+ * PeerFeed}.
  *
- * @param <X> what users tell the actor
- * @param <C> the machine's commands
- * @param <M> the machine's messages
- * @param <T> the machine's timers
- * @param <E> the machine's events
+ * <p>Most protocols extend {@link MachineModule} and use this class only for {@link #child}.
+ *
+ * @param <X> the type of the messages that local callers send to the actor
+ * @param <C> the machine's command type
+ * @param <M> the machine's message type
+ * @param <T> the machine's timer type
+ * @param <E> the machine's event type
  */
 public final class MachineActor<X, C, M, T, E>
     extends AbstractMatchingBehavior<MachineActor.Message<X, M>> implements Carrier.Host<M> {
 
-  /** What the actor receives. */
+  /** The internal message protocol of the actor. Callers send values of type {@code X} instead. */
   public sealed interface Message<X, M> {}
 
+  /** A message from a local caller. */
   private record Asked<X, M>(X request) implements Message<X, M> {}
 
+  /** A one-way message from a remote peer; {@code taken} releases its flow-control credit. */
   private record Incoming<X, M>(PeerId from, M message, Runnable taken) implements Message<X, M> {}
 
-  /** Something to be done in the incarnation that has asked for it, and in none after it. */
+  /** A task that runs only in the incarnation {@code life}, which submitted it. */
   private record Step<X, M>(Object life, Runnable step) implements Message<X, M> {}
 
-  /** What became of things that were sent, perhaps in an earlier life. */
+  /** Delivery outcomes, possibly of messages that an earlier incarnation sent. */
   private record Carried<X, M>(PeerId peer, List<? extends CarrierEvent> events)
       implements Message<X, M> {}
 
-  /** Gives commands to the machine; only to be used in the actor. */
+  /**
+   * Passes commands to the machine. Use it only in the actor, and not before {@link
+   * MachineShell#started}.
+   */
   @FunctionalInterface
   public interface Driver<C> {
-    /** Runs the machine on a command, after what it is working on. */
+    /**
+     * Runs the machine on a command: immediately, or after the current step if the machine is
+     * running.
+     */
     void command(C command);
   }
 
-  /** How long what a departed peer has left behind may take, in milliseconds. */
-  private static final long DRAIN_MS = 5_000;
+  /** How long PeerDown is delayed for the remaining messages of a disconnected peer. */
+  private static final long DRAIN_TIMEOUT_MS = 5_000;
 
-  /** How long a peer is waited for whose carrier {@link Carrier#resumes}, and how often dialed. */
-  private static final long RESUME_MS = 15_000;
+  /** How long a disconnected peer stays up if the carrier {@linkplain Carrier#resumes resumes}. */
+  private static final long RESUME_TIMEOUT_MS = 15_000;
 
-  private static final long REDIAL_MS = 1_000;
+  private static final long REDIAL_INTERVAL_MS = 1_000;
 
-  /**
-   * A connected speaker of the protocol, its newest connection, and whether the machine counts on
-   * it.
-   */
-  private static final class Up {
+  /** A remote peer for which the machine has received PeerUp. */
+  private static final class ActivePeer {
     final PeerLink link;
     long epoch;
-    long newest;
-    boolean told = true;
+    long newestConnectionId;
 
-    /** Whether it has lost its last connection, and is waited for. */
-    boolean away;
+    /** Whether the carrier has reported the peer as broken, so that the machine sees it as down. */
+    boolean broken;
 
-    Up(long epoch, PeerLink link, long newest) {
+    /** Whether the peer has lost its last connection and is being redialed. */
+    boolean suspended;
+
+    ActivePeer(long epoch, PeerLink link, long newestConnectionId) {
       this.epoch = epoch;
       this.link = link;
-      this.newest = newest;
+      this.newestConnectionId = newestConnectionId;
     }
   }
 
-  private final ActorRef<Message<X, M>> ref;
+  private final ActorRef<Message<X, M>> self;
   private final ProtocolContext context;
   private final TimerScheduler<Message<X, M>> timers;
   private final MachineShell<X, C, M, T, E> shell;
@@ -111,51 +122,64 @@ public final class MachineActor<X, C, M, T, E>
   private final PeerFeed feed;
   private final Outbox<M, T, E> out = new Outbox<>();
   private final Deque<In<C, M, T>> inputs = new ArrayDeque<>();
-  private final Map<PeerId, Up> ups = new HashMap<>();
+  private final Map<PeerId, ActivePeer> peers = new HashMap<>();
 
-  /** Those of {@link #ups} that are gone, and of which the machine has still to hear something. */
-  private final Map<PeerId, Up> departing = new HashMap<>();
+  /** The entries of {@link #peers} that are down, but whose last messages are still arriving. */
+  private final Map<PeerId, ActivePeer> draining = new HashMap<>();
 
   private boolean running;
 
   /**
-   * The behavior of one incarnation.
+   * Returns the behavior of an actor that runs a machine inside a custom shell.
    *
-   * @param asked the class of what users tell the actor
-   * @param factory builds machine, carrier and what is around them
+   * @param messageType the type of the messages that local callers send to the actor
+   * @param factory creates the shell, and through it the machine and the carrier, for each
+   *     incarnation
    */
   public static <X, C, M, T, E> Behavior<X> create(
-      Class<X> asked, ProtocolContext context, MachineShell.Factory<X, C, M, T, E> factory) {
-    Behavior<Message<X, M>> actor =
+      Class<X> messageType, ProtocolContext context, MachineShell.Factory<X, C, M, T, E> factory) {
+    return MachineActor.<X, C, M, T, E>behavior(
+        messageType,
+        context,
+        incarnation -> factory.create(incarnation.actor(), incarnation.driver()));
+  }
+
+  static <X, C, M, T, E> Behavior<X> behavior(
+      Class<X> messageType,
+      ProtocolContext context,
+      Function<Incarnation<C, M>, MachineShell<X, C, M, T, E>> newShell) {
+    Behavior<Message<X, M>> behavior =
         Behaviors.setup(
-            self ->
+            actor ->
                 Behaviors.withTimers(
-                    timers -> new MachineActor<X, C, M, T, E>(self, timers, context, factory)));
-    return Behaviors.transformMessages(asked, actor, match -> match.match(asked, Asked<X, M>::new));
+                    timers -> new MachineActor<X, C, M, T, E>(actor, timers, context, newShell)));
+    return Behaviors.transformMessages(
+        messageType, behavior, match -> match.match(messageType, Asked<X, M>::new));
   }
 
   /**
-   * The behavior of a {@link Children child} that runs a machine of its own, for which no peer is
-   * up or down: it asks and sends by the carrier of its parent, whom peers answer and ask.
+   * Returns the behavior of a {@linkplain Children child actor} that runs a machine of its own,
+   * such as one DHT lookup. The child sends through its parent's carrier and receives the responses
+   * to its own requests. It receives no inbound requests, {@code PeerUp} or {@code PeerDown}.
    *
-   * @param commands the class of what the child is told
-   * @param machine a fresh one for each incarnation
-   * @param parent who carries its messages
-   * @param events takes what the machine tells, and says whether it is to go on, or the child ends;
-   *     called in the child
+   * @param commandType the type of the child's commands
+   * @param machine supplies a new machine for each incarnation
+   * @param parent the parent's carrier, usually {@link MachineModule.Life#shared}
+   * @param events called in the child for each event of the machine; returns false to stop the
+   *     child
    */
   public static <C, M, T, E> Behavior<C> child(
-      Class<C> commands,
+      Class<C> commandType,
       ProtocolContext context,
       Supplier<Machine<C, M, T, E>> machine,
       Carrier<M> parent,
       Predicate<E> events) {
-    return MachineActor.<C, C, M, T, E>create(
-        commands,
+    return MachineActor.<C, C, M, T, E>behavior(
+        commandType,
         context,
-        (actor, driver) ->
-            new MachineShell<>() {
-              private boolean over;
+        incarnation ->
+            new ProtocolShell<C, M, T, E>(incarnation) {
+              private boolean finished;
 
               @Override
               public Machine<C, M, T, E> machine() {
@@ -168,53 +192,47 @@ public final class MachineActor<X, C, M, T, E>
               }
 
               @Override
-              public List<String> protocols() {
-                return List.of();
-              }
-
-              @Override
-              public void asked(C command) {
-                driver.command(command);
-              }
-
-              @Override
               public void emitted(E event) {
-                over = over || !events.test(event);
+                finished = finished || !events.test(event);
               }
 
               @Override
               public boolean isOver() {
-                return over;
+                return finished;
               }
             });
   }
 
-  /** The same for a machine that exchanges no messages. */
+  /**
+   * Returns the behavior of a child actor whose machine exchanges no messages with remote peers.
+   */
   public static <C, T, E> Behavior<C> child(
-      Class<C> commands,
+      Class<C> commandType,
       ProtocolContext context,
       Supplier<Machine<C, Void, T, E>> machine,
       Predicate<E> events) {
-    return child(commands, context, machine, new Carrier<>() {}, events);
+    return child(commandType, context, machine, new Carrier<>() {}, events);
   }
 
   private MachineActor(
-      ActorContext<Message<X, M>> self,
+      ActorContext<Message<X, M>> actor,
       TimerScheduler<Message<X, M>> timers,
       ProtocolContext context,
-      MachineShell.Factory<X, C, M, T, E> factory) {
-    super(self);
+      Function<Incarnation<C, M>, MachineShell<X, C, M, T, E>> newShell) {
+    super(actor);
+    this.self = actor.getSelf();
     this.context = context;
     this.timers = timers;
-    this.shell = factory.create(self, command -> run(new In.Do<>(command)));
+    this.shell =
+        newShell.apply(new Incarnation<C, M>(actor, this, command -> run(new In.Do<>(command))));
     this.machine = shell.machine();
     this.carrier = shell.carrier();
     this.observer =
         new MachineMetrics<C, M, T, E>(context.tools().counters()).and(shell.observer());
-    this.ref = self.getSelf();
     carrier.start(this);
-    boolean isAlone = shell.protocols().isEmpty() && !shell.isForAll();
-    this.feed = isAlone ? PeerFeed.NONE : context.swarm().feed(() -> step(this::peersChanged));
+    boolean tracksPeers = !shell.protocols().isEmpty() || shell.isForAll();
+    this.feed =
+        tracksPeers ? context.swarm().feed(() -> step(this::drainPeerChanges)) : PeerFeed.NONE;
     shell.started(this);
   }
 
@@ -222,16 +240,16 @@ public final class MachineActor<X, C, M, T, E>
   public Behavior<Message<X, M>> onMessage(Message<X, M> message) {
     switch (message) {
       case Asked<X, M>(X request) -> {
-        peersChanged(); // for who asks may have seen peers of which we have still to hear
+        drainPeerChanges(); // the caller may refer to a peer whose PeerUp is still pending
         shell.asked(request);
       }
-      case Incoming<X, M>(PeerId from, M received, Runnable taken) ->
-          incoming(from, received, taken);
+      case Incoming<X, M>(PeerId from, M received, Runnable release) ->
+          onRemoteMessage(from, received, release);
       case Carried<X, M>(PeerId peer, var events) ->
           events.forEach(event -> shell.carried(peer, event));
-      case Step<X, M>(var life, Runnable step) -> {
-        if (life == this) {
-          step.run();
+      case Step<X, M>(var incarnation, Runnable task) -> {
+        if (incarnation == this) {
+          task.run();
         }
       }
     }
@@ -248,107 +266,124 @@ public final class MachineActor<X, C, M, T, E>
     return this;
   }
 
-  /**
-   * A message may overtake the news that its sender is there; a sender that is gone is not heard
-   * any more.
-   */
-  private void incoming(PeerId from, M message, Runnable taken) {
-    if (!ups.containsKey(from)) {
-      peersChanged();
-    }
-    if (ups.containsKey(from)) {
-      heard(from);
-      shell.received(() -> run(new In.Received<>(from, message)), taken);
-    } else {
-      context.tools().counters().count("message.of_departed_peer");
-      taken.run();
-    }
-  }
-
-  /**
-   * A peer that we could not reach any more reaches us: it is there, and what we say to it waits.
-   */
-  private void heard(PeerId peer) {
-    Up up = ups.get(peer);
-    if (up != null && !up.told) {
-      mended(peer);
-      carrier.heard(peer);
-    }
-  }
-
-  private void peersChanged() {
-    for (PeerState state : feed.drain()) {
-      PeerId peer = state.peer();
-      Up known = ups.get(peer);
-      if (known != null && isAwaited(state, known)) {
-        continue;
-      }
-      Optional<String> protocol = state.connected() ? upBy(state) : Optional.empty();
-      if (known != null && (protocol.isEmpty() || known.epoch != state.epoch())) {
-        departs(peer, known);
-      }
-      protocol.ifPresent(best -> isThere(state, best));
-    }
-  }
-
-  /** Who is back is waited for until it has shown again what it speaks. */
-  private boolean isAwaited(PeerState state, Up known) {
-    PeerId peer = state.peer();
-    if (state.left().isPresent()) {
-      boolean wasAway = known.away;
-      End end = state.left().get();
-      // Whoever supplants a connection has another one, or expects to have it soon.
-      boolean transitory = end.by() == End.By.NETWORK || end.code().equals(ErrorCode.SUPPLANTED);
-      known.away = transitory && carrier.resumes(peer);
-      if (known.away && !wasAway) {
-        redial(peer, known, known.epoch, RESUME_MS);
-      }
-    }
-    if (known.away && state.connected() && upBy(state).isPresent()) {
-      known.away = false;
-      known.epoch = state.epoch();
-    }
-    return known.away;
-  }
-
-  private void redial(PeerId peer, Up known, long epoch, long leftMs) {
-    if (!known.away || known.epoch != epoch) {
+  private void onRemoteMessage(PeerId from, M message, Runnable release) {
+    ActivePeer sender = findSender(from);
+    if (sender == null) {
+      release.run();
       return;
     }
-    if (leftMs > 0) {
-      // Who was dialed lets the other go first, or each would take a circuit of the relay.
-      if (known.link.direction() == Direction.OUTBOUND || leftMs <= RESUME_MS - 2 * REDIAL_MS) {
-        var unused = context.swarm().dial(peer);
+    if (sender.broken) { // it is evidently alive, so replies can be queued for it again
+      mended(from);
+      carrier.heard(from);
+    }
+    shell.received(() -> run(new In.Received<>(from, message)), release);
+  }
+
+  private void onRemoteRequest(PeerId from, long requestId, M request, Runnable handled) {
+    if (findSender(from) != null) {
+      run(new In.Asked<>(from, requestId, request));
+    }
+    handled.run();
+  }
+
+  /**
+   * Returns the sender of a message, or counts the message as dropped and returns null if the
+   * sender is down. A message can overtake the notification that its sender has connected.
+   */
+  private @Nullable ActivePeer findSender(PeerId from) {
+    ActivePeer sender = peers.get(from);
+    if (sender == null) {
+      drainPeerChanges();
+      sender = peers.get(from);
+    }
+    if (sender == null) {
+      context.tools().counters().count("message.of_departed_peer");
+    }
+    return sender;
+  }
+
+  private void drainPeerChanges() {
+    for (PeerState state : feed.drain()) {
+      PeerId peer = state.peer();
+      ActivePeer active = peers.get(peer);
+      if (active != null && updateSuspension(state, active)) {
+        continue;
       }
-      after(REDIAL_MS, () -> redial(peer, known, epoch, leftMs - REDIAL_MS));
-    } else {
-      known.away = false;
-      departs(peer, known);
+      Optional<String> protocol = state.connected() ? selectProtocol(state) : Optional.empty();
+      if (active != null && (protocol.isEmpty() || active.epoch != state.epoch())) {
+        startDraining(peer, active);
+      }
+      protocol.ifPresent(selected -> onPeerAvailable(state, selected));
     }
   }
 
-  private void isThere(PeerState state, String protocol) {
+  /**
+   * Suspends a peer whose connection was lost, if the carrier can resume. A reconnected peer stays
+   * suspended until its protocols are known again.
+   *
+   * @return whether the peer is suspended now
+   */
+  private boolean updateSuspension(PeerState state, ActivePeer active) {
     PeerId peer = state.peer();
-    if (departing.containsKey(peer)) {
-      departed(peer);
+    if (state.left().isPresent()) {
+      boolean wasSuspended = active.suspended;
+      End end = state.left().get();
+      // A peer that supplants a connection has another one, or expects to have one soon.
+      boolean temporary = end.by() == End.By.NETWORK || end.code().equals(ErrorCode.SUPPLANTED);
+      active.suspended = temporary && carrier.resumes(peer);
+      if (active.suspended && !wasSuspended) {
+        redial(peer, active, active.epoch, RESUME_TIMEOUT_MS);
+      }
     }
-    long newest = state.connections().stream().mapToLong(Connection::id).max().orElse(0);
-    Up up = ups.get(peer);
-    if (up == null) {
-      Connection way = state.connections().getFirst();
-      PeerLink link = new PeerLink(way.direction(), protocol, way.limited(), way.remoteAddress());
-      ups.put(peer, new Up(state.epoch(), link, newest));
+    if (active.suspended && state.connected() && selectProtocol(state).isPresent()) {
+      active.suspended = false;
+      active.epoch = state.epoch();
+    }
+    return active.suspended;
+  }
+
+  private void redial(PeerId peer, ActivePeer active, long epoch, long remainingMs) {
+    if (!active.suspended || active.epoch != epoch) {
+      return;
+    }
+    if (remainingMs > 0) {
+      // The original dialer goes first. Otherwise both sides would open a circuit on the relay.
+      if (active.link.direction() == Direction.OUTBOUND
+          || remainingMs <= RESUME_TIMEOUT_MS - 2 * REDIAL_INTERVAL_MS) {
+        var unused = context.swarm().dial(peer);
+      }
+      schedule(
+          REDIAL_INTERVAL_MS, () -> redial(peer, active, epoch, remainingMs - REDIAL_INTERVAL_MS));
+    } else {
+      active.suspended = false;
+      startDraining(peer, active);
+    }
+  }
+
+  private void onPeerAvailable(PeerState state, String protocol) {
+    PeerId peer = state.peer();
+    if (draining.containsKey(peer)) {
+      removePeer(peer);
+    }
+    long newestId = state.connections().stream().mapToLong(Connection::id).max().orElse(0);
+    ActivePeer active = peers.get(peer);
+    if (active == null) {
+      Connection preferred = state.connections().getFirst();
+      PeerLink link =
+          new PeerLink(
+              preferred.direction(), protocol, preferred.limited(), preferred.remoteAddress());
+      peers.put(peer, new ActivePeer(state.epoch(), link, newestId));
       carrier.peerUp(peer, link);
       run(new In.PeerUp<>(peer, link));
-    } else if (newest > up.newest) {
-      up.newest = newest;
+    } else if (newestId > active.newestConnectionId) {
+      active.newestConnectionId = newestId;
       carrier.connectedAgain(peer);
       shell.connectedAgain(peer);
     }
   }
 
-  /** By which protocol id a connected peer is up for the machine; empty: it is not. */
-  private Optional<String> upBy(PeerState state) {
+  /** Returns the protocol id to use with a connected peer, or empty if the machine ignores it. */
+  private Optional<String> selectProtocol(PeerState state) {
     if (shell.isForDirect() && state.connections().getFirst().relayed()) {
       return Optional.empty();
     }
@@ -358,31 +393,32 @@ public final class MachineActor<X, C, M, T, E>
         .or(() -> shell.isForAll() ? ours.stream().findFirst() : Optional.empty());
   }
 
-  /** What it has sent before it went is still handed to the machine, within a bound. */
-  private void departs(PeerId peer, Up known) {
-    if (departing.putIfAbsent(peer, known) == null) {
+  /** Removes a peer once the machine has received its remaining messages, or after a timeout. */
+  private void startDraining(PeerId peer, ActivePeer active) {
+    if (draining.putIfAbsent(peer, active) == null) {
       carrier.peerDown(peer);
-      Runnable last =
+      Runnable remove =
           () -> {
-            if (departing.get(peer) == known) {
-              departed(peer);
+            if (draining.get(peer) == active) {
+              removePeer(peer);
             }
           };
-      carrier.drained(peer, last);
-      if (departing.containsKey(peer)) {
-        after(DRAIN_MS, last);
+      carrier.drained(peer, remove);
+      if (draining.containsKey(peer)) {
+        schedule(DRAIN_TIMEOUT_MS, remove);
       }
     }
   }
 
-  private void departed(PeerId peer) {
-    departing.remove(peer);
-    Up last = ups.remove(peer);
-    if (last != null && last.told) {
+  private void removePeer(PeerId peer) {
+    draining.remove(peer);
+    ActivePeer removed = peers.remove(peer);
+    if (removed != null && !removed.broken) {
       run(new In.PeerDown<>(peer));
     }
   }
 
+  /** Runs the machine on an input. Inputs that its effects cause are queued, never nested. */
   private void run(In<C, M, T> in) {
     inputs.add(in);
     if (running) {
@@ -406,11 +442,12 @@ public final class MachineActor<X, C, M, T, E>
     switch (effect) {
       case Out.Send<M, T, E>(PeerId to, M message) -> carrier.send(to, message);
       case Out.After<M, T, E>(long delayMs, T timer) ->
-          after(delayMs, () -> run(new In.Fired<>(timer)));
+          schedule(delayMs, () -> run(new In.Fired<>(timer)));
       case Out.Emit<M, T, E>(E event) -> shell.emitted(event);
       case Out.Dial<M, T, E>(PeerId peer) -> dial(peer);
-      case Out.Ask<M, T, E>(PeerId to, long exchange, M question) -> ask(to, exchange, question);
-      case Out.Reply<M, T, E>(long exchange, M answer) -> carrier.reply(exchange, answer);
+      case Out.Ask<M, T, E>(PeerId to, long requestId, M request) ->
+          sendRequest(to, requestId, request);
+      case Out.Reply<M, T, E>(long requestId, M response) -> carrier.reply(requestId, response);
       case Out.Drop<M, T, E>(PeerId peer, var reason) -> context.swarm().disconnect(peer, reason);
     }
   }
@@ -422,48 +459,32 @@ public final class MachineActor<X, C, M, T, E>
             .dial(peer)
             .exceptionally(
                 cause -> {
-                  Reason why = new Reason(ErrorCode.NO_ERROR, String.valueOf(cause.getMessage()));
-                  step(() -> run(new In.Unreachable<>(peer, why)));
+                  var reason = new Reason(ErrorCode.NO_ERROR, String.valueOf(cause.getMessage()));
+                  step(() -> run(new In.Unreachable<>(peer, reason)));
                   return null;
                 });
   }
 
-  /** A question may overtake the news that its peer is there; one that is gone needs no answer. */
-  private void question(PeerId from, long exchange, M question, Runnable heard) {
-    if (!ups.containsKey(from)) {
-      peersChanged();
-    }
-    if (ups.containsKey(from)) {
-      run(new In.Asked<>(from, exchange, question));
-    } else {
-      context.tools().counters().count("message.of_departed_peer");
-    }
-    heard.run();
-  }
-
-  /**
-   * Every timer is its own: two of the same value are both handed back, as the machine's contract
-   * has it.
-   */
-  private void after(long delayMs, Runnable step) {
+  /** Starts a timer under a unique key, because equal timers of a machine must all fire. */
+  private void schedule(long delayMs, Runnable task) {
     Duration delay = Duration.ofMillis(Math.max(0, delayMs));
-    timers.startSingleTimer(new Object(), new Step<>(this, step), delay);
+    timers.startSingleTimer(new Object(), new Step<>(this, task), delay);
   }
 
-  private void ask(PeerId to, long exchange, M question) {
+  private void sendRequest(PeerId to, long requestId, M request) {
     var unused =
         carrier
-            .ask(to, question)
+            .ask(to, request)
             .handle(
-                (answer, cause) ->
-                    answer != null
-                        ? new In.Answered<C, M, T>(exchange, answer)
-                        : new In.Failed<C, M, T>(exchange, reasonOf(cause)))
+                (response, cause) ->
+                    response != null
+                        ? new In.Answered<C, M, T>(requestId, response)
+                        : new In.Failed<C, M, T>(requestId, reasonOf(cause)))
             .thenAccept(in -> step(() -> run(in)));
   }
 
-  private static Reason reasonOf(@Nullable Throwable given) {
-    Throwable cause = given == null ? null : SwarmException.causeOf(given);
+  private static Reason reasonOf(@Nullable Throwable failure) {
+    Throwable cause = failure == null ? null : SwarmException.causeOf(failure);
     ErrorCode code =
         switch (cause) {
           case SubstreamResetException reset -> reset.code();
@@ -475,40 +496,40 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   @Override
-  public void received(PeerId from, M message, Runnable taken) {
-    ref.tell(new Incoming<>(from, message, taken));
+  public void received(PeerId from, M message, Runnable release) {
+    self.tell(new Incoming<>(from, message, release));
   }
 
   @Override
-  public void asked(PeerId from, long exchange, M question, Runnable heard) {
-    step(() -> question(from, exchange, question, heard));
+  public void asked(PeerId from, long requestId, M request, Runnable handled) {
+    step(() -> onRemoteRequest(from, requestId, request, handled));
   }
 
   @Override
-  public void violated(PeerId from, MalformedException what) {
-    step(() -> shell.violated(from, what));
+  public void violated(PeerId from, MalformedException cause) {
+    step(() -> shell.violated(from, cause));
   }
 
   @Override
   public void carried(PeerId peer, List<? extends CarrierEvent> events) {
-    ref.tell(new Carried<>(peer, events));
+    self.tell(new Carried<>(peer, events));
   }
 
   @Override
   public void broken(PeerId peer) {
-    Up up = ups.get(peer);
-    if (up != null && up.told) {
-      up.told = false;
+    ActivePeer active = peers.get(peer);
+    if (active != null && !active.broken) {
+      active.broken = true;
       run(new In.PeerDown<>(peer));
     }
   }
 
   @Override
   public void mended(PeerId peer) {
-    Up up = ups.get(peer);
-    if (up != null && !up.told) {
-      up.told = true;
-      run(new In.PeerUp<>(peer, up.link));
+    ActivePeer active = peers.get(peer);
+    if (active != null && active.broken) {
+      active.broken = false;
+      run(new In.PeerUp<>(peer, active.link));
     }
   }
 
@@ -518,13 +539,13 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   @Override
-  public void step(Runnable step) {
-    ref.tell(new Step<>(this, step));
+  public void step(Runnable task) {
+    self.tell(new Step<>(this, task));
   }
 
   @Override
-  public void stepLater(long delayMs, Runnable step) {
-    step(() -> after(delayMs, step));
+  public void stepLater(long delayMs, Runnable task) {
+    step(() -> schedule(delayMs, task));
   }
 
   @Override

@@ -1,96 +1,128 @@
 package io.kaiku.node.protocol;
 
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Machine;
 import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A protocol that is little more than its machine: what tells it from others is here to be
- * overridden, and the machine's commands are what its actor is told.
+ * The base class for a protocol that consists of a {@link Machine} and a {@link Carrier}. Messages
+ * sent to the module's actor are passed to the machine as commands.
  *
- * @param <C> the machine's commands
- * @param <M> the machine's messages
- * @param <T> the machine's timers
- * @param <E> the machine's events
+ * {@snippet :
+ * public final class CensusModule extends MachineModule<Count, Message, Void, Counted> {
+ *   public CensusModule() {
+ *     super("census", Count.class, List.of("/example/census/1.0.0"));
+ *   }
+ *
+ *   protected Census machine(ProtocolContext context) {
+ *     return new Census(context.localPeer());
+ *   }
+ *
+ *   protected Carrier<Message> carrier() {
+ *     return new Requests<>(BOUNDS, List.of(new CensusProtocol()));
+ *   }
+ *
+ *   protected void happened(Counted event, Life<Count, Message> incarnation) {
+ *     System.out.println(event.peers() + " peers");
+ *   }
+ * }
+ * }
+ *
+ * <p>The factory methods and callbacks run in the module's actor and must not block. If the machine
+ * or a callback throws, the actor is restarted with a new machine and a new carrier, and the new
+ * machine receives {@code PeerUp} for each connected peer that supports the protocol. The fields of
+ * the module survive a restart.
+ *
+ * @param <C> the machine's command type
+ * @param <M> the machine's message type
+ * @param <T> the machine's timer type
+ * @param <E> the machine's event type
  */
 public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
-  private static final int MAX_CHILDREN = 1_024;
 
   private final String name;
-  private final Class<C> commands;
+  private final Class<C> commandType;
   private final List<String> protocols;
 
   /**
-   * Names it.
+   * Creates a module.
    *
-   * @param name of the actor and of its metrics
-   * @param protocols from most to least wanted; by the first that it speaks a peer is up for the
-   *     machine
+   * @param name see {@link ProtocolModule#name}
+   * @param commandType the type of the machine's commands
+   * @param protocols the protocol ids in order of preference; the machine receives {@code PeerUp}
+   *     with the first one that the remote peer supports
    */
-  protected MachineModule(String name, Class<C> commands, List<String> protocols) {
+  protected MachineModule(String name, Class<C> commandType, List<String> protocols) {
     this.name = name;
-    this.commands = commands;
+    this.commandType = commandType;
     this.protocols = List.copyOf(protocols);
   }
 
-  /** A machine for a new incarnation of the actor. */
+  /** Creates the machine. Called once for each incarnation of the actor. */
   protected abstract Machine<C, M, T, E> machine(ProtocolContext context);
 
-  /** What carries its messages, for a new incarnation of the actor. */
+  /** Creates the carrier for the machine's messages. Called once for each incarnation. */
   protected abstract Carrier<M> carrier();
 
-  /** The machine tells something; called in the actor. */
-  protected abstract void happened(E event, Life<C, M> life);
+  /** Handles an event that the machine has emitted. */
+  protected abstract void happened(E event, Life<C, M> incarnation);
 
   /**
-   * One incarnation of the actor, as its module sees it.
+   * One incarnation of the module's actor.
    *
-   * @param context what it may touch
-   * @param self where commands go, from any thread
-   * @param children of this incarnation
-   * @param shared by which they ask and send
+   * @param context the services of the local peer
+   * @param self accepts commands from any thread
+   * @param children the child actors of this incarnation, of which there can be 1,024
+   * @param shared the carrier through which child actors send
    */
   public record Life<C, M>(
       ProtocolContext context, ActorRef<C> self, Children children, Carrier.Shared<M> shared) {}
 
   /**
-   * What the machine is told when it begins, and whenever we have changed: our addresses, or the
-   * protocols that we speak.
+   * Returns a command for the machine, or null for none. Called once after the start, and after
+   * each change of the local peer's addresses or protocols.
    */
   protected @Nullable C whenSelfChanges(ProtocolContext context) {
     return null;
   }
 
   /**
-   * What the machine is told when a peer that is up has a further connection: it may have begun
-   * anew, unnoticed.
+   * Returns a command for the machine, or null for none. Called when a peer that is already up gets
+   * an additional connection, which can mean that the peer has restarted and lost its state.
    */
   protected @Nullable C whenConnectedAgain(PeerId peer) {
     return null;
   }
 
-  /** Whether remote peers may use its protocols; else only we do. */
+  /**
+   * Returns whether the protocol ids are advertised to remote peers. The default is true; a module
+   * that is only a client returns false.
+   */
   protected boolean isServed() {
     return true;
   }
 
-  /** Whether every connected peer is up for the machine, whatever it is known to speak. */
+  /**
+   * Returns whether the machine receives {@code PeerUp} for every connected peer, not only for
+   * those known to support the protocol. The default is false.
+   */
   protected boolean isForAll() {
     return false;
   }
 
-  /** Whether peers that only relays lead to are not up for the machine. */
+  /**
+   * Returns whether the machine ignores peers that are connected only through a relay. The default
+   * is false.
+   */
   protected boolean isForDirect() {
     return false;
   }
 
-  /** An incarnation begins; called in the actor. */
-  protected void began(Life<C, M> life) {}
+  /** Initializes an incarnation. Called after the carrier has started. */
+  protected void began(Life<C, M> incarnation) {}
 
   @Override
   public final String name() {
@@ -104,43 +136,19 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
 
   @Override
   public final Behavior<C> behavior(ProtocolContext context) {
-    return MachineActor.<C, C, M, T, E>create(
-        commands, context, (actor, driver) -> new Shell(actor, context, driver));
+    return Incarnation.<C, C, M, T, E>behavior(commandType, context, Shell::new);
   }
 
-  private final class Shell implements MachineShell<C, C, M, T, E> {
-    private final ActorContext<?> actor;
-    private final ProtocolContext context;
-    private final MachineActor.Driver<C> driver;
+  private final class Shell extends ProtocolShell<C, M, T, E> {
     private final Carrier<M> carrier = MachineModule.this.carrier();
+    private final Life<C, M> life;
 
-    @SuppressWarnings("NullAway.Init") // started comes first
-    private Life<C, M> life;
-
-    @SuppressWarnings("NullAway.Init") // started comes first
-    private Registration changes;
-
-    Shell(ActorContext<?> actor, ProtocolContext context, MachineActor.Driver<C> driver) {
-      this.actor = actor;
-      this.context = context;
-      this.driver = driver;
-    }
-
-    @Override
-    public void started(Carrier.Host<M> host) {
-      ActorRef<C> self = actor.getSelf().unsafeUpcast();
-      Children children = new Children(actor, MAX_CHILDREN);
-      life = new Life<>(context, self, children, new Carrier.Shared<>(carrier, host));
-      Runnable tell =
-          () -> {
-            C change = whenSelfChanges(context);
-            if (change != null) {
-              driver.command(change);
-            }
-          };
-      changes = context.self().onChange(() -> host.step(tell));
-      host.step(tell);
-      began(life);
+    Shell(Incarnation<C, M> incarnation) {
+      super(incarnation);
+      ActorRef<C> self = incarnation.actor().getSelf().unsafeUpcast();
+      life = new Life<>(context, self, children(), new Carrier.Shared<>(carrier, host()));
+      onSelfChanged(() -> commandIfPresent(whenSelfChanges(context)));
+      onStart(() -> began(life));
     }
 
     @Override
@@ -170,15 +178,7 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
 
     @Override
     public void connectedAgain(PeerId peer) {
-      C command = whenConnectedAgain(peer);
-      if (command != null) {
-        driver.command(command);
-      }
-    }
-
-    @Override
-    public void asked(C command) {
-      driver.command(command);
+      commandIfPresent(whenConnectedAgain(peer));
     }
 
     @Override
@@ -186,15 +186,10 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
       happened(event, life);
     }
 
-    @Override
-    public void violated(PeerId peer, MalformedException what) {
-      context.tools().counters().count("malformed");
-      context.tools().log().note(name + ".malformed", peer, what::getMessage);
-    }
-
-    @Override
-    public void stopped() {
-      changes.close();
+    private void commandIfPresent(@Nullable C command) {
+      if (command != null) {
+        command(command);
+      }
     }
   }
 }

@@ -8,100 +8,118 @@ import java.util.List;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * What a protocol adds around its machine; one instance lives as long as one incarnation of the
- * actor. Every method is called in the actor.
+ * The impure code around a machine: it supplies the machine and its carrier to a {@link
+ * MachineActor}, translates the messages of local callers into commands, and acts on the machine's
+ * events. Implement it only if {@link MachineModule} is not flexible enough.
  *
- * @param <X> what users tell the actor
- * @param <C> the machine's commands
- * @param <M> the machine's messages
- * @param <T> the machine's timers
- * @param <E> the machine's events
+ * <p>An instance belongs to one incarnation of the actor. All methods are called in the actor and
+ * must not block. An exception restarts the actor.
+ *
+ * @param <X> the type of the messages that local callers send to the actor
+ * @param <C> the machine's command type
+ * @param <M> the machine's message type
+ * @param <T> the machine's timer type
+ * @param <E> the machine's event type
  */
 public interface MachineShell<X, C, M, T, E> {
 
-  /** The machine, fresh for this incarnation. */
+  /** Returns a new machine. Called once. */
   Machine<C, M, T, E> machine();
 
-  /** How messages travel, fresh for this incarnation. */
+  /** Returns a new carrier for the machine's messages. Called once. */
   Carrier<M> carrier();
 
-  /** The protocol ids by which a peer counts as a speaker, from most to least wanted. */
+  /**
+   * Returns the protocol ids in order of preference. The machine receives {@code PeerUp} for each
+   * connected peer that supports one of them, and for no peer if the list is empty.
+   */
   List<String> protocols();
 
   /**
-   * Whether every connected peer is up for the machine; else those that are known to speak one of
-   * {@link #protocols}.
+   * Returns whether the machine receives {@code PeerUp} for every connected peer, not only for
+   * those known to support one of the {@link #protocols}.
    */
   default boolean isForAll() {
     return false;
   }
 
-  /** Whether peers that only relays lead to are not up for the machine. */
+  /** Returns whether the machine ignores peers that are connected only through a relay. */
   default boolean isForDirect() {
     return false;
   }
 
-  /** Messages to a peer go on a new substream, and it may have forgotten those on the old one. */
+  /**
+   * Reports that the carrier has moved a peer's messages to a new substream without a {@code
+   * PeerDown}. The peer may have discarded the state that it received on the old substream.
+   */
   default void rerouted(PeerId peer) {}
 
-  /** The machine begins; called in the actor, after its carrier was started. */
+  /** Initializes the shell. Called once, after the carrier has started. */
   default void started(Carrier.Host<M> host) {}
 
-  /** What a user told the actor; most become commands by {@link MachineActor.Driver#command}. */
+  /**
+   * Handles a message from a local caller, usually by calling {@link MachineActor.Driver#command}.
+   */
   void asked(X request);
 
-  /** The machine tells its local user something. */
+  /** Handles an event that the machine has emitted. */
   void emitted(E event);
 
   /**
-   * A peer has sent a message.
+   * Wraps the handling of a one-way message from a remote peer. The default implementation runs
+   * {@code handle} and then {@code release}.
    *
-   * @param handle has the machine handle it
-   * @param taken gives its credit back to the sender, which may be done later and on any thread, so
-   *     that what the message has caused is bounded too
+   * @param handle runs the machine on the message
+   * @param release returns the message's flow-control credit to its sender. It must run exactly
+   *     once, on any thread. Deferring it extends back-pressure to work that the message has caused
    */
-  default void received(Runnable handle, Runnable taken) {
+  default void received(Runnable handle, Runnable release) {
     try {
       handle.run();
     } finally {
-      taken.run();
+      release.run();
     }
   }
 
-  /** A peer that is up has a further connection: it may have begun anew, unnoticed. */
+  /**
+   * Reports an additional connection to a peer that is already up, which can mean that the peer has
+   * restarted and lost its state.
+   */
   default void connectedAgain(PeerId peer) {}
 
-  /** A carrier confirms or gives up something that was marked when it was encoded. */
+  /** Reports the delivery outcome of a message for which the codec requested one. */
   default void carried(PeerId peer, CarrierEvent event) {}
 
-  /** A peer sent what cannot be decoded; the substream is reset already. */
-  default void violated(PeerId peer, MalformedException what) {}
+  /** Reports a malformed message from a peer. The carrier has already dealt with the substream. */
+  default void violated(PeerId peer, MalformedException cause) {}
 
-  /** Whether the machine has done what it was for, so that its actor ends. */
+  /** Returns whether the actor should stop. Checked after each message that the actor handles. */
   default boolean isOver() {
     return false;
   }
 
-  /** Sees each In and Out, besides the metrics. */
+  /**
+   * Returns an observer of the machine's inputs and effects, in addition to metrics. Called once.
+   */
   default Observer<C, M, T, E> observer() {
     return Observer.none();
   }
 
-  /** The incarnation ends, by a stop or before a restart. */
+  /** Releases resources. Called when the actor stops or restarts, after the carrier has stopped. */
   default void stopped() {}
 
   /**
-   * Builds the shell of one incarnation.
+   * Creates the shell of each incarnation.
    *
-   * @param <X> what users tell the actor
+   * @param <X> the type of the messages that local callers send to the actor
    */
   @FunctionalInterface
   interface Factory<X, C, M, T, E> {
     /**
-     * Builds it.
+     * Creates a shell. Called in the actor.
      *
-     * @param actor spawns children; only to be used in the actor
-     * @param driver gives commands to the machine
+     * @param actor spawns children; use it only in the actor
+     * @param driver passes commands to the machine, from {@link MachineShell#started} on
      */
     MachineShell<X, C, M, T, E> create(ActorContext<?> actor, MachineActor.Driver<C> driver);
   }

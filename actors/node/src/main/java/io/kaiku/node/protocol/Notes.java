@@ -4,39 +4,46 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.BiConsumer;
 
 /**
- * What a module keeps for the next life of its peer: small things by key, in the peer's data
- * folder, or nowhere if it has none. Thread-safe. A crash may lose the last second.
+ * The datastore of a module: a key-value store for small entries that survive a restart of the
+ * peer. Entries are kept in the peer's data directory; a peer without one provides {@link #NONE}.
+ *
+ * <p>Thread-safe. Storage errors are logged and not thrown. A crash may lose the writes of the last
+ * second, so store only what can be learned again.
  */
 public interface Notes {
-  /** Keeps nothing. */
+
+  /** A datastore that discards all writes. */
   Notes NONE =
       new Notes() {
         @Override
-        public void put(Bytes key, Bytes note) {}
+        public void put(Bytes key, Bytes value) {}
 
         @Override
         public void remove(Bytes key) {}
 
         @Override
-        public void forEach(BiConsumer<Bytes, Bytes> each) {}
+        public void forEach(BiConsumer<Bytes, Bytes> action) {}
       };
 
-  /** The notes of all modules of a peer. */
+  /** The datastores of all modules of a peer. */
   interface Book extends AutoCloseable {
-    /** Those of one module. */
+    /** Returns the datastore of the module with the given name. */
     Notes of(String module);
 
-    /** Nothing is noted any more. */
+    /** Flushes and closes the datastores. Later writes are ignored. */
     @Override
     void close();
   }
 
-  /** Keeps a note in the place of the one that had this key. */
-  void put(Bytes key, Bytes note);
+  /** Stores a value, replacing any previous value of the key. */
+  void put(Bytes key, Bytes value);
 
-  /** Forgets a note. */
+  /** Removes the entry with the given key, if there is one. */
   void remove(Bytes key);
 
-  /** Reads all notes, as the bytes of their keys are ordered; notes may be changed meanwhile. */
-  void forEach(BiConsumer<Bytes, Bytes> each);
+  /**
+   * Passes each key and its value to an action, ordered by key. The datastore may be modified
+   * during the iteration.
+   */
+  void forEach(BiConsumer<Bytes, Bytes> action);
 }

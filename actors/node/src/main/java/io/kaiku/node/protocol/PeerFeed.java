@@ -3,12 +3,15 @@ package io.kaiku.node.protocol;
 import java.util.List;
 
 /**
- * Changes of remote peers for one subscriber, which takes them at its own pace: changes of one peer
- * fold into its latest state, and there is never more than one wake-up under way, so a slow
- * subscriber costs at most one entry for each peer that it knows or that is connected.
+ * A subscription to changes of remote peers, which the subscriber drains at its own pace.
+ *
+ * <p>The changes of one peer are coalesced into its latest state, and at most one notification is
+ * outstanding. A slow subscriber therefore costs at most one entry for each peer that is connected
+ * or that it last saw as connected. Thread-safe.
  */
 public interface PeerFeed extends Registration {
-  /** The feed of who wants to know of nobody. */
+
+  /** A feed that is always empty. */
   PeerFeed NONE =
       new PeerFeed() {
         @Override
@@ -21,8 +24,8 @@ public interface PeerFeed extends Registration {
       };
 
   /**
-   * The latest state of every peer that has changed since the last call; on the first call, of
-   * every connected peer. Ends the current wake-up: a later change wakes again.
+   * Returns the latest state of each peer that has changed since the previous call. The first call
+   * returns all connected peers. The next change after a call notifies the subscriber again.
    */
   List<PeerState> drain();
 }

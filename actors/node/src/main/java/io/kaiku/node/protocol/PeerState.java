@@ -7,15 +7,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What is known of a remote peer at one moment.
+ * A snapshot of the connections and protocols of a remote peer.
  *
- * @param peer who
- * @param epoch counts how often the peer went from no connection to one; another epoch is another
- *     life
- * @param connections its open connections, the preferred one first; empty: it is gone
- * @param protocols the protocol ids it is known to speak: identified, negotiated or seen
- * @param identified whether the peer itself has told its protocols
- * @param left how its last connection ended, where a {@link PeerFeed} tells that it did
+ * @param peer the remote peer
+ * @param epoch changes each time the peer goes from no connection to one, so a different value
+ *     shows that it was disconnected in between; 0 if it is not connected
+ * @param connections the open connections, the preferred one first; empty if the peer is
+ *     disconnected
+ * @param protocols the protocol ids that the peer has announced by identify, or has negotiated on
+ *     an inbound or outbound substream
+ * @param identified whether the peer has announced its protocols by identify
+ * @param left how the peer's last connection ended, if that happened since the previous {@link
+ *     PeerFeed#drain}; the peer may have reconnected since
  */
 public record PeerState(
     PeerId peer,
@@ -25,13 +28,13 @@ public record PeerState(
     boolean identified,
     Optional<End> left) {
 
-  /** Whether at least one connection is open. */
+  /** Returns whether at least one connection is open. */
   public boolean connected() {
     return !connections.isEmpty();
   }
 
-  /** The first of {@code wanted} that the peer is known to speak. */
-  public Optional<String> bestOf(List<String> wanted) {
-    return wanted.stream().filter(protocols::contains).findFirst();
+  /** Returns the first of the given protocol ids that the peer is known to support. */
+  public Optional<String> bestOf(List<String> candidates) {
+    return candidates.stream().filter(protocols::contains).findFirst();
   }
 }

@@ -6,19 +6,19 @@ import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
 
 /**
- * What one incarnation of a protocol actor may touch. Everything here is thread-safe and survives
- * the actor.
+ * The services of the local peer that a protocol module may use. All of them are thread-safe and
+ * survive restarts of the module's actor.
  *
  * @param name the name of the module
- * @param self who we are, and what we say of ourselves
- * @param swarm connections and substreams
- * @param peerstore what is known of other peers
- * @param tools clock, randomness, counters and logs
+ * @param self the identity, addresses and protocols of the local peer
+ * @param swarm dials peers, and opens and accepts substreams
+ * @param peerstore the addresses, keys and protocols of known peers
+ * @param tools the clock, random source, counters, scheduler, log and datastore
  */
 public record ProtocolContext(
     String name, LocalPeer self, Swarm swarm, Peerbook peerstore, Tools tools) {
 
-  /** Our own PeerId. */
+  /** Returns the PeerId of the local peer. */
   public PeerId localPeer() {
     return self.id();
   }

@@ -6,51 +6,71 @@ import java.util.Optional;
 import org.apache.pekko.actor.typed.Behavior;
 
 /**
- * A protocol that a peer speaks. The peer runs it as one supervised child actor, which is restarted
- * with back-off when it throws; connections, the other protocols and open substreams of users live
- * on.
+ * A protocol that a peer runs as one supervised actor. If the actor throws, it is restarted with
+ * back-off and keeps its mailbox. Connections, other protocols and the application's substreams are
+ * not affected.
  *
- * @param <X> what users of the protocol tell its actor
+ * <p>Most protocols extend {@link MachineModule} instead of implementing this interface.
+ *
+ * @param <X> the type of the messages that local callers send to the actor
  */
 public interface ProtocolModule<X> {
 
   /**
-   * The name of the child actor and the tag of its metrics: lower case, such as {@code gossipsub}.
+   * Returns the name of the module, such as {@code gossipsub}. It must be in lower case and unique
+   * within the peer. It tags the module's metrics and names its datastore.
    */
   String name();
 
   /**
-   * The protocol ids that remote peers may open, from most to least wanted. They are advertised and
-   * answered as long as the peer runs; substreams that arrive while the actor is being restarted
-   * wait for it, within bounds.
+   * Returns the path of the module's actor below the peer's root actor. The default is {@link
+   * #name}.
+   *
+   * <p>A path of the form {@code group/child}, such as {@code relay/client}, places the actor below
+   * a supervisor that it shares with the other modules of that group. Each of them is still
+   * restarted alone.
+   */
+  default String actorPath() {
+    return name();
+  }
+
+  /**
+   * Returns the protocol ids on which remote peers may open substreams, in order of preference.
+   * They are advertised and accepted for as long as the peer runs. While the actor restarts, a
+   * limited number of inbound substreams is queued for it.
    */
   List<String> protocols();
 
-  /** Whether they are neither advertised nor answered until the module itself says so. */
+  /**
+   * Returns whether the {@link #protocols} start out disabled, that is, neither advertised nor
+   * accepted. The module enables them with {@link io.kaiku.node.swarm.LocalPeer#withhold}.
+   */
   default boolean isWithheldAtFirst() {
     return false;
   }
 
   /**
-   * The behavior of one incarnation; called again for every restart, so it must share no state with
-   * an earlier one.
+   * Returns the behavior of one incarnation of the actor. Called again for each restart, so the
+   * result must not reuse the mutable state of an earlier one.
    */
   Behavior<X> behavior(ProtocolContext context);
 
   /**
-   * A way to reach others that comes with the protocol. Called once, before the peer starts; it
-   * lives as long as the peer, whatever becomes of the actor.
+   * Returns a transport that the protocol adds to the peer, as the relay client does for circuit
+   * addresses. Called once before the peer starts. The transport lives as long as the peer,
+   * regardless of restarts of the actor.
    */
   default Optional<Transport> transport(ProtocolContext context) {
     return Optional.empty();
   }
 
   /**
-   * What the actor is told when the peer shuts down in order: it may say goodbye and must run
-   * {@code flushed} when what it had to send is written. It is stopped when that happened, or when
-   * the flush deadline has passed.
+   * Returns the message that is sent to the actor when a graceful shutdown begins. The actor may
+   * then send its last messages, and must run {@code flushed} once they are written. The peer waits
+   * for that for at most {@code kaiku.node.shutdown.flush} before it closes its connections.
    *
-   * @return empty if there is nothing to flush
+   * @param flushed may be run on any thread
+   * @return the message, or empty if the module has nothing to flush
    */
   default Optional<X> farewell(Runnable flushed) {
     return Optional.empty();

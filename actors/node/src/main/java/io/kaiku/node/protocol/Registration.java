@@ -1,7 +1,9 @@
 package io.kaiku.node.protocol;
 
-/** Something registered; closing it takes it back, and is idempotent. */
+/** A handle to a listener, handler, timer or other registration. */
 public interface Registration extends AutoCloseable {
+
+  /** Cancels the registration. Idempotent. */
   @Override
   void close();
 }

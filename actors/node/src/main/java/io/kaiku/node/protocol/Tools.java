@@ -6,15 +6,14 @@ import io.kaiku.node.metrics.RateLimitedLog;
 import java.security.SecureRandom;
 
 /**
- * The services of a peer that are not about other peers.
+ * The runtime services of a peer that do not involve the network. All of them are thread-safe.
  *
- * @param clock the only clock of the peer
- * @param random the only source of randomness of the peer; pass generators seeded from it to
- *     machines
- * @param counters counts by name, tagged with peer and module
- * @param alarms calls back later
- * @param log for what remote peers cause: one line per class, peer and interval
- * @param notes what is kept for the next life of the peer
+ * @param clock the peer's clock, which protocols use instead of the system clock
+ * @param random the peer's source of randomness; give a machine a generator that is seeded from it
+ * @param counters event counters, tagged with the peer and the module
+ * @param alarms the scheduler for timers outside of actors
+ * @param log the rate-limited log for events that remote peers can cause
+ * @param notes the module's datastore
  */
 public record Tools(
     AnchoredClock clock,

@@ -1,0 +1,7 @@
+/**
+ * Lock-free serialization of tasks.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
+@org.jspecify.annotations.NullMarked
+package io.kaiku.node.concurrent;

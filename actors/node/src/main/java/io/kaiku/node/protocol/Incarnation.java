@@ -1,0 +1,30 @@
+package io.kaiku.node.protocol;
+
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+
+/**
+ * One incarnation of a {@link MachineActor}, as it is passed to the constructor of its shell.
+ *
+ * @param actor spawns children; use it only in the actor
+ * @param host runs tasks in this incarnation
+ * @param driver passes commands to the machine; not usable until the shell has been constructed
+ * @param <C> the machine's command type
+ * @param <M> the machine's message type
+ */
+public record Incarnation<C, M>(
+    ActorContext<?> actor, Carrier.Host<M> host, MachineActor.Driver<C> driver) {
+
+  /**
+   * Returns the behavior of an actor that creates a new shell for each incarnation.
+   *
+   * @param messageType the type of the messages that local callers send to the actor
+   */
+  public static <X, C, M, T, E> Behavior<X> behavior(
+      Class<X> messageType,
+      ProtocolContext context,
+      Function<Incarnation<C, M>, MachineShell<X, C, M, T, E>> newShell) {
+    return MachineActor.behavior(messageType, context, newShell);
+  }
+}
