@@ -12,7 +12,7 @@
   <packaging>pom</packaging>
 
   <name>Kaiku deploy</name>
-  <description>Everything with a main(); nothing depends on it.</description>
+  <description>The programs. No library module depends on them.</description>
 
   <properties>
     <maven.install.skip>true</maven.install.skip>
@@ -22,6 +22,7 @@
 
   <modules>
     <module>app</module>
+    <module>lab</module>
     <module>dist</module>
     <module>compat</module>
     <module>examples</module>
@@ -32,7 +33,7 @@
 
   <dependencyManagement>
     <dependencies>
-      <!-- What sends traces asks for two versions. -->
+      <!-- The OTLP exporter depends on two different versions. -->
       <dependency>
         <groupId>org.jetbrains.kotlin</groupId>
         <artifactId>kotlin-stdlib-jdk8</artifactId>

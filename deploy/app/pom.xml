@@ -11,7 +11,7 @@
   <artifactId>kaiku-app</artifactId>
 
   <name>Kaiku app</name>
-  <description>The node app: launcher command line, demo and bench.</description>
+  <description>The kaiku command line, the admin server, the web console and the demo.</description>
 
   <dependencies>
     <dependency>
@@ -21,18 +21,6 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-dht-kademlia</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-simkit</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-gossipsub</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.pekko</groupId>
-      <artifactId>pekko-cluster_2.13</artifactId>
     </dependency>
     <dependency>
       <groupId>info.picocli</groupId>
@@ -66,7 +54,7 @@
     <dependency>
       <groupId>io.kamon</groupId>
       <artifactId>kamon-prometheus_2.13</artifactId>
-      <!-- Needed to push metrics only. -->
+      <!-- Needed only to push metrics. -->
       <exclusions>
         <exclusion>
           <groupId>com.squareup.okhttp3</groupId>
@@ -91,7 +79,7 @@
       <groupId>org.slf4j</groupId>
       <artifactId>jul-to-slf4j</artifactId>
     </dependency>
-    <!-- Finds what keeps people from using the page. -->
+    <!-- Checks the accessibility of the web console. -->
     <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>axe-core</artifactId>
@@ -101,7 +89,7 @@
   </dependencies>
 
   <profiles>
-    <!-- Ed25519 at twice the speed: native code, whose jars are for one platform each. -->
+    <!-- A native provider that doubles the speed of Ed25519. It has one jar per platform. -->
     <profile>
       <id>corretto-x86_64</id>
       <activation>
@@ -148,31 +136,5 @@
         <filtering>true</filtering>
       </resource>
     </resources>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-jar-plugin</artifactId>
-        <configuration>
-          <outputDirectory>${project.build.directory}/kaiku/lib</outputDirectory>
-        </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>launcher-classpath</id>
-            <phase>package</phase>
-            <goals>
-              <goal>copy-dependencies</goal>
-            </goals>
-            <configuration>
-              <includeScope>runtime</includeScope>
-              <outputDirectory>${project.build.directory}/kaiku/lib</outputDirectory>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-    </plugins>
   </build>
 </project>

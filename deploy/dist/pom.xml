@@ -17,7 +17,7 @@
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-app</artifactId>
+      <artifactId>kaiku-lab</artifactId>
       <version>${project.version}</version>
     </dependency>
   </dependencies>

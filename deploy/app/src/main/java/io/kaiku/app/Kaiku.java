@@ -4,16 +4,13 @@ import io.kaiku.app.admin.HealthCommand;
 import io.kaiku.app.admin.SupportBundleCommand;
 import io.kaiku.app.admin.TopCommand;
 import io.kaiku.app.admin.TraceCommand;
-import io.kaiku.app.bench.BenchCommand;
-import io.kaiku.app.bench.PerfCommand;
-import io.kaiku.app.bench.TrainCommand;
-import io.kaiku.app.bench.WorkerCommand;
-import io.kaiku.app.bench.floor.FloorCommand;
 import io.kaiku.app.cli.ArgumentFiles;
 import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.CommandProvider;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.app.cli.Version;
 import io.kaiku.app.command.CompletionCommand;
 import io.kaiku.app.command.DhtCommand;
 import io.kaiku.app.command.DiscoverCommand;
@@ -30,20 +27,23 @@ import io.kaiku.app.command.StreamCommand;
 import io.kaiku.app.command.SubCommand;
 import io.kaiku.app.demo.DemoCommand;
 import io.kaiku.app.demo.DemoPeerCommand;
-import io.kaiku.app.sim.SimCommand;
+import io.kaiku.app.perf.PerfCommand;
+import io.kaiku.app.perf.TrainCommand;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ScopeType;
 
-/** The command line: its commands, and what they have in common. */
+/** The root {@code kaiku} command, which registers the subcommands and sets up their parser. */
 @Command(
     name = "kaiku",
     description =
-        "An internet of peers: substreams, topics and a broker-less event bus over libp2p.",
+        "A brokerless event bus and libp2p node: publish, subscribe, open streams and inspect"
+            + " peers.",
     versionProvider = Version.class,
     mixinStandardHelpOptions = true,
     scope = ScopeType.INHERIT,
@@ -52,45 +52,41 @@ import picocli.CommandLine.ScopeType;
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
       "0:success",
-      "1:what was asked for did not succeed",
-      "2:the command line is wrong",
+      "1:the operation failed",
+      "2:invalid command line",
       "3:the peer could not start",
-      "4:the other peer could not be reached",
+      "4:the remote peer is unreachable",
       "69:no JDK or no Maven was found, or the build failed",
-      "130:ended by SIGINT, in order",
-      "143:ended by SIGTERM, in order"
+      "130:shut down gracefully on SIGINT",
+      "143:shut down gracefully on SIGTERM"
     })
-final class Kaiku {
-  private static final Set<String> NEED_ALL = Set.of("completion", "train");
-  private static final Map<String, Class<?>> COMMANDS = new LinkedHashMap<>();
+public final class Kaiku {
+  private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "train");
+  private static final Map<String, Class<?>> BUILT_IN = new LinkedHashMap<>();
 
   static {
-    COMMANDS.put("demo", DemoCommand.class);
-    COMMANDS.put("node", NodeCommand.class);
-    COMMANDS.put("relay", RelayCommand.class);
-    COMMANDS.put("doctor", DoctorCommand.class);
-    COMMANDS.put("health", HealthCommand.class);
-    COMMANDS.put("top", TopCommand.class);
-    COMMANDS.put("trace", TraceCommand.class);
-    COMMANDS.put("support-bundle", SupportBundleCommand.class);
-    COMMANDS.put("pub", PubCommand.class);
-    COMMANDS.put("sub", SubCommand.class);
-    COMMANDS.put("ping", PingCommand.class);
-    COMMANDS.put("identify", IdentifyCommand.class);
-    COMMANDS.put("stream", StreamCommand.class);
-    COMMANDS.put("listen", ListenCommand.class);
-    COMMANDS.put("perf", PerfCommand.class);
-    COMMANDS.put("peers", PeersCommand.class);
-    COMMANDS.put("discover", DiscoverCommand.class);
-    COMMANDS.put("dht", DhtCommand.class);
-    COMMANDS.put("key", KeyCommand.class);
-    COMMANDS.put("bench", BenchCommand.class);
-    COMMANDS.put("sim", SimCommand.class);
-    COMMANDS.put("completion", CompletionCommand.class);
-    COMMANDS.put("demo-member", DemoPeerCommand.class);
-    COMMANDS.put("bench-worker", WorkerCommand.class);
-    COMMANDS.put("bench-floor", FloorCommand.class);
-    COMMANDS.put("train", TrainCommand.class);
+    BUILT_IN.put("demo", DemoCommand.class);
+    BUILT_IN.put("node", NodeCommand.class);
+    BUILT_IN.put("relay", RelayCommand.class);
+    BUILT_IN.put("doctor", DoctorCommand.class);
+    BUILT_IN.put("health", HealthCommand.class);
+    BUILT_IN.put("top", TopCommand.class);
+    BUILT_IN.put("trace", TraceCommand.class);
+    BUILT_IN.put("support-bundle", SupportBundleCommand.class);
+    BUILT_IN.put("pub", PubCommand.class);
+    BUILT_IN.put("sub", SubCommand.class);
+    BUILT_IN.put("ping", PingCommand.class);
+    BUILT_IN.put("identify", IdentifyCommand.class);
+    BUILT_IN.put("stream", StreamCommand.class);
+    BUILT_IN.put("listen", ListenCommand.class);
+    BUILT_IN.put("perf", PerfCommand.class);
+    BUILT_IN.put("peers", PeersCommand.class);
+    BUILT_IN.put("discover", DiscoverCommand.class);
+    BUILT_IN.put("dht", DhtCommand.class);
+    BUILT_IN.put("key", KeyCommand.class);
+    BUILT_IN.put("completion", CompletionCommand.class);
+    BUILT_IN.put("demo-member", DemoPeerCommand.class);
+    BUILT_IN.put("train", TrainCommand.class);
   }
 
   private Kaiku() {}
@@ -112,12 +108,13 @@ final class Kaiku {
   }
 
   /**
-   * The command line for these arguments. It knows one command only if they begin with its name: to
-   * read the options of all takes longer than most commands.
+   * Returns the command line for these arguments. If they start with the name of a command, only
+   * that command is registered: reading the annotations of all commands takes longer than running
+   * most of them.
    */
-  static CommandLine commandLine(String[] arguments) {
+  public static CommandLine commandLine(String[] arguments) {
     var commandLine = parser(arguments);
-    var defaults = new OptionDefaults(ProcessInput.environment(), Kaiku::isVariable);
+    var defaults = new OptionDefaults(ProcessInput.environment(), Kaiku::isOptionVariable);
     defaults.install(commandLine);
     commandLine
         .registerConverter(String.class, ProcessInput::text)
@@ -130,30 +127,38 @@ final class Kaiku {
     return commandLine;
   }
 
-  /** Returns a command line that reads nothing but its arguments. */
+  /** Returns a parser that ignores the environment and the configuration file. */
   private static CommandLine parser(String[] arguments) {
     var commandLine = new CommandLine(new Kaiku());
     var first = arguments.length == 0 ? "" : arguments[0];
-    var only = NEED_ALL.contains(first) ? null : COMMANDS.get(first);
-    if (only == null) {
-      COMMANDS.forEach(commandLine::addSubcommand);
+    boolean needsAll = NEED_ALL_COMMANDS.contains(first);
+    var commands = needsAll || !BUILT_IN.containsKey(first) ? allCommands() : BUILT_IN;
+    if (!needsAll && commands.containsKey(first)) {
+      commandLine.addSubcommand(first, commands.get(first));
     } else {
-      commandLine.addSubcommand(first, only);
+      commands.forEach(commandLine::addSubcommand);
     }
     return commandLine.setExpandAtFiles(false).setCaseInsensitiveEnumValuesAllowed(true);
   }
 
-  /** Whether an option of any command is set by this environment variable. */
-  private static boolean isVariable(String name) {
-    var commandLine = new CommandLine(new Kaiku());
-    COMMANDS.forEach(commandLine::addSubcommand);
-    return commands(commandLine)
+  /** Returns whether this environment variable sets an option of any command. */
+  private static boolean isOptionVariable(String name) {
+    return commands(parser(new String[0]))
         .flatMap(command -> command.getCommandSpec().options().stream())
         .anyMatch(option -> OptionDefaults.variable(option).equals(name));
   }
 
-  private static Stream<CommandLine> commands(CommandLine above) {
-    return above.getSubcommands().values().stream()
+  /** Returns the built-in commands, followed by those of each {@link CommandProvider}. */
+  private static Map<String, Class<?>> allCommands() {
+    var commands = new LinkedHashMap<>(BUILT_IN);
+    for (var provider : ServiceLoader.load(CommandProvider.class, Kaiku.class.getClassLoader())) {
+      commands.putAll(provider.commands());
+    }
+    return commands;
+  }
+
+  private static Stream<CommandLine> commands(CommandLine parent) {
+    return parent.getSubcommands().values().stream()
         .flatMap(command -> Stream.concat(Stream.of(command), commands(command)));
   }
 }

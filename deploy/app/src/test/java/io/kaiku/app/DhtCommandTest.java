@@ -93,16 +93,4 @@ class DhtCommandTest {
       assertThat(dht("find-providers", "another song").exitCode()).isEqualTo(1);
     }
   }
-
-  @Test
-  void aSimulationSaysTheSameAgain() {
-    var arguments =
-        new String[] {
-          "sim", "dht", "--scenario", "healthy", "--peers", "300", "--lookups", "50", "--json"
-        };
-    var once = KaikuProcess.run(arguments);
-
-    assertThat(once.event("sim").path("foundPercent").asDouble()).isEqualTo(100);
-    assertThat(KaikuProcess.run(arguments).lines()).isEqualTo(once.lines());
-  }
 }

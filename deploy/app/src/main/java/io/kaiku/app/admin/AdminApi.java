@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.kaiku.app.Version;
 import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
+import io.kaiku.app.cli.Version;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;

@@ -2,9 +2,9 @@ package io.kaiku.app.admin;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import com.sun.management.HotSpotDiagnosticMXBean.ThreadDumpFormat;
-import io.kaiku.app.Version;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
+import io.kaiku.app.cli.Version;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;

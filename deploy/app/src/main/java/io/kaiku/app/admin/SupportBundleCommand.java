@@ -3,12 +3,12 @@ package io.kaiku.app.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.app.Version;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.Version;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;

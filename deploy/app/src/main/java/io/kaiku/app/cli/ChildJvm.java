@@ -1,19 +1,21 @@
 package io.kaiku.app.cli;
 
-import io.kaiku.app.Main;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The command line that starts this program once more, with the JVM options of this process. */
+/** Builds the command line of a child process that runs this program with this JVM's options. */
 public final class ChildJvm {
+  /** A string, because the package of that class depends on this one. */
+  private static final String MAIN_CLASS = "io.kaiku.app.Main";
+
   private ChildJvm() {}
 
   /**
-   * The command that starts it.
+   * Returns the command line.
    *
-   * @param options more options for its JVM
+   * @param options additional JVM options
    */
   public static List<String> command(List<String> options, List<String> arguments) {
     var command = new ArrayList<String>();
@@ -22,7 +24,7 @@ public final class ChildJvm {
         .filter(option -> !option.startsWith("-agentlib:") && !option.startsWith("-javaagent:"))
         .forEach(command::add);
     command.addAll(options);
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), MAIN_CLASS));
     command.addAll(arguments);
     return command;
   }

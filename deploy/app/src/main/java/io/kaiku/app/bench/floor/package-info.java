@@ -1,5 +1,0 @@
-/** Plain Netty, which shows what a machine leaves room for. */
-@NullMarked
-package io.kaiku.app.bench.floor;
-
-import org.jspecify.annotations.NullMarked;

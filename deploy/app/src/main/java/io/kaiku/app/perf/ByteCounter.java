@@ -1,0 +1,36 @@
+package io.kaiku.app.perf;
+
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Flow;
+
+/** Takes everything at once, and counts it. */
+final class ByteCounter implements Flow.Subscriber<Bytes> {
+  private final CompletableFuture<Long> total = new CompletableFuture<>();
+  private long bytes;
+
+  /** How many bytes came, when the other side has closed its direction. */
+  CompletableFuture<Long> total() {
+    return total;
+  }
+
+  @Override
+  public void onSubscribe(Flow.Subscription subscription) {
+    subscription.request(Long.MAX_VALUE);
+  }
+
+  @Override
+  public void onNext(Bytes chunk) {
+    bytes += chunk.size();
+  }
+
+  @Override
+  public void onError(Throwable cause) {
+    total.completeExceptionally(cause);
+  }
+
+  @Override
+  public void onComplete() {
+    total.complete(bytes);
+  }
+}

@@ -1,5 +1,0 @@
-/** Networks of many peers in virtual time: {@code kaiku sim}. */
-@NullMarked
-package io.kaiku.app.sim;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.app.bench;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,149 @@
+package io.kaiku.app.console;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+
+/** Serves the page as a node does, and tells it of an overlay that need not exist. */
+final class FakeAdminServer implements AutoCloseable {
+  static final String TOKEN = "let me in";
+
+  private static final String DHT =
+      "{\"on\":true,\"servers\":[{\"sharedBits\":0,\"id\":\"12D3KooWone\"},"
+          + "{\"sharedBits\":2,\"id\":\"12D3KooWtwo\"}],"
+          + "\"steps\":[{\"afterMs\":1.5,\"peer\":\"12D3KooWone\",\"what\":\"answered\",\"closer\":7}],"
+          + "\"found\":[{\"peer\":\"12D3KooWtwo\",\"addresses\":[\"/ip4/192.0.2.7/tcp/4001\"]}]}";
+
+  private static final String REACH =
+      """
+      {"ports":[{"address":"/ip4/45.4.0.2/tcp/4001","nat":"symmetric NAT","confidence":0.4}],
+       "addresses":[],"mapping":"","relays":["12D3KooWone"],"relayed":[],"reservations":0,
+       "punches":[{"peer":"12D3KooWtwo","outcome":"direct","tookMs":312,"probability":0.9}]}
+      """;
+
+  private static final Map<String, String> TYPES =
+      Map.of(
+          "html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
+
+  /** What it was asked to change, as path and body. */
+  final List<String> changes = new CopyOnWriteArrayList<>();
+
+  private final HttpServer server;
+  private final List<HttpExchange> followers = new CopyOnWriteArrayList<>();
+  private volatile JsonNode overlay;
+
+  FakeAdminServer(int port, JsonNode overlay) throws IOException {
+    this.overlay = overlay;
+    server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0);
+    server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
+    server.createContext("/", this::file);
+    server.createContext(
+        "/api/overlay", exchange -> answer(exchange, 200, "application/json", json()));
+    server.createContext("/api/stream", this::follow);
+    server.createContext(
+        "/api/dht", exchange -> answer(exchange, 200, "application/json", DHT.getBytes(UTF_8)));
+    server.createContext(
+        "/api/reach", exchange -> answer(exchange, 200, "application/json", REACH.getBytes(UTF_8)));
+    server.createContext("/api/topics/", this::change);
+    server.createContext("/api/demo/", this::change);
+    server.start();
+  }
+
+  /** To look at the page while changing it: {@code FakeNode [port [peers in each data centre]]}. */
+  public static void main(String... arguments) throws IOException {
+    int port = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 8080;
+    var made = new SyntheticOverlay(arguments.length > 1 ? Integer.parseInt(arguments[1]) : 2);
+    var node = new FakeAdminServer(port, made.at(System.currentTimeMillis()));
+    System.out.println(node.address());
+    var unused =
+        Executors.newSingleThreadScheduledExecutor()
+            .scheduleAtFixedRate(
+                () -> node.tell(made.at(System.currentTimeMillis())), 1, 1, TimeUnit.SECONDS);
+  }
+
+  URI address() {
+    return URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/");
+  }
+
+  /** Tells all who follow that the overlay is now like this. */
+  void tell(JsonNode overlay) {
+    this.overlay = overlay;
+    followers.forEach(this::tell);
+  }
+
+  private void tell(HttpExchange follower) {
+    try {
+      follower
+          .getResponseBody()
+          .write(
+              String.format(Locale.ROOT, "event: overlay\ndata: %s\n\n", overlay).getBytes(UTF_8));
+      follower.getResponseBody().flush();
+    } catch (IOException e) {
+      followers.remove(follower);
+    }
+  }
+
+  private void follow(HttpExchange exchange) throws IOException {
+    exchange.getResponseHeaders().set("Content-Type", "text/event-stream");
+    exchange.sendResponseHeaders(200, 0);
+    tell(exchange);
+    followers.add(exchange);
+  }
+
+  private void change(HttpExchange exchange) throws IOException {
+    var authorization = exchange.getRequestHeaders().getFirst("Authorization");
+    if (("Bearer " + TOKEN).equals(authorization)) {
+      changes.add(
+          exchange.getRequestURI()
+              + " "
+              + new String(exchange.getRequestBody().readAllBytes(), UTF_8));
+      var handed = "{\"received\":[\"one\",\"two\"],\"sent\":[],\"dataCentres\":[\"ap\",\"eu\"]}";
+      answer(exchange, 200, "application/json", handed.getBytes(UTF_8));
+    } else {
+      answer(exchange, 401, "application/json", "{}".getBytes(UTF_8));
+    }
+  }
+
+  private void file(HttpExchange exchange) throws IOException {
+    var path = exchange.getRequestURI().getPath();
+    var name = path.equals("/") ? "index.html" : path.substring(1);
+    try (var file = getClass().getResourceAsStream("/io/kaiku/app/page/" + name)) {
+      if (file == null) {
+        answer(exchange, 404, "text/plain", new byte[0]);
+      } else {
+        var type = TYPES.getOrDefault(name.replaceFirst(".*\\.", ""), "text/plain");
+        answer(exchange, 200, type, file.readAllBytes());
+      }
+    }
+  }
+
+  private byte[] json() {
+    return overlay.toString().getBytes(UTF_8);
+  }
+
+  private static void answer(HttpExchange exchange, int status, String type, byte[] body)
+      throws IOException {
+    exchange.getResponseHeaders().set("Content-Type", type);
+    exchange.getResponseHeaders().set("Content-Security-Policy", "default-src 'self'");
+    exchange.sendResponseHeaders(status, body.length == 0 ? -1 : body.length);
+    exchange.getResponseBody().write(body);
+    exchange.close();
+  }
+
+  @Override
+  public void close() {
+    server.stop(0);
+  }
+}

@@ -1,0 +1,400 @@
+package io.kaiku.app.console;
+
+import static java.math.RoundingMode.FLOOR;
+import static java.math.RoundingMode.HALF_UP;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.counting;
+import static java.util.stream.Collectors.groupingBy;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.net.URI;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What people see, in a real browser. */
+@Tag("system")
+class WebConsoleTest {
+  private static final JsonMapper JSON = new JsonMapper();
+  private static final long NOW = 1_800_000_000_000L;
+  private static final SyntheticOverlay SIX_PEERS = new SyntheticOverlay(2);
+  private static final String AXE = "/META-INF/resources/webjars/axe-core/4.6.3/axe.min.js";
+
+  private static Browser browser;
+
+  @BeforeAll
+  static void start() throws Exception {
+    browser = Browser.start();
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (browser != null) {
+      browser.close();
+    }
+  }
+
+  @AfterEach
+  void theBrowserHasNothingToComplainOf() {
+    assertThat(browser.complaints).isEmpty();
+  }
+
+  @Test
+  void showsWhatTheApiSays() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      showsWhatTheApiSays(node.address());
+      node.tell(SIX_PEERS.at(NOW + 60_000));
+      showsWhatTheApiSays(node.address());
+    }
+  }
+
+  /** Of any node: what it tells may change meanwhile, so that we may have to look again. */
+  private static void showsWhatTheApiSays(URI node) throws IOException {
+    browser.open(node);
+    browser.await("document.querySelector('overlay-graph a')");
+    var endNs = System.nanoTime() + 20_000_000_000L;
+    JsonNode shown;
+    JsonNode told;
+    do {
+      told = inWords(JSON.readTree(node.resolve("api/overlay").toURL().openStream()));
+      shown =
+          browser.evaluate(
+              """
+              (() => {
+                const texts = (selector) =>
+                  [...document.querySelectorAll(selector)]
+                    .map((it) => it.textContent.trim())
+                    .sort();
+                return {
+                  numbers: texts('.figure'),
+                  peers: texts('overlay-graph a title'),
+                  dataCentres: texts('.data-centre'),
+                  topics: texts('#topics + table tbody :is(th, td:nth-last-child(-n + 2))'),
+                  notes: texts('.notes li bdi'),
+                };
+              })()\
+              """);
+    } while (!shown.equals(told) && System.nanoTime() - endNs < 0);
+    assertThat(shown).isEqualTo(told);
+  }
+
+  /** The document as the page puts it. */
+  private static JsonNode inWords(JsonNode document) {
+    return JSON.valueToTree(
+        Map.of(
+            "numbers",
+                sorted(
+                    Stream.of(
+                        figure(document.path("deliveredPercent"), 2, FLOOR, " %"),
+                        figure(document.path("p99Ms"), 0, HALF_UP, " ms"),
+                        figure(document.path("missed"), 0, HALF_UP, ""))),
+            "peers", sorted(each(document.path("peers")).map(WebConsoleTest::peer)),
+            "dataCentres",
+                sorted(
+                    each(document.path("peers"))
+                        .collect(groupingBy(WebConsoleTest::place, counting()))
+                        .entrySet()
+                        .stream()
+                        .map(it -> it.getKey() + " " + plural(it.getValue(), "peer"))),
+            "topics",
+                sorted(
+                    each(document.path("topics"))
+                        .flatMap(it -> Stream.of("name", "peers", "missed").map(it::path))
+                        .map(JsonNode::asText)),
+            "notes", sorted(each(document.path("notes")).map(note -> text(note, "text")))));
+  }
+
+  private static String figure(JsonNode value, int digits, RoundingMode rounding, String unit) {
+    if (value.isNull()) {
+      return "not known yet";
+    }
+    var exact = value.decimalValue();
+    boolean small = unit.equals(" ms") && exact.compareTo(BigDecimal.TEN) < 0;
+    var rounded = exact.setScale(small ? 1 : digits, rounding).stripTrailingZeros();
+    return rounded.toPlainString() + unit;
+  }
+
+  private static String peer(JsonNode peer) {
+    var connections = plural(peer.path("connections").size(), "connection");
+    boolean reports = peer.path("reports").asBoolean();
+    return text(peer, "name") + ", " + (reports ? connections : "known from others");
+  }
+
+  private static String place(JsonNode peer) {
+    var dataCentre = text(peer, "dataCentre");
+    return dataCentre.isEmpty() ? "place not known" : dataCentre;
+  }
+
+  private static Stream<JsonNode> each(JsonNode array) {
+    return StreamSupport.stream(array.spliterator(), false);
+  }
+
+  private static String text(JsonNode object, String field) {
+    return object.path(field).asText();
+  }
+
+  private static String plural(long count, String noun) {
+    return count + " " + noun + (count == 1 ? "" : "s");
+  }
+
+  private static List<String> sorted(Stream<String> words) {
+    return words.sorted().toList();
+  }
+
+  @Test
+  void showsTheNatRelaysAndPunches() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('reach-view dl')");
+      assertThat(browser.evaluate("document.querySelector('reach-view dl').innerText").asText())
+          .contains("symmetric NAT, 40 % sure", "Its relays", "at odds of 90 %")
+          .doesNotContain("As a relay");
+    }
+  }
+
+  @Test
+  void showsTheDhtAndEachStepOfASearch() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('#sought')");
+      assertThat(browser.evaluate("document.querySelector('dht-view p').textContent").asText())
+          .startsWith("2 servers known");
+      var unused =
+          browser.evaluate(
+              """
+              (() => {
+                const form = document.querySelector('dht-view form');
+                form.elements.sought.value = 'a song';
+                form.elements.token.value = 'let me in';
+                form.requestSubmit();
+              })()\
+              """);
+      browser.await("document.querySelector('dht-view .steps li')");
+
+      assertThat(browser.evaluate("document.querySelector('.steps li').textContent").asText())
+          .contains("1.5 ms", "answered", "and names 7");
+      browser.await("document.querySelector('dht-view output').value.startsWith('Found: ')");
+    }
+  }
+
+  @Test
+  void whatPeersCallThemselvesIsText() throws Exception {
+    var evil = "<img src=x onerror=alert(1)>\"'><script>alert(2)</script>";
+    var overlay = SIX_PEERS.at(NOW);
+    var peer = (ObjectNode) overlay.path("peers").path(1);
+    peer.put("name", evil).put("dataCentre", evil).put("version", evil);
+    peer.withArray("addresses").add("javascript:alert(3)");
+    ((ObjectNode) overlay.path("topics").path(0)).put("name", evil);
+    ((ObjectNode) overlay.path("notes").path(0)).put("text", evil);
+
+    try (var node = new FakeAdminServer(0, overlay)) {
+      browser.open(node.address().resolve("#peer=" + SyntheticOverlay.id(1)));
+      browser.await("document.querySelector('.peer-page')");
+
+      assertThat(browser.evaluate("document.querySelector('.side h2').textContent").asText())
+          .isEqualTo(evil);
+      assertThat(browser.evaluate("document.querySelectorAll('img, body script').length").asInt())
+          .as("our logo")
+          .isEqualTo(1);
+      assertThat(
+              browser
+                  .evaluate(
+                      "[...document.links].every((it) => it.href.startsWith(location.origin))")
+                  .asBoolean())
+          .isTrue();
+    }
+  }
+
+  @Test
+  void theKeyboardGoesFromPeerToPeer() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('overlay-graph a')");
+      while (!browser.evaluate("document.activeElement.matches('overlay-graph a')").asBoolean()) {
+        browser.press("Tab", 9);
+      }
+      browser.press("ArrowRight", 39);
+      browser.press("ArrowRight", 39);
+      browser.press("Enter", 13);
+
+      browser.await("document.querySelector('.peer-page')");
+      assertThat(browser.evaluate("document.activeElement.textContent").asText()).isEqualTo("eu-1");
+    }
+  }
+
+  @Test
+  void whoStaysKeepsItsPlace() throws Exception {
+    var places =
+        "Object.fromEntries([...document.querySelectorAll('overlay-graph a')].map((it) =>"
+            + " [it.textContent, it.getAttribute('transform')]))";
+    var less = SIX_PEERS.at(NOW + 1000);
+    ((ArrayNode) less.path("peers")).remove(0);
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelectorAll('overlay-graph a').length === 6");
+      var before = (ObjectNode) browser.evaluate(places);
+      node.tell(less);
+      browser.await("document.querySelectorAll('overlay-graph a').length === 5");
+      var meanwhile = browser.evaluate(places);
+      node.tell(SIX_PEERS.at(NOW + 2000));
+      browser.await("document.querySelectorAll('overlay-graph a').length === 6");
+
+      assertThat(browser.evaluate(places)).isEqualTo(before);
+      assertThat(before.properties()).containsAll(meanwhile.properties());
+    }
+  }
+
+  @Test
+  void publishesForWhoHasTheToken() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address().resolve("#topic=orders"));
+      browser.await("document.forms.length");
+      publish("wrong");
+      browser.await("document.forms[0].answer.value.includes('This is not the token')");
+      assertThat(node.changes).isEmpty();
+      publish(FakeAdminServer.TOKEN);
+      browser.await("document.forms[0].answer.value === 'Received by 2 peers in ap, eu.'");
+
+      assertThat(node.changes).containsExactly("/api/topics/orders/events für dich");
+    }
+  }
+
+  @Test
+  void breaksThingsInTheDemoOnly() throws Exception {
+    var peer = SyntheticOverlay.id(1);
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address().resolve("#token=" + FakeAdminServer.TOKEN.replace(" ", "%20")));
+      browser.await("document.querySelector('.side')");
+      browser.evaluate(String.format(Locale.ROOT, "location.hash = 'peer=%s'", peer));
+      browser.await("document.querySelector('.peer-page')");
+      assertThat(browser.evaluate("document.forms.length").asInt()).isZero();
+      node.tell(SIX_PEERS.at(NOW + 1000).put("demo", true));
+      browser.await("document.forms.length");
+      for (int button = 0; button < 3; button++) {
+        browser.evaluate("document.forms[0].answer.value = ''");
+        browser.evaluate(
+            String.format(
+                Locale.ROOT, "document.forms[0].querySelectorAll('button')[%d].click()", button));
+        browser.await("document.forms[0].answer.value");
+      }
+
+      var body =
+          String.format(
+              Locale.ROOT, "{\"peer\":\"%s\",\"other\":\"%s\"}", peer, SyntheticOverlay.id(0));
+      assertThat(node.changes)
+          .containsExactly(
+              "/api/demo/kill " + body, "/api/demo/slow " + body, "/api/demo/cut " + body);
+    }
+  }
+
+  private static void publish(String token) {
+    browser.evaluate(
+        String.format(
+            Locale.ROOT,
+            "Object.assign(document.forms[0].token, { value: '%s' }).form.event.value = 'für dich'",
+            token));
+    browser.evaluate("document.forms[0].requestSubmit()");
+  }
+
+  @Test
+  void saysWhatItDoesNotKnow() throws Exception {
+    var alone = SIX_PEERS.at(NOW);
+    alone.putNull("deliveredPercent").putNull("p99Ms");
+    alone.putArray("topics");
+    alone.putArray("events");
+    alone.putArray("notes");
+    var peers = (ArrayNode) alone.path("peers");
+    while (peers.size() > 1) {
+      peers.remove(1);
+    }
+    int port;
+    try (var node = new FakeAdminServer(0, alone)) {
+      port = node.address().getPort();
+      browser.open(node.address());
+      browser.await("document.body.innerText.includes('Nobody else is here yet')");
+      assertThat(browser.evaluate("document.querySelectorAll('.unknown').length").asInt())
+          .isEqualTo(2);
+    }
+    browser.await("document.body.innerText.includes('Connection to the node lost')");
+    try (var node = new FakeAdminServer(port, SIX_PEERS.at(NOW))) {
+      assertThat(node.address().getPort()).isEqualTo(port);
+      browser.await("document.body.innerText.includes('Live')");
+      browser.await("document.querySelectorAll('overlay-graph a').length === 6");
+    }
+  }
+
+  /** By the processor time of its thread, since the machine may be busy with other things. */
+  @Test
+  void twoHundredPeersStaySmooth() throws Exception {
+    browser.emulate("prefers-reduced-motion", "reduce"); // An update is measured, no frames.
+    var many = new SyntheticOverlay(67);
+    try (var node = new FakeAdminServer(0, many.at(NOW))) {
+      browser.call("Performance.enable", Map.of("timeDomain", "threadTicks"));
+      browser.open(node.address());
+      browser.await("document.querySelectorAll('overlay-graph a').length === 201");
+      var before = busySeconds();
+      int updates = 10;
+      for (int i = 1; i <= updates; i++) {
+        node.tell(many.at(NOW + i * 1000L));
+        browser.await(
+            String.format(
+                Locale.ROOT,
+                "document.querySelector('header time').textContent.endsWith(':%02d')",
+                i));
+      }
+
+      assertThat((busySeconds() - before) / updates).as("seconds an update").isLessThan(0.25);
+    }
+  }
+
+  private static double busySeconds() {
+    return each(browser.call("Performance.getMetrics", Map.of()).path("metrics"))
+        .filter(metric -> text(metric, "name").equals("TaskDuration"))
+        .mapToDouble(metric -> metric.path("value").asDouble())
+        .sum();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"light", "dark"})
+  void hasNoBarriers(String scheme) throws Exception {
+    browser.emulate("prefers-color-scheme", scheme);
+    var event = SIX_PEERS.at(NOW).path("events").path(0);
+    var eventPage = "#event=" + text(event, "topic") + "/" + text(event, "id");
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW));
+        var axe = getClass().getResourceAsStream(AXE)) {
+      var script = new String(axe.readAllBytes(), UTF_8);
+      for (var page : List.of("", "#peer=" + SyntheticOverlay.id(3), eventPage)) {
+        browser.open(node.address().resolve(page));
+        browser.await("document.querySelector('overlay-graph a')");
+        browser.evaluate(script);
+        assertThat(barriers()).as(page).isEmpty();
+      }
+      browser.evaluate("document.querySelector('[aria-pressed]').click()");
+      assertThat(barriers()).as("tables").isEmpty();
+    }
+  }
+
+  private static JsonNode barriers() {
+    return browser.evaluate(
+        """
+        axe.run().then(({ violations }) =>
+            violations.map(({ help, nodes }) => [help, nodes.map(({ html }) => html)]))\
+        """);
+  }
+}

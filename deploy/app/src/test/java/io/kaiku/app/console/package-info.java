@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.app.console;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.app.page;
-
-import org.jspecify.annotations.NullMarked;

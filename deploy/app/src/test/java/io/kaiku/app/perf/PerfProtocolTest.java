@@ -1,0 +1,25 @@
+package io.kaiku.app.perf;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.Peer;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class PerfProtocolTest {
+  private static final long SIZE = (1 << 20) + 17;
+
+  @Test
+  void bytesGoBothWaysAndAreCountedByWhoReceives() throws InterruptedException {
+    var served = new LinkedBlockingQueue<Long>();
+    try (Peer server = LoopbackPeers.listening();
+        Peer client = LoopbackPeers.listening()) {
+      PerfProtocol.serve(server, served::add);
+      var remote = client.connect(LoopbackPeers.address(server)).toCompletableFuture().join();
+      var substream = client.open(remote, PerfProtocol.PROTOCOL).toCompletableFuture().join();
+      assertThat(PerfProtocol.run(substream, SIZE, 3 * SIZE)).isPositive();
+      assertThat(served.poll(30, TimeUnit.SECONDS)).isEqualTo(SIZE);
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.app.perf;
+
+import org.jspecify.annotations.NullMarked;

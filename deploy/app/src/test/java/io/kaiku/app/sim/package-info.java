@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.app.sim;
-
-import org.jspecify.annotations.NullMarked;

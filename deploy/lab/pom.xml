@@ -1,0 +1,72 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>io.kaiku</groupId>
+    <artifactId>kaiku-deploy</artifactId>
+    <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../pom.xml</relativePath>
+  </parent>
+  <artifactId>kaiku-lab</artifactId>
+
+  <name>Kaiku lab</name>
+  <description>Simulations and benchmarks: the commands kaiku sim and kaiku bench.</description>
+
+  <properties>
+    <!-- The class path of deploy/kaiku. This module fills it, because it is the last one that the command line needs. -->
+    <launcher.lib>${project.basedir}/../app/target/kaiku/lib</launcher.lib>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-app</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-dht-kademlia</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-simkit</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-gossipsub</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-cluster_2.13</artifactId>
+    </dependency>
+  </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <outputDirectory>${launcher.lib}</outputDirectory>
+        </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>launcher-classpath</id>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <outputDirectory>${launcher.lib}</outputDirectory>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+</project>

@@ -1,0 +1,38 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.lab.bench.router.RouterBenchmark;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** Measurements of this machine. */
+@Command(
+    name = "bench",
+    description = "Measure the stack on this machine.",
+    subcommands = {
+      Workloads.Noise.class,
+      Workloads.Tls.class,
+      Workloads.Quic.class,
+      Workloads.Wan.class,
+      Workloads.Many.class,
+      Workloads.Handshake.class,
+      Workloads.Request.class,
+      GossipBenchmark.class,
+      RouterBenchmark.class,
+      Workloads.Dht.class,
+      Workloads.Idle.class,
+      StartupBenchmark.class,
+      PublishBenchmark.class
+    })
+public final class BenchCommand implements Runnable {
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  /** A bench without a name is a wrong command line. */
+  @Override
+  public void run() {
+    throw new ParameterException(
+        spec.commandLine(),
+        "say what to measure: " + String.join(", ", spec.subcommands().keySet()));
+  }
+}

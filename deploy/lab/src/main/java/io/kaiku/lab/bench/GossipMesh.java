@@ -1,0 +1,131 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.perf.LoopbackPeers;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.Overflow;
+import io.kaiku.streams.topic.Received;
+import io.kaiku.streams.topic.Topic;
+import io.kaiku.streams.topic.TopicMessage;
+import io.kaiku.streams.topic.TopicRules;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Flow;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+
+/** Our side of {@link GossipBenchmark}: peers as a user starts them, in one ActorSystem. */
+final class GossipMesh implements Flow.Subscriber<Received> {
+  /** Messages under way, unless they are published at a rate. */
+  private static final int WINDOW = 32;
+
+  private static final long PATIENCE_S = 10;
+
+  private final List<Peer> peers = new ArrayList<>();
+  private final List<Topic> topics = new ArrayList<>();
+  private final Queue<Long> latencies = new ConcurrentLinkedQueue<>();
+  private final Semaphore delivered = new Semaphore(0);
+  private final AtomicInteger deliveries = new AtomicInteger();
+
+  /** Starts the peers and connects them as edges such as {@code 0-7} say, and no further. */
+  GossipMesh(Peer host, boolean signed, List<String> edges) {
+    for (int i = 0; i < GossipBenchmark.PEERS; i++) {
+      Peer peer =
+          Peer.builder()
+              .system(host.system())
+              .listen(CommandPeer.LOOPBACK)
+              .config("kaiku { peers.target-degree = 1, gossipsub.mesh.peer-exchange = off }")
+              .startBlocking();
+      peers.add(peer);
+      topics.add(
+          peer.topic(WorkerCommand.TOPIC, signed ? TopicRules.signed() : TopicRules.unsigned()));
+      var unused = topics.getLast().subscribe(Buffer.of(Overflow.BACKPRESSURE).withoutOwn(), this);
+    }
+    for (String edge : edges) {
+      List<Peer> ends =
+          Stream.of(edge.split("-")).map(end -> peers.get(Integer.parseInt(end))).toList();
+      CommandFutures.await(
+          ends.getFirst().connect(LoopbackPeers.address(ends.getLast())), "connecting", PATIENCE_S);
+    }
+    topics.forEach(
+        topic ->
+            topic
+                .ready(2 * edges.size() / peers.size(), Duration.ofMinutes(1))
+                .toCompletableFuture()
+                .join());
+  }
+
+  /** The peers publish in turn: at a rate a second, or for 0 as fast as all take it. */
+  JsonFields spread(int bytes, int count, int rate) {
+    latencies.clear();
+    deliveries.set(0);
+    delivered.drainPermits();
+    long duplicatesBefore = duplicates();
+    long beganNanos = System.nanoTime();
+    int awaited = 0;
+    for (int i = 0; i < count; i++) {
+      if (rate > 0) {
+        LockSupport.parkNanos(beganNanos + i * 1_000_000_000L / rate - System.nanoTime());
+      } else if (i >= WINDOW) {
+        await(1);
+        awaited++;
+      }
+      var unused =
+          topics
+              .get(i % topics.size())
+              .publish(
+                  Bytes.wrap(
+                      ByteBuffer.allocate(bytes).putLong(System.nanoTime()).putInt(i).array()));
+    }
+    await(count - awaited);
+    return JsonFields.event("took")
+        .put("deliveries", latencies.size())
+        .put("duplicates", duplicates() - duplicatesBefore)
+        .put("eachNanos", rate > 0 ? List.copyOf(latencies) : List.of());
+  }
+
+  private void await(int messages) {
+    try {
+      var unused = delivered.tryAcquire(messages, PATIENCE_S, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private long duplicates() {
+    return peers.stream().mapToLong(peer -> peer.router().duplicates()).sum();
+  }
+
+  @Override
+  public void onSubscribe(Flow.Subscription subscription) {
+    subscription.request(Long.MAX_VALUE);
+  }
+
+  /** Who waits is woken once a message, not for each delivery. */
+  @Override
+  public void onNext(Received received) {
+    if (received instanceof TopicMessage message) {
+      latencies.add(System.nanoTime() - message.data().beLong(0));
+      if (deliveries.incrementAndGet() % (peers.size() - 1) == 0) {
+        delivered.release();
+      }
+    }
+  }
+
+  @Override
+  public void onError(Throwable cause) {}
+
+  @Override
+  public void onComplete() {}
+}

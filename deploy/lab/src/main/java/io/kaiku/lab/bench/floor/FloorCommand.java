@@ -1,0 +1,211 @@
+package io.kaiku.lab.bench.floor;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyType;
+import io.kaiku.wire.tls.PeerCertificate;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.FixedRecvByteBufAllocator;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.epoll.EpollDatagramChannel;
+import io.netty.channel.epoll.EpollIoHandler;
+import io.netty.channel.epoll.EpollServerSocketChannel;
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.handler.codec.quic.EpollQuicUtils;
+import io.netty.handler.codec.quic.FlushStrategy;
+import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.handler.codec.quic.QuicChannelOption;
+import io.netty.handler.codec.quic.QuicClientCodecBuilder;
+import io.netty.handler.codec.quic.QuicCodecBuilder;
+import io.netty.handler.codec.quic.QuicServerCodecBuilder;
+import io.netty.handler.codec.quic.QuicSslContextBuilder;
+import io.netty.handler.codec.quic.QuicStreamType;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Netty as a contender of the benchmark, without anything of libp2p: encrypted bytes there and
+ * back, as fast as its engines for Linux carry them. It listens, and does as the lines of its
+ * standard input say: {@code perf PORT BYTES}.
+ */
+@Command(name = "bench-floor", hidden = true, description = "A process of a measurement.")
+public final class FloorCommand implements Callable<Integer> {
+  private static final String PROTOCOL = "floor";
+  private static final int SOCKET_BUFFER = 4 << 20;
+  private static final int WINDOW = 16 << 20;
+  private static final int SEGMENTS = 40;
+
+  @Parameters(paramLabel = "noise|tls|quic", description = "What encrypts the bytes.")
+  private String transport = "";
+
+  @Mixin private final OutputOptions console = new OutputOptions();
+
+  private final MultiThreadIoEventLoopGroup loop =
+      new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
+
+  private final PeerCertificate own =
+      PeerCertificate.of(
+          Identity.generate(KeyType.ED25519, new SecureRandom()),
+          "",
+          Instant.now(),
+          new SecureRandom());
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    var listening = listen();
+    int port = ((InetSocketAddress) listening.localAddress()).getPort();
+    console.output().event(JsonFields.event("ready").put("address", port), () -> "ready");
+    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+        var words = line.split(" ");
+        var transfer = TransferHandler.of(Long.parseLong(words[2]));
+        var connection = connect(loopback(Integer.parseInt(words[1])), transfer);
+        long nanos = transfer.nanos().join();
+        connection.close().sync();
+        console.output().event(JsonFields.event("took").put("nanos", nanos), () -> nanos + " ns");
+      }
+    }
+    loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
+    return ExitCode.OK;
+  }
+
+  private Channel listen() throws InterruptedException {
+    if (transport.equals("quic")) {
+      var tls = QuicSslContextBuilder.forServer(own.key(), null, own.certificate());
+      return udp(
+          tuned(new QuicServerCodecBuilder())
+              .sslContext(tls.applicationProtocols(PROTOCOL).build())
+              .option(
+                  QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
+                  EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
+              .streamHandler(end(TransferHandler::answering, false))
+              .build());
+    }
+    return new ServerBootstrap()
+        .group(loop)
+        .channel(EpollServerSocketChannel.class)
+        .childHandler(end(TransferHandler::answering, false))
+        .bind(loopback(0))
+        .sync()
+        .channel();
+  }
+
+  /** Begins a transfer; what it returns is to be closed after it. */
+  private Channel connect(InetSocketAddress to, TransferHandler transfer)
+      throws InterruptedException {
+    if (transport.equals("quic")) {
+      var tls =
+          QuicSslContextBuilder.forClient()
+              .trustManager(InsecureTrustManagerFactory.INSTANCE)
+              .endpointIdentificationAlgorithm(null);
+      var socket =
+          udp(
+              tuned(new QuicClientCodecBuilder())
+                  .sslContext(tls.applicationProtocols(PROTOCOL).build())
+                  .build());
+      QuicChannel.newBootstrap(socket)
+          .option(
+              QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
+              EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
+          .streamHandler(end(TransferHandler::answering, false))
+          .remoteAddress(to)
+          .connect()
+          .sync()
+          .getNow()
+          .createStream(QuicStreamType.BIDIRECTIONAL, end(() -> transfer, true))
+          .sync();
+      return socket;
+    }
+    return new Bootstrap()
+        .group(loop)
+        .channel(EpollSocketChannel.class)
+        .handler(end(() -> transfer, true))
+        .connect(to)
+        .sync()
+        .channel();
+  }
+
+  /** One end of a transfer, on a socket or a stream of QUIC. */
+  private ChannelHandler end(Supplier<TransferHandler> transfer, boolean dials) {
+    return new ChannelInitializer<>() {
+      @Override
+      protected void initChannel(Channel made) throws SSLException {
+        made.config()
+            .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(256 << 10))
+            .setWriteBufferWaterMark(new WriteBufferWaterMark(256 << 10, 1 << 20));
+        switch (transport) {
+          case "noise" -> made.pipeline().addLast(new CipherFrameCodec());
+          case "tls" -> made.pipeline().addLast(tls(dials).build().newHandler(made.alloc()));
+          default -> {}
+        }
+        made.pipeline().addLast(transfer.get());
+      }
+    };
+  }
+
+  /** By the engine that our transport has. */
+  private SslContextBuilder tls(boolean dials) {
+    var builder =
+        dials
+            ? SslContextBuilder.forClient()
+                .trustManager(InsecureTrustManagerFactory.INSTANCE)
+                .endpointIdentificationAlgorithm(null)
+            : SslContextBuilder.forServer(own.key(), own.certificate());
+    return builder.sslProvider(SslProvider.OPENSSL).protocols("TLSv1.3");
+  }
+
+  private static <B extends QuicCodecBuilder<B>> B tuned(B codec) {
+    return codec
+        .initialMaxData(WINDOW)
+        .initialMaxStreamDataBidirectionalLocal(WINDOW)
+        .initialMaxStreamDataBidirectionalRemote(WINDOW)
+        .initialMaxStreamsBidirectional(1)
+        .flushStrategy(FlushStrategy.afterNumBytes(64 << 10));
+  }
+
+  private Channel udp(ChannelHandler codec) throws InterruptedException {
+    return new Bootstrap()
+        .group(loop)
+        .channel(EpollDatagramChannel.class)
+        .option(EpollChannelOption.UDP_GRO, true)
+        .option(ChannelOption.SO_RCVBUF, SOCKET_BUFFER)
+        .option(ChannelOption.SO_SNDBUF, SOCKET_BUFFER)
+        .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(512 << 10, 1 << 20))
+        .option(
+            ChannelOption.RECVBUF_ALLOCATOR,
+            new FixedRecvByteBufAllocator(64 << 10).maxMessagesPerRead(16))
+        .handler(codec)
+        .bind(loopback(0))
+        .sync()
+        .channel();
+  }
+
+  private static InetSocketAddress loopback(int port) {
+    return new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
+  }
+}

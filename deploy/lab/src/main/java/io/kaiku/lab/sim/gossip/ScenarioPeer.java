@@ -1,0 +1,446 @@
+package io.kaiku.lab.sim.gossip;
+
+import io.kaiku.gossipsub.core.Gossipsub;
+import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.GossipsubConfig;
+import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.GossipsubTimer;
+import io.kaiku.gossipsub.core.LinkStatus;
+import io.kaiku.gossipsub.core.PeerExchangeBudget;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.lab.sim.gossip.ScenarioCounters.Of;
+import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
+import io.kaiku.lab.sim.gossip.ScenarioEvent.Input;
+import io.kaiku.lab.sim.gossip.ScenarioEvent.Plan;
+import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
+import io.kaiku.simkit.Shard;
+import io.kaiku.simkit.Shard.Envelope;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.BitSet;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One simulated peer: the production router, and in place of its shell a processor that verifies
+ * one signature at a time and an uplink that sends one message at a time. It checks the invariants
+ * as it goes.
+ */
+final class ScenarioPeer implements LinkStatus {
+  /** Stands for a signed peer record. */
+  static final Bytes RECORD = Bytes.wrap(new byte[200]);
+
+  private static final Bytes KEY = Bytes.wrap(new byte[36]);
+  private static final Bytes SIGNATURE = Bytes.wrap(new byte[64]);
+
+  /** What SHA-512 takes in. */
+  private static final int HASHED_BYTES_A_MICRO = 500;
+
+  private final Scenario scenario;
+  private final Shard<ScenarioEvent> shard;
+  private final ScenarioCounters sums;
+  private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox;
+  private final int self;
+  private final boolean honest;
+  private final SplittableRandom random;
+  private final MessageAuthor author;
+  private final Set<Integer> connected = new TreeSet<>();
+  private final Deque<Queued> uplink = new ArrayDeque<>(0);
+  private final PeerExchangeBudget budget = new PeerExchangeBudget(0);
+
+  /** For each message: 0 until it has come, then one more than the links that it has crossed. */
+  private final byte[] hops;
+
+  private final BitSet delivered = new BitSet();
+  private @Nullable Gossipsub router;
+  private Bytes lastId = Bytes.EMPTY;
+  private long nowMicros;
+  private long letters;
+  private long verifyingUntilMicros;
+  private boolean sending;
+
+  private record Queued(int to, Frame frame, long sinceMicros) {}
+
+  ScenarioPeer(
+      Scenario scenario,
+      int self,
+      Shard<ScenarioEvent> shard,
+      ScenarioCounters sums,
+      Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox) {
+    this.scenario = scenario;
+    this.self = self;
+    this.shard = shard;
+    this.sums = sums;
+    this.outbox = outbox;
+    this.honest = self < scenario.honest;
+    this.random =
+        new SplittableRandom(
+            (long) scenario.draw(Scenario.Lot.MACHINE, self, 0, Integer.MAX_VALUE) << 32 | self);
+    this.author = new MessageAuthor(scenario.id(self).bytes(), KEY, signed -> SIGNATURE, 1L << 60);
+    this.hops = new byte[scenario.messages];
+    plan();
+  }
+
+  private void plan() {
+    atMs(0, this::start);
+    atMs(
+        (honest ? scenario.connectMs : scenario.attack.connectMs()) + random.nextInt(1_000),
+        this::dialContacts);
+    atMs(scenario.attack.connectMs(), () -> scenario.lures(self).forEach(this::dial));
+    atMs(scenario.diesMs(self), this::die);
+    if (scenario.partedMs < scenario.healedMs) {
+      atMs(
+          scenario.partedMs,
+          () ->
+              List.copyOf(connected).stream()
+                  .filter(other -> scenario.isApart(self, other, nowMs()))
+                  .forEach(this::down));
+      atMs(scenario.healedMs, this::dialContacts);
+    }
+    for (int i = 0; i < scenario.messages; i++) {
+      int message = i;
+      sums.add(Of.DUE, 0, scenario.isDue(self, message) ? 1 : 0);
+      if (message % scenario.publishers == self) {
+        post(self, scenario.publishedMicros(message), new Plan(() -> publish(message)));
+      }
+    }
+  }
+
+  void read(Envelope<ScenarioEvent> letter) {
+    nowMicros = letter.atMicros();
+    int from = letter.from();
+    switch (letter.body()) {
+      case Frame frame -> received(from, frame);
+      case Input input -> {
+        if (input.router() == router) {
+          handle(input.in());
+          if (input.in() instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT) {
+            heartbeat(input.router());
+          }
+        }
+      }
+      case Plan plan -> plan.action().run();
+      case Signal.DIALED -> up(from, Direction.INBOUND);
+      case Signal.ACCEPTED -> up(from, Direction.OUTBOUND);
+      case Signal.CLOSED -> down(from);
+    }
+  }
+
+  @Override
+  public long roundTripMs(PeerId peer) {
+    return 2 * scenario.latencyMicros(self, Scenario.numberOf(peer.bytes())) / 1_000;
+  }
+
+  @Override
+  public boolean isSlow(PeerId peer) {
+    return scenario.isSlow(Scenario.numberOf(peer.bytes()));
+  }
+
+  @Override
+  public Bytes signedRecord(PeerId peer) {
+    return RECORD;
+  }
+
+  // Life and connections.
+
+  private void start() {
+    GossipsubConfig config =
+        scenario.dataCentres == 0
+            ? scenario.router
+            : scenario.router.withDataCentre(scenario.dataCentre(self));
+    router =
+        new Gossipsub(
+            scenario.id(self), honest ? config : SybilAttack.greedy(config), this, random);
+    boolean farmed = honest && scenario.attack.spam() == SybilAttack.Spam.LAUNDER;
+    handle(
+        new In.Do<>(
+            new GossipsubCommand.Subscribe(
+                farmed ? List.of(Scenario.TOPIC, Scenario.FARM) : List.of(Scenario.TOPIC))));
+  }
+
+  private void die() {
+    connected.forEach(
+        other -> post(other, nowMicros + 1_000 * Scenario.UNNOTICED_MS, Signal.CLOSED));
+    connected.clear();
+    uplink.clear();
+    router = null;
+    atMs(
+        nowMs() + Scenario.AWAY_MS,
+        () -> {
+          start();
+          dialContacts();
+        });
+  }
+
+  private void dialContacts() {
+    scenario.contacts(self).forEach(this::dial);
+  }
+
+  private void dial(int other) {
+    if (other != self && router != null && !connected.contains(other)) {
+      transmit(other, Signal.DIALED);
+    }
+  }
+
+  private void up(int other, Direction direction) {
+    if (router == null || scenario.isApart(self, other, nowMs()) || !connected.add(other)) {
+      return;
+    }
+    if (direction == Direction.INBOUND) {
+      transmit(other, Signal.ACCEPTED);
+    }
+    Gossipsub.hello(scenario.protocol, scenario.dataCentre(self))
+        .ifPresent(hello -> send(other, hello));
+    handle(
+        new In.PeerUp<>(
+            scenario.id(other),
+            new PeerLink(direction, scenario.protocol, false, scenario.address(other))));
+  }
+
+  private void down(int other) {
+    if (connected.remove(other)) {
+      handle(new In.PeerDown<>(scenario.id(other)));
+    }
+  }
+
+  private void heartbeat(Gossipsub beating) {
+    if (!honest) {
+      for (Rpc rpc : scenario.attack.spam(scenario, author, lastId, nowMs(), random)) {
+        connected.forEach(victim -> transmit(victim, new Frame(rpc, 0)));
+      }
+      return;
+    }
+    List<PeerId> mesh = beating.meshOf(Scenario.TOPIC);
+    check(
+        mesh.size() <= scenario.router.mesh().dHigh() + scenario.router.mesh().d(),
+        "its mesh is too large after a heartbeat");
+    for (PeerId member : mesh) {
+      int other = Scenario.numberOf(member.bytes());
+      check(connected.contains(other), "a peer of its mesh is not connected");
+      if (self < scenario.attack.victims()) {
+        sums.add(Of.MESH, (int) (nowMs() / 1_000), 1);
+        sums.add(Of.SYBILS_IN_MESH, (int) (nowMs() / 1_000), other < scenario.honest ? 0 : 1);
+      }
+    }
+  }
+
+  // Messages.
+
+  private void publish(int number) {
+    Bytes data = Bytes.wrap(ByteBuffer.allocate(scenario.size(number)).putInt(number).array());
+    hops[number] = 1;
+    GossipMessage message =
+        author
+            .create(Scenario.TOPIC, data, scenario.router.topicDefaults().policy(), false)
+            .detached();
+    afterSignature(message, new GossipsubCommand.Publish(number, message, false));
+  }
+
+  private void received(int from, Frame frame) {
+    if (router == null) {
+      return;
+    }
+    for (GossipMessage message : frame.rpc().messages()) {
+      if (isEvent(message)) {
+        int number = message.data().beInt(0);
+        if (hops[number] == 0) {
+          hops[number] = (byte) Math.min(Byte.MAX_VALUE, frame.hops() + 1);
+          sums.add(Of.FIRST_COPIES, 0, honest ? 1 : 0);
+        }
+        sums.add(Of.COPIES, 0, honest ? 1 : 0);
+        int places = scenario.dataCentres;
+        if (places > 0) {
+          sums.add(Of.CROSSINGS, from % places * places + self % places, 1);
+        }
+      }
+    }
+    handle(new In.Received<>(scenario.id(from), frame.rpc()));
+  }
+
+  private void handle(In<GossipsubCommand, Rpc, GossipsubTimer> in) {
+    Objects.requireNonNull(router).handle(in, nowMs(), outbox);
+    outbox.drain(this::perform);
+  }
+
+  private void perform(Out<Rpc, GossipsubTimer, GossipsubEvent> effect) {
+    switch (effect) {
+      case Out.Send(PeerId to, Rpc rpc) -> send(Scenario.numberOf(to.bytes()), rpc);
+      case Out.Emit(GossipsubEvent event) -> told(event);
+      case Out.After(long delayMs, GossipsubTimer timer) ->
+          post(
+              self,
+              nowMicros + 1_000 * delayMs,
+              new Input(Objects.requireNonNull(router), new In.Fired<>(timer)));
+      default -> check(false, "it wants " + effect);
+    }
+  }
+
+  @SuppressWarnings("EnumOrdinal")
+  private void told(GossipsubEvent event) {
+    switch (event) {
+      case GossipsubEvent.Validate asked ->
+          afterSignature(
+              asked.message(),
+              new GossipsubCommand.CompleteValidation(
+                  asked.ticket(),
+                  isForged(asked.message()) ? ValidationResult.FORGED : ValidationResult.ACCEPT));
+      case GossipsubEvent.Delivered(Bytes id, GossipMessage message, PeerId from) ->
+          deliver(id, message);
+      case GossipsubEvent.Dropped refused ->
+          sums.add(Of.REFUSED, refused.reason().ordinal(), honest ? refused.count() : 0);
+      case GossipsubEvent.IDontWantReceived(PeerId by, Bytes id) -> {
+        if (sending) {
+          uplink.removeIf(
+              one ->
+                  one.to == Scenario.numberOf(by.bytes())
+                      && id.equals(one.frame.rpc().messageId()));
+        }
+      }
+      case GossipsubEvent.PeersExchanged exchanged ->
+          exchanged.peers().forEach(named -> follow(Scenario.numberOf(named.peerId())));
+      case GossipsubEvent.PublishRejected refused -> check(false, refused.reason());
+      default -> {}
+    }
+  }
+
+  private void deliver(Bytes id, GossipMessage message) {
+    check(!isForged(message), "it has delivered a forgery");
+    if (!isEvent(message)) {
+      return;
+    }
+    int number = message.data().beInt(0);
+    check(!delivered.get(number), "it has delivered a message twice");
+    delivered.set(number);
+    lastId = id;
+    if (scenario.isDue(self, number)) {
+      long publishedMicros = scenario.publishedMicros(number);
+      int ms = (int) ((nowMicros - publishedMicros) / 1_000);
+      sums.add(Of.LATENCY, ms, 1);
+      sums.add(Of.DELIVERIES, (int) (publishedMicros / 1_000_000), 1);
+      sums.add(Of.DELAY, (int) (publishedMicros / 1_000_000), ms);
+      sums.add(Of.HOPS, hops[number] - 1, 1);
+    }
+  }
+
+  private void follow(int named) {
+    if (honest
+        && !connected.contains(named)
+        && budget.tryVerify(nowMs())
+        && budget.tryDial(List.of(scenario.address(named)), nowMs())) {
+      sums.add(Of.EXCHANGE_DIALS, 0, 1);
+      dial(named);
+    }
+  }
+
+  private void afterSignature(GossipMessage message, GossipsubCommand then) {
+    long micros =
+        message.signature() == null
+            ? 0
+            : scenario.verifyMicros + message.data().size() / HASHED_BYTES_A_MICRO;
+    verifyingUntilMicros = Math.max(nowMicros, verifyingUntilMicros) + micros;
+    post(self, verifyingUntilMicros, new Input(Objects.requireNonNull(router), new In.Do<>(then)));
+  }
+
+  /** Only messages wait for the uplink; what changes the state of a link is never lost. */
+  private void send(int to, Rpc rpc) {
+    int controlBytes = rpc.size();
+    int crossed = 0;
+    for (GossipMessage message : rpc.messages()) {
+      controlBytes -= message.encodedSize();
+      if (isEvent(message)) {
+        int number = message.data().beInt(0);
+        crossed = Math.max(crossed, hops[number]);
+        if (!honest && scenario.attack.drops(number % scenario.publishers, nowMs(), random)) {
+          return;
+        }
+      }
+    }
+    check(controlBytes <= 16 << 10, "it sends more control in one RPC than rust-libp2p reads");
+    sums.add(Of.CONTROL_BYTES, 0, honest ? controlBytes : 0);
+    if (scenario.loss > 0
+        && rpc.priority() != Rpc.Priority.CONTROL
+        && random.nextDouble() < scenario.loss) {
+      return;
+    }
+    if (scenario.megabits(self) == 0 || rpc.messages().isEmpty()) {
+      transmit(to, new Frame(rpc, crossed));
+    } else {
+      uplink.add(new Queued(to, new Frame(rpc, crossed), nowMicros));
+      if (!sending) {
+        sendNext();
+      }
+    }
+  }
+
+  private void sendNext() {
+    uplink.removeIf(one -> nowMicros - one.sinceMicros > 1_000 * one.frame.rpc().priority().ttlMs);
+    Queued next = uplink.poll();
+    sending = next != null;
+    if (next != null) {
+      post(
+          self,
+          nowMicros + 8L * next.frame.rpc().size() / scenario.megabits(self),
+          new Plan(
+              () -> {
+                transmit(next.to, next.frame);
+                sendNext();
+              }));
+    }
+  }
+
+  private void transmit(int to, ScenarioEvent what) {
+    post(to, nowMicros + scenario.latencyMicros(self, to), what);
+  }
+
+  private void atMs(long atMs, Runnable action) {
+    if (atMs <= scenario.endMs()) {
+      post(self, 1_000 * atMs, new Plan(action));
+    }
+  }
+
+  private void post(int to, long atMicros, ScenarioEvent what) {
+    shard.send(new Envelope<>(atMicros, self, letters++, to, what));
+  }
+
+  private long nowMs() {
+    return nowMicros / 1_000;
+  }
+
+  /** Whether it is one of the scenario's, whose payload begins with its number. */
+  private static boolean isEvent(GossipMessage message) {
+    return !message.data().isEmpty();
+  }
+
+  private static boolean isForged(GossipMessage message) {
+    return !isEvent(message) && message.topic().equals(Scenario.TOPIC);
+  }
+
+  private void check(boolean holds, String otherwise) {
+    if (!holds) {
+      throw new IllegalStateException(
+          "peer "
+              + self
+              + " breaks an invariant at "
+              + nowMs()
+              + " ms with the seed "
+              + scenario.seed
+              + ": "
+              + otherwise);
+    }
+  }
+}

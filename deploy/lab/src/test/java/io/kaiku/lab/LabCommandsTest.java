@@ -1,0 +1,41 @@
+package io.kaiku.lab;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kaiku.app.Kaiku;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests that the command line finds the commands of this module. */
+class LabCommandsTest {
+  @ParameterizedTest
+  @ValueSource(strings = {"bench", "sim", "bench-worker", "bench-floor"})
+  void aCommandHasTheSameUsageWhenRegisteredAlone(String name) {
+    var amongAll = Kaiku.commandLine(new String[] {"completion"}).getSubcommands().get(name);
+    var alone = Kaiku.commandLine(new String[] {name}).getSubcommands();
+
+    assertThat(amongAll.getCommandName()).isEqualTo(name);
+    assertThat(alone).containsOnlyKeys(name);
+    assertThat(alone.get(name).getUsageMessage()).isEqualTo(amongAll.getUsageMessage());
+  }
+
+  @Test
+  @Tag("system")
+  void aDhtSimulationIsReproducible(@TempDir Path directory) throws IOException {
+    var arguments = "sim dht --scenario healthy --peers 300 --lookups 50 --json".split(" ");
+
+    try (var first = new LabProcess(directory, arguments);
+        var second = new LabProcess(directory, arguments)) {
+      var report = new JsonMapper().readTree(first.output().lines().findFirst().orElseThrow());
+      assertThat(report.path("event").asText()).isEqualTo("sim");
+      assertThat(report.path("foundPercent").asDouble()).isEqualTo(100);
+      assertThat(second.output()).isEqualTo(first.output());
+    }
+  }
+}

@@ -1,0 +1,48 @@
+package io.kaiku.lab;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.app.cli.ChildJvm;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** Runs the {@code kaiku} command line as a child process that writes its output to files. */
+public final class LabProcess implements AutoCloseable {
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+  private final Path stdout;
+  private final Path stderr;
+  private final Process process;
+
+  /** Starts a command whose output files are created in the given directory. */
+  public LabProcess(Path directory, String... arguments) {
+    try {
+      stdout = Files.createTempFile(directory, "stdout", "");
+      stderr = Files.createTempFile(directory, "stderr", "");
+      process =
+          new ProcessBuilder(ChildJvm.command(List.of("-Xmx256m"), List.of(arguments)))
+              .redirectOutput(stdout.toFile())
+              .redirectError(stderr.toFile())
+              .start();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Waits for the process, asserts that it succeeded, and returns its stdout. */
+  public String output() throws IOException {
+    assertThat(process.onExit()).succeedsWithin(TIMEOUT);
+    assertThat(process.exitValue()).as(Files.readString(stderr)).isZero();
+    return Files.readString(stdout).stripTrailing();
+  }
+
+  @Override
+  public void close() {
+    process.descendants().forEach(ProcessHandle::destroyForcibly);
+    process.destroyForcibly();
+  }
+}

@@ -1,0 +1,57 @@
+package io.kaiku.lab.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.lab.sim.DhtSimulation.Report;
+import io.kaiku.lab.sim.DhtSimulation.Trouble;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** What the DHT must bear; {@code kaiku sim dht} shows the same with more peers. */
+class DhtSimulationTest {
+  private static final Trouble NONE = new Trouble("", 0, 0, 0, 0, 0, 1);
+
+  private static Report run(int peers, Trouble trouble) {
+    return DhtSimulation.run(peers, 1, 300, trouble);
+  }
+
+  @Test
+  void findsEveryPeerOnAlmostTheShortestWay() {
+    var report = run(5_000, NONE);
+
+    assertThat(report.foundPercent()).isEqualTo(100);
+    assertThat(report.hops()).isLessThan(1.1 * report.greedyHops());
+    assertThat(report).as("the same seed").isEqualTo(run(5_000, NONE));
+  }
+
+  @Test
+  void takesLessThanTwiceAsLongThoughAThirdIsGoneOrSaysNothing() {
+    var gone = run(2_000, new Trouble("", 30, 0, 0, 0, 0, 1));
+    var silent = run(2_000, new Trouble("", 0, 30, 0, 0, 0, 1));
+
+    assertThat(List.of(gone, silent))
+        .allSatisfy(
+            report -> {
+              assertThat(report.foundPercent()).isEqualTo(100);
+              assertThat(report.millis().p95()).isLessThan(2 * run(2_000, NONE).millis().p95());
+            });
+  }
+
+  @Test
+  void findsWhatSixtySybilsHide() {
+    assertThat(run(5_000, new Trouble("", 0, 0, 0, 60, 0, 1)).foundPercent())
+        .isGreaterThanOrEqualTo(99);
+  }
+
+  @Test
+  void findsPeersThoughHalfOfAllAreHostile() {
+    assertThat(run(2_000, new Trouble("", 0, 0, 0, 0, 50, 3)).foundPercent())
+        .isGreaterThanOrEqualTo(99);
+  }
+
+  @Test
+  void findsWhatIsThereThoughPeersComeAndGo() {
+    assertThat(run(100, new Trouble("", 0, 0, 10, 0, 0, 1)).foundPercent())
+        .isGreaterThanOrEqualTo(99);
+  }
+}

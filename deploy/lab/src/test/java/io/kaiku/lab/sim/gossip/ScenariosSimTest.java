@@ -1,0 +1,191 @@
+package io.kaiku.lab.sim.gossip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.lab.LabProcess;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Every scenario, with fewer peers than {@code kaiku sim} has. */
+class ScenariosSimTest {
+  private static ScenarioReport run(String name, String changes, int threads) {
+    var scenario = new Scenario(name, ScenarioOptions.read(name, changes), 1);
+    return new ScenarioReport(scenario, new GossipSimulation(scenario, threads, null).run());
+  }
+
+  private static ScenarioReport passed(String name, String changes) {
+    ScenarioReport report = run(name, changes, 1);
+    assertThat(report.passed()).as(report.text()).isTrue();
+    return report;
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "steady",
+        "churn",
+        "partition",
+        "loss",
+        "mixed-bandwidth",
+        "slow-consumers",
+        "large-messages"
+      })
+  void allIsDeliveredWithAtMostOneCopyBeyondTheFirst(String name) {
+    assertThat(passed(name, "peers = 100").copies()).isBetween(1.0, 2.0);
+  }
+
+  /** GS13, GS15. */
+  @Test
+  void twentySybilsAPeerEclipseNoPeer() {
+    twentySybilsAPeerStopNothing("eclipse-network");
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @ValueSource(
+      strings = {
+        "eclipse-one",
+        "eclipse-publishers",
+        "censorship",
+        "degradation",
+        "cold-boot",
+        "attack-at-dawn",
+        "poisoned-peer-exchange",
+        "false-bridges"
+      })
+  void twentySybilsAPeerStopNothing(String name) {
+    assertThat(passed(name, "peers = 40, messages = 30").sybilShares())
+        .anyMatch(share -> share > 0.2);
+  }
+
+  /** GS3, GS4, GS6, GS17. */
+  @ParameterizedTest
+  @CsvSource({
+    "ihave-flood, broken_promise",
+    "iwant-flood, iwant_flood",
+    "idontwant-flood, idontwant_flood",
+    "graft-flood, graylisted",
+    "ip-colocation, graylisted",
+    "score-laundering, graylisted"
+  })
+  void spamIsRefused(String name, String how) {
+    assertThat(passed(name, "peers = 8, messages = 10, attack.from = 5s").refused())
+        .containsKey(how);
+  }
+
+  /** GS14: after two decay periods of 44 s they are a minority, and later gone. */
+  @Test
+  @Tag("system")
+  void afterACovertFlashSybilsLoseTheirPlaces() {
+    List<Double> shares =
+        passed("covert-flash", "peers = 20, messages = 400, attack.from = 30s").sybilShares();
+    assertThat(shares.get(29)).isGreaterThan(0.8);
+    assertThat(shares.subList(30 + 88, shares.size())).allMatch(share -> share < 0.5);
+    assertThat(shares.getLast()).isLessThan(0.05);
+  }
+
+  @Test
+  @Tag("long")
+  void withoutP3ACovertFlashDelaysMessagesForSomeSeconds() {
+    List<Double> latencies =
+        passed(
+                "covert-flash",
+                "peers = 40, messages = 230, attack.from = 90s,"
+                    + " gossipsub.topic.score.mesh-deliveries.threshold = 0")
+            .meanLatenciesMs();
+    double before = Collections.max(latencies.subList(80, 90));
+    assertThat(latencies.get(90)).isGreaterThan(2 * before);
+    assertThat(latencies.subList(110, 120).stream().mapToDouble(ms -> ms).sum() / 10)
+        .isLessThan(1.2 * before);
+  }
+
+  @Test
+  void withoutRepairAnEclipseSucceeds() {
+    assertThat(
+            run(
+                    "cold-boot",
+                    "peers = 40, messages = 30, gossipsub.gossip { d-lazy = 0, factor = 0 }",
+                    1)
+                .passed())
+        .isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "peers = 9",
+        "peers = 30, sizes = [100]",
+        "peers = 120",
+        "peers = 60, churn = 0.5"
+      })
+  void anEventEntersEachDataCentreAboutOnce(String changes) {
+    assertThat(passed("data-centres", changes + ", messages = 200, rate = 10").entries())
+        .isBetween(1.0, 1.2);
+  }
+
+  @Test
+  @Tag("system")
+  void threeProcessesReportWhatOneThreadDoes(@TempDir Path directory) throws IOException {
+    String changes =
+        "peers = 20, messages = 4, begin = 2s, loss = 0.1, latency.min = 70ms, attack.sybils = 2,"
+            + " sizes = [1KiB, 300KiB]";
+    ScenarioReport alone = run("steady", changes, 1);
+    // Below the ephemeral range, so that no other socket takes a port before its process binds it.
+    String cluster =
+        IntStream.range(19_000, 20_000)
+            .filter(ScenariosSimTest::isFree)
+            .limit(3)
+            .mapToObj(port -> "127.0.0.1:" + port)
+            .collect(Collectors.joining(","));
+    var members =
+        Stream.of("0", "1", "2")
+            .map(
+                member ->
+                    new LabProcess(
+                        directory,
+                        "sim",
+                        "steady",
+                        "--set",
+                        changes,
+                        "--cluster",
+                        cluster,
+                        "--member",
+                        member))
+            .toList();
+    try {
+      for (var member : members) {
+        assertThat(member.output()).isEqualTo(alone.text());
+      }
+    } finally {
+      members.forEach(LabProcess::close);
+    }
+    assertThat(run("steady", changes, 5).svg()).isEqualTo(alone.svg());
+  }
+
+  @Test
+  void aMisspeltKeyIsRefused() {
+    assertThatThrownBy(() -> ScenarioOptions.read("steady", "attack.sybil = 3"))
+        .hasMessageContaining("did you mean attack.sybils?");
+  }
+
+  private static boolean isFree(int port) {
+    try (var probe = new ServerSocket(port)) {
+      return probe.isBound();
+    } catch (IOException inUse) {
+      return false;
+    }
+  }
+}
