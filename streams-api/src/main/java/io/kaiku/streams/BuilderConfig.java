@@ -23,7 +23,9 @@ final class BuilderConfig {
 
   private final List<Layer> layers = new ArrayList<>();
 
-  /** Adds text. Keys that are ignored cause a warning. */
+  /**
+ * Adds HOCON text. Keys that are not Kaiku's are ignored with a warning.
+ */
   void add(String hocon) {
     layers.add(new Layer(ConfigFactory.parseString(hocon), false));
   }

@@ -30,9 +30,9 @@ final class ClassPathChecks {
   private static final String MIXED_PEKKO = "mixed-versioning-is-not-allowed";
 
   private static final String PEKKO_REMEDY =
-      "put <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-bom_2.13</artifactId>"
+      "add <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-bom_2.13</artifactId>"
           + "<version>1.7.0</version><type>pom</type><scope>import</scope></dependency>"
-          + " into the dependencyManagement of your pom; any version from 1.4.0 on will do";
+          + " to the dependencyManagement of your pom; Kaiku supports Pekko 1.4.0 and later";
 
   private ClassPathChecks() {}
 

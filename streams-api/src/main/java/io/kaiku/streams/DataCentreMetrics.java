@@ -13,30 +13,31 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Shows in metrics to which data centres there are connections, how far they are, and the bytes to
- * and from each.
+ * Exports metrics about remote data centres: how many are connected, the lowest round-trip time to each, and the bytes exchanged with each.
  */
 final class DataCentreMetrics implements AutoCloseable {
-  /** Not {@code data_centre}: that is what Prometheus calls ours. */
+  /**
+ * The tag is not {@code data_centre}, because in Prometheus that label holds the local data centre.
+ */
   private static final String TAG = "remote_data_centre";
 
   private final PeerHandle peer;
-  private final DataCentreResolver labels;
-  private final Map<Connection, Link> links = new HashMap<>();
+  private final DataCentreResolver resolver;
+  private final Map<Connection, ConnectionTraffic> connections = new HashMap<>();
   private final Consumer<Map<String, Double>> roundTrips;
   private final Counters in;
   private final Counters out;
-  private final Runnable number;
+  private final Runnable removeGauge;
 
-  DataCentreMetrics(PeerHandle peer, DataCentreResolver labels) {
+  DataCentreMetrics(PeerHandle peer, DataCentreResolver resolver) {
     this.peer = peer;
-    this.labels = labels;
+    this.resolver = resolver;
     String self = Metrics.peerTag(peer.id());
     Map<String, String> tags = Map.of("peer", self);
     this.roundTrips = Metrics.gaugesOfSeconds(MetricNames.ROUND_TRIP, tags, TAG);
     this.in = traffic(self, "in");
     this.out = traffic(self, "out");
-    this.number = Metrics.gauge(MetricNames.DATA_CENTRES, tags, this::look);
+    this.removeGauge = Metrics.gauge(MetricNames.DATA_CENTRES, tags, this::sample);
   }
 
   private static Counters traffic(String self, String direction) {
@@ -44,51 +45,57 @@ final class DataCentreMetrics implements AutoCloseable {
     return Metrics.bytesBy(TAG, MetricNames.DATA_CENTRE_TRAFFIC, tags);
   }
 
-  /** Takes the figures of all connections, each second. */
-  private long look() {
-    Map<String, Double> shortest = new TreeMap<>();
-    for (PeerState other : peer.swarm().peers()) {
-      String dataCentre = labels.of(other.peer());
-      for (Connection way : dataCentre.isEmpty() ? List.<Connection>of() : other.connections()) {
-        links.computeIfAbsent(way, unused -> new Link(dataCentre));
-        long nanos = way.stats().rttNanos();
+  /**
+ * Samples all connections, and returns the number of data centres with a measured round-trip time. Called once a second.
+ */
+  private long sample() {
+    Map<String, Double> minRtt = new TreeMap<>();
+    for (PeerState state : peer.swarm().peers()) {
+      String dataCentre = resolver.of(state.peer());
+      for (Connection connection : dataCentre.isEmpty() ? List.<Connection>of() : state.connections()) {
+        connections.computeIfAbsent(connection, unused -> new ConnectionTraffic(dataCentre));
+        long nanos = connection.stats().rttNanos();
         if (nanos >= 0) {
-          shortest.merge(dataCentre, nanos / 1e9, Math::min);
+          minRtt.merge(dataCentre, nanos / 1e9, Math::min);
         }
       }
     }
-    links.entrySet().removeIf(link -> link.getValue().ended(link.getKey()));
-    roundTrips.accept(shortest);
-    return shortest.size();
+    connections.entrySet().removeIf(entry -> entry.getValue().update(entry.getKey()));
+    roundTrips.accept(minRtt);
+    return minRtt.size();
   }
 
   @Override
   public void close() {
-    number.run();
+    removeGauge.run();
     roundTrips.accept(Map.of());
     in.remove();
     out.remove();
   }
 
-  /** A connection to a data centre, and how many of its bytes are counted. */
-  private final class Link {
+  /**
+ * The bytes of one connection that were already counted.
+ */
+  private final class ConnectionTraffic {
     private final String dataCentre;
     private long bytesIn;
     private long bytesOut;
 
-    Link(String dataCentre) {
+    ConnectionTraffic(String dataCentre) {
       this.dataCentre = dataCentre;
     }
 
-    /** Counts what is new, and says whether that was the last. */
-    boolean ended(Connection way) {
-      boolean ended = way.isClosed();
-      Connection.Stats now = way.stats();
-      in.count(dataCentre, now.bytesIn() - bytesIn);
-      out.count(dataCentre, now.bytesOut() - bytesOut);
-      bytesIn = now.bytesIn();
-      bytesOut = now.bytesOut();
-      return ended;
+    /**
+ * Counts the bytes since the last call, and returns whether the connection is closed.
+ */
+    boolean update(Connection connection) {
+      boolean closed = connection.isClosed();
+      Connection.Stats stats = connection.stats();
+      in.count(dataCentre, stats.bytesIn() - bytesIn);
+      out.count(dataCentre, stats.bytesOut() - bytesOut);
+      bytesIn = stats.bytesIn();
+      bytesOut = stats.bytesOut();
+      return closed;
     }
   }
 }

@@ -22,110 +22,119 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The data centres of peers, as these say themselves. A peer that has just connected is waited for:
- * its card is on the way; one that does not exchange peers has none.
+ * Resolves the data centres of peers from the signed metadata that they send through peer exchange. It can wait for the metadata of a newly connected peer that supports that protocol. Thread-safe.
  */
 final class DataCentreResolver {
 
-  private static final int MAX_SILENT = 1024;
+  private static final int MAX_TIMED_OUT = 1024;
 
   private final PeerHandle peer;
   private final PeerDirectory directory;
-  private final String own;
-  private final long patienceMs;
+  private final String localDataCentre;
+  private final long timeoutMs;
 
-  private final Set<Runnable> waiting = ConcurrentHashMap.newKeySet();
+  private final Set<Runnable> pending = ConcurrentHashMap.newKeySet();
   private volatile boolean stopped;
 
-  /** Those that were waited for in vain, which is not done twice. */
-  private final Map<PeerId, Boolean> silent =
+  /**
+ * Peers whose metadata did not arrive in time. They are not waited for again.
+ */
+  private final Map<PeerId, Boolean> timedOut =
       Collections.synchronizedMap(
           new LinkedHashMap<>() {
             @Override
             protected boolean removeEldestEntry(Map.Entry<PeerId, Boolean> eldest) {
-              return size() > MAX_SILENT;
+              return size() > MAX_TIMED_OUT;
             }
           });
 
-  DataCentreResolver(PeerHandle peer, PeerExchangeModule peers, long patienceMs) {
+  DataCentreResolver(PeerHandle peer, PeerExchangeModule peers, long timeoutMs) {
     this.peer = peer;
     this.directory = peers.directory();
-    this.own = peers.dataCentre();
-    this.patienceMs = patienceMs;
+    this.localDataCentre = peers.dataCentre();
+    this.timeoutMs = timeoutMs;
   }
 
-  /** What is known now; empty if nothing is. */
-  String of(PeerId other) {
-    return other.equals(peer.id()) ? own : directory.dataCentre(other);
+  /**
+ * Returns the data centre of a peer, or an empty string if it is not known yet.
+ */
+  String of(PeerId remote) {
+    return remote.equals(peer.id()) ? localDataCentre : directory.dataCentre(remote);
   }
 
-  /** The data centres of all of them, without those that do not become known in time. */
-  CompletionStage<SortedSet<String>> of(Collection<PeerId> others) {
-    if (areKnown(others)) {
-      return CompletableFuture.completedFuture(known(others));
+  /**
+ * Resolves the data centres of several peers, and omits those that are still unknown after the timeout.
+ */
+  CompletionStage<SortedSet<String>> of(Collection<PeerId> peers) {
+    if (isResolved(peers)) {
+      return CompletableFuture.completedFuture(knownDataCentres(peers));
     }
-    CompletableFuture<SortedSet<String>> answer = new CompletableFuture<>();
-    // Runs in the peers actor or on the timer; what depends on the answer is user code.
-    Runnable end = () -> ApiFutures.aside(() -> answer.complete(known(others)));
-    waiting.add(end);
+    CompletableFuture<SortedSet<String>> result = new CompletableFuture<>();
+    // Called by the peer exchange actor or the timer, neither of which may run user callbacks.
+    Runnable complete = () -> ApiFutures.runCallback(() -> result.complete(knownDataCentres(peers)));
+    pending.add(complete);
     Runnable check =
         () -> {
-          if (stopped || areKnown(others)) {
-            end.run();
+          if (stopped || isResolved(peers)) {
+            complete.run();
           }
         };
-    Registration listening = directory.onChange(change -> check.run());
-    Registration alarm = peer.tools().alarms().in(patienceMs, () -> giveUp(others, end));
+    Registration listener = directory.onChange(change -> check.run());
+    Registration timer = peer.tools().alarms().in(timeoutMs, () -> onTimeout(peers, complete));
     check.run();
-    return answer.whenComplete(
-        (labels, failure) -> {
-          waiting.remove(end);
-          listening.close();
-          alarm.close();
+    return result.whenComplete(
+        (dataCentres, failure) -> {
+          pending.remove(complete);
+          listener.close();
+          timer.close();
         });
   }
 
-  /** The other data centres of the network, and whether there is a connection to each. */
-  Map<String, Boolean> others() {
-    Map<String, Boolean> others = new HashMap<>();
+  /**
+ * Returns the other data centres of the network, each mapped to whether one of its peers is connected.
+ */
+  Map<String, Boolean> remoteDataCentres() {
+    Map<String, Boolean> peers = new HashMap<>();
     for (PeerMetadata card : directory.allMetadata()) {
       String label = card.dataCentre();
-      if (!label.isEmpty() && !label.equals(own) && !others.getOrDefault(label, false)) {
-        others.put(label, peer.swarm().peer(card.peerId()).isPresent());
+      if (!label.isEmpty() && !label.equals(localDataCentre) && !peers.getOrDefault(label, false)) {
+        peers.put(label, peer.swarm().peer(card.peerId()).isPresent());
       }
     }
-    return others;
+    return peers;
   }
 
-  /** Nothing more becomes known. */
+  /**
+ * Completes all pending lookups with what is known.
+ */
   void stop() {
     stopped = true;
-    waiting.forEach(Runnable::run);
+    pending.forEach(Runnable::run);
   }
 
-  private void giveUp(Collection<PeerId> others, Runnable end) {
-    others.stream()
-        .filter(one -> directory.metadata(one).isEmpty())
-        .forEach(one -> silent.put(one, true));
-    end.run();
+  private void onTimeout(Collection<PeerId> peers, Runnable complete) {
+    peers.stream()
+        .filter(id -> directory.metadata(id).isEmpty())
+        .forEach(id -> timedOut.put(id, true));
+    complete.run();
   }
 
-  private boolean areKnown(Collection<PeerId> others) {
-    return others.stream().allMatch(one -> directory.metadata(one).isPresent() || !isExpected(one));
+  private boolean isResolved(Collection<PeerId> peers) {
+    return peers.stream().allMatch(id -> directory.metadata(id).isPresent() || !expectsMetadata(id));
   }
 
-  private boolean isExpected(PeerId other) {
-    return !silent.containsKey(other)
+  private boolean expectsMetadata(PeerId remote) {
+    return !timedOut.containsKey(remote)
         && peer.swarm()
-            .peer(other)
+            .peer(remote)
             .flatMap(state -> state.bestOf(List.of(PeerExchange.PROTOCOL)))
             .isPresent();
   }
 
-  private SortedSet<String> known(Collection<PeerId> others) {
-    SortedSet<String> labels = new TreeSet<>();
-    others.forEach(other -> labels.add(of(other)));
-    labels.remove("");
-    return Collections.unmodifiableSortedSet(labels);
+  private SortedSet<String> knownDataCentres(Collection<PeerId> peers) {
+    SortedSet<String> dataCentres = new TreeSet<>();
+    peers.forEach(remote -> dataCentres.add(of(remote)));
+    dataCentres.remove("");
+    return Collections.unmodifiableSortedSet(dataCentres);
   }
 }

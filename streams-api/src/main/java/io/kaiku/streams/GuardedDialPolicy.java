@@ -12,38 +12,40 @@ import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The dial policy of an application. Where it throws, that is logged, and the default decides. */
-record GuardedDialPolicy(DialPolicy policy, LogThrottle complaints) implements DialPolicy {
+/**
+ * Wraps an application's dial policy. If a call throws, the failure is logged and the default policy handles that call.
+ */
+record GuardedDialPolicy(DialPolicy policy, LogThrottle failureLog) implements DialPolicy {
   private static final Logger LOG = LoggerFactory.getLogger(GuardedDialPolicy.class);
 
   @Override
   public List<Multiaddr> resolve(PeerId peer, List<Multiaddr> known) {
-    return ask(one -> List.copyOf(one.resolve(peer, known)));
+    return call(delegate -> List.copyOf(delegate.resolve(peer, known)));
   }
 
   @Override
   public List<DialPlan.Step> rank(Map<Multiaddr, Odds> candidates) {
-    return ask(one -> List.copyOf(one.rank(candidates)));
+    return call(delegate -> List.copyOf(delegate.rank(candidates)));
   }
 
   @Override
-  public boolean admits(Multiaddr next, List<Multiaddr> underWay) {
-    return ask(one -> one.admits(next, underWay));
+  public boolean admits(Multiaddr next, List<Multiaddr> inProgress) {
+    return call(delegate -> delegate.admits(next, inProgress));
   }
 
   @Override
   public int merit(Multiaddr address) {
-    return ask(one -> one.merit(address));
+    return call(delegate -> delegate.merit(address));
   }
 
-  private <T> T ask(Function<DialPolicy, T> question) {
+  private <T> T call(Function<DialPolicy, T> operation) {
     try {
-      return question.apply(policy);
+      return operation.apply(policy);
     } catch (RuntimeException thrown) {
-      if (complaints.record(1, System.currentTimeMillis()) > 0) {
-        LOG.warn("the dial policy threw; the default one decides in its place", thrown);
+      if (failureLog.record(1, System.currentTimeMillis()) > 0) {
+        LOG.warn("the dial policy threw; using the default policy for this decision", thrown);
       }
-      return question.apply(DEFAULT);
+      return operation.apply(DEFAULT);
     }
   }
 }

@@ -6,14 +6,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a peer says of itself (identify).
+ * The response of a remote peer to the identify protocol. Only {@code peer} is authenticated; the other values are the peer's own claims.
  *
- * @param peer who, proved by its key
- * @param agentVersion what it runs; empty if it does not say
- * @param protocolVersion the network of protocols that it speaks; empty if it does not say
- * @param protocols the protocol ids that it answers
- * @param addresses where it says it listens, without {@code /p2p}
- * @param observed where it sees us, and whether it signed its addresses
+ * @param peer the remote peer
+ * @param agentVersion its implementation, such as {@code go-libp2p/0.48.0}; empty if not sent
+ * @param protocolVersion its protocol family, such as {@code ipfs/0.1.0}; empty if not sent
+ * @param protocols the protocol IDs that it supports
+ * @param addresses its listen addresses, without {@code /p2p/…}
+ * @param observed the address at which it sees this peer, and whether it signed its addresses
+ * @see Peer#identify
  */
 public record Identification(
     PeerId peer,
@@ -23,17 +24,19 @@ public record Identification(
     List<Multiaddr> addresses,
     Observed observed) {
 
-  /** Keeps immutable lists. */
+  /**
+ * Copies the lists.
+ */
   public Identification {
     protocols = List.copyOf(protocols);
     addresses = List.copyOf(addresses);
   }
 
   /**
-   * What came besides.
-   *
-   * @param address as which the peer sees us
-   * @param signedRecord whether it sent a peer record with a valid signature
-   */
+ * Further details of an identify response.
+ *
+ * @param address the address of this peer, as the remote peer observes it
+ * @param signedRecord whether the response contained a peer record with a valid signature
+ */
   public record Observed(Optional<Multiaddr> address, boolean signedRecord) {}
 }

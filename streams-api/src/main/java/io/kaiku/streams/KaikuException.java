@@ -13,8 +13,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What Kaiku could not do. The message says what happened, what to do about it, and which setting
- * it hangs on. Thrown by builders, else delivered through stages.
+ * The base class of Kaiku's failures.
+ *
+ * <p>Each message has the form {@code problem; remedy [setting]}. The last two parts are also available from {@link #remedy()} and {@link #setting()}. The wording may change between releases, so match on the subclass instead of the text.
+ *
+ * <p>Asynchronous methods report failures through their {@code CompletionStage}, where the exception may be wrapped in a {@code CompletionException}. Builders and other synchronous methods throw it directly. Failures that a remote peer can cause at will have no stack trace.
  */
 public abstract sealed class KaikuException extends RuntimeException {
 
@@ -33,54 +36,69 @@ public abstract sealed class KaikuException extends RuntimeException {
     this(setting, problem, remedy, null);
   }
 
-  /** The setting to look at: a key of the configuration, or a method of a builder. */
+  /**
+ * Returns the configuration key, or the name of the method or argument, that is relevant to the failure.
+ */
   public final String setting() {
     return setting;
   }
 
-  /** What to do. */
+  /**
+ * Returns the suggested remedy.
+ */
   public final String remedy() {
     return remedy;
   }
 
-  /** A setting that cannot work. */
+  /**
+ * A setting or builder argument is invalid, or the application's dependencies are incompatible with Kaiku.
+ */
   public static final class Misconfigured extends KaikuException {
-    /** Says what is wrong with it. */
+    /**
+ * Creates the exception from a description of the problem and its remedy.
+ */
     public Misconfigured(String setting, String problem, String remedy) {
       super(setting, problem, remedy);
     }
 
-    /** Takes the words of whoever refused it. */
+    /**
+ * Creates the exception with the message of its cause.
+ */
     public Misconfigured(String setting, Throwable cause) {
       super(setting, messageOf(cause), "correct the setting", cause);
     }
 
-    Misconfigured(String setting, String problem, String remedy, Throwable cause) {
+    /** Creates the exception from a description of the problem, its remedy and its cause. */
+public Misconfigured(String setting, String problem, String remedy, Throwable cause) {
       super(setting, problem, remedy, cause);
     }
 
-    /** Names the file, what is wrong with it, and the remedy. */
-    static Misconfigured of(UnusableFileException file) {
-      return new Misconfigured(file.setting(), file.problem(), file.remedy());
-    }
+    
   }
 
-  /** The key file cannot be used. */
+  /**
+ * A key file cannot be read, decoded or written.
+ */
   public static final class KeyUnusable extends KaikuException {
-    /** Names the file and what the system said. */
+    /**
+ * Creates the exception for a file and the cause of the failure.
+ */
     public KeyUnusable(Path file, Throwable cause) {
       super(
           "keyFile",
           "the key file " + file + " cannot be used: " + messageOf(cause),
-          "give a file that this user may read and write, or leave the setting out for a new"
-              + " identity at each start",
+          "use a file that this user can read and write, or omit the setting to get a new identity at each start",
           cause);
     }
   }
 
-  /** An address cannot be listened on. */
+  /**
+ * The peer cannot listen on one of its addresses.
+ */
   public static final class ListenFailed extends KaikuException {
-    /** Names the address in the words of the transport. */
+    /**
+ * Creates the exception from the transport's failure, which names the address.
+ */
     public ListenFailed(Throwable cause) {
       super(
           "kaiku.node.listen",
@@ -89,33 +107,41 @@ public abstract sealed class KaikuException extends RuntimeException {
               ? TransportException.Unsupported.REMEDY
               : cause instanceof TransportException.ListenFailed failed
                   ? failed.remedy()
-                  : "choose an address of this host and a port that is free, or port 0 for any",
+                  : "use an address of this host and a free port, or port 0 for any free port",
           cause);
     }
   }
 
-  /** Nobody could be reached. */
+  /**
+ * A remote peer, or every seed, could not be reached.
+ */
   public static final class Unreachable extends KaikuException {
     private static final String REMEDY =
-        "check that it runs, that the address is right and that no firewall is between";
+        "check that the peer is running, that the address is correct and that no firewall blocks it";
 
-    /** No seed, and what stood in the way of the last one. */
+    /**
+ * Creates the exception for unreachable seeds, from the failure of the last one.
+ */
     public Unreachable(Throwable cause) {
-      super("seeds", "no seed answers: " + problem(cause), remedy(cause), cause);
+      super("seeds", "no seed is reachable: " + problem(cause), remedy(cause), cause);
     }
 
-    /** Names whom, and what stood in the way. */
-    public Unreachable(String whom, Throwable cause) {
+    /**
+ * Creates the exception for a peer ID or an address.
+ */
+    public Unreachable(String target, Throwable cause) {
       super(
           "connect",
           cause instanceof SwarmException.DialFailed
               ? problem(cause)
-              : whom + " cannot be reached: " + problem(cause),
+              : target + " cannot be reached: " + problem(cause),
           remedy(cause),
           cause);
     }
 
-    /** The swarm has words for its remedy, after the last semicolon. */
+    /**
+ * Returns the cause's message without the remedy that a {@link SwarmException} appends after its last semicolon.
+ */
     private static String problem(Throwable cause) {
       String message = messageOf(cause);
       return hasRemedy(cause) ? message.substring(0, message.lastIndexOf("; ")) : message;
@@ -135,11 +161,13 @@ public abstract sealed class KaikuException extends RuntimeException {
 
   /** A substream could not be opened. */
   public static final class SubstreamFailed extends KaikuException {
-    /** Names the peer and what was offered. */
+    /**
+ * Creates the exception for a remote peer and the protocols proposed to it.
+ */
     public SubstreamFailed(PeerId peer, List<String> protocols, Throwable cause) {
       super(
           "protocols",
-          "no substream of " + protocols + " to " + peer + ": " + Unreachable.problem(cause),
+          "cannot open a substream for " + protocols + " to " + peer + ": " + Unreachable.problem(cause),
           Unreachable.hasRemedy(cause)
               ? Unreachable.remedy(cause)
               : remedyOf(
@@ -149,26 +177,34 @@ public abstract sealed class KaikuException extends RuntimeException {
     }
   }
 
-  /** A protocol or topic is handled already. */
+  /**
+ * A protocol already has a handler.
+ */
   public static final class AlreadyServed extends KaikuException {
-    /** Names the protocols. */
+    /**
+ * Creates the exception for the protocols that were to be registered.
+ */
     public AlreadyServed(List<String> protocols, Throwable cause) {
       super(
           "protocols",
-          "one of " + protocols + " is served already: " + messageOf(cause),
-          "close the former registration first, or choose another name",
+          "one of " + protocols + " already has a handler: " + messageOf(cause),
+          "close its registration first, or use another protocol ID",
           cause);
     }
   }
 
-  /** A peer did not answer. */
+  /**
+ * A request failed or timed out.
+ */
   public static sealed class Unanswered extends KaikuException {
-    /** Names the question. */
-    public Unanswered(String setting, String what, Throwable cause) {
+    /**
+ * Creates the exception for an operation, such as {@code "ping to 12D3…"}.
+ */
+    public Unanswered(String setting, String operation, Throwable cause) {
       super(
           setting,
-          what + " was not answered: " + messageOf(cause),
-          "check that the peer speaks the protocol, or raise the deadline",
+          operation + " got no response: " + messageOf(cause),
+          "check that the peer supports the protocol, or raise the timeout",
           cause);
     }
 
@@ -187,33 +223,41 @@ public abstract sealed class KaikuException extends RuntimeException {
   @Deprecated
   public static final class NotHeard extends Unanswered {
     /** Creates the exception for a topic and the time that was spent waiting for a peer. */
-    public NotHeard(String topic, long waitedMs, String why) {
+    public NotHeard(String topic, long waitedMs, String reason) {
       super(
           "kaiku.streams.publish.max-wait",
-          "no peer has taken an event of topic " + topic + " within " + waitedMs + " ms: " + why,
+          "no peer received an event of topic " + topic + " within " + waitedMs + " ms: " + reason,
           "check that a peer of the same network subscribes to it and that seeds are reachable, or"
               + " wait longer");
     }
   }
 
-  /** A datagram that no path to the peer can carry. */
+  /**
+ * A datagram exceeds the maximum size of its flow.
+ */
   public static final class DatagramTooLarge extends KaikuException {
-    /** Says how many bytes it has, and how many it may have. */
-    public DatagramTooLarge(int bytes, int largest) {
+    /**
+ * Creates the exception for the size of the datagram and the maximum size.
+ */
+    public DatagramTooLarge(int bytes, int maxBytes) {
       super(
           "largest",
-          "a datagram of " + bytes + " bytes is too large: at most " + largest + " fit into one",
-          "cut it into several, or open a substream");
+          "a datagram of " + bytes + " " bytes exceeds the maximum of " + maxBytes,
+          "split the data, or use a substream");
     }
   }
 
-  /** More events wait to be published than may. */
+  /**
+ * An event was not published because the publish queue was full, or was dropped from the send queue of every peer.
+ */
   public static final class BacklogFull extends KaikuException {
-    /** Takes the words of the router, which name the bound. */
-    public BacklogFull(String topic, String why) {
+    /**
+ * Reports an event that did not fit into the publish queue. The reason names the limit.
+ */
+    public BacklogFull(String topic, String reason) {
       super(
           "kaiku.gossipsub.publish",
-          "an event of topic " + topic + " is not taken: " + why,
+          "an event of topic " + topic + " was not queued: " + reason,
           "publish more slowly, or raise max-waiting or max-waiting-bytes");
     }
 
@@ -226,37 +270,53 @@ public abstract sealed class KaikuException extends RuntimeException {
     }
   }
 
-  /** An event that the router refuses. */
+  /**
+ * The router rejected an event, for example because it is too large or a duplicate.
+ */
   public static final class PublishRefused extends KaikuException {
-    /** Takes the words of the router. */
-    public PublishRefused(String topic, String why) {
-      super("kaiku.gossipsub.topic", "an event of topic " + topic + " cannot be published", why);
+    /**
+ * Creates the exception with the router's reason.
+ */
+    public PublishRefused(String topic, String reason) {
+      super("kaiku.gossipsub.topic", "an event of topic " + topic + " cannot be published", reason);
     }
   }
 
-  /** A topic that cannot be joined, or not under these rules. */
+  /**
+ * A topic's name or rules are invalid, its rules conflict with earlier ones, or too many topics are in use.
+ */
   public static final class TopicRefused extends KaikuException {
-    /** Says why and what to do. */
+    /**
+ * Creates the exception from a description of the problem and its remedy.
+ */
     public TopicRefused(String topic, String problem, String remedy) {
       super("topic", "topic " + topic + ": " + problem, remedy);
     }
   }
 
-  /** The mesh of a topic did not come to be in time. */
+  /**
+ * A topic did not reach the requested number of peers in time.
+ */
   public static final class NotReady extends KaikuException {
-    /** Names the topic, and takes the words of the router for what is there and what is not. */
-    public NotReady(String topic, long waitedMs, Throwable late) {
+    /**
+ * Creates the exception from the router's timeout, which describes the state of the topic.
+ */
+    public NotReady(String topic, long waitedMs, Throwable timeout) {
       super(
           "ready",
-          "topic " + topic + " is not ready after " + waitedMs + " ms: " + messageOf(late),
+          "topic " + topic + " is not ready after " + waitedMs + " ms: " + messageOf(timeout),
           "check that seeds are reachable and that peers of the same network subscribe, or wait"
               + " longer");
     }
   }
 
-  /** A subscriber was too slow and had asked to fail then. */
+  /**
+ * The buffer of a subscriber with the overflow policy {@code FAIL} was full.
+ */
   public static final class Overflowed extends KaikuException {
-    /** Names the bounds. */
+    /**
+ * Creates the exception for the capacity of the buffer.
+ */
     public Overflowed(String topic, int events, long bytes) {
       this(
           topic,
@@ -273,68 +333,78 @@ public abstract sealed class KaikuException extends RuntimeException {
      * @deprecated Use {@link #Overflowed(String, int, long)}.
      */
     @Deprecated
-    public Overflowed(String topic, String why) {
+    public Overflowed(String topic, String reason) {
       super(
           "kaiku.streams.subscription",
-          "the subscription to topic " + topic + " has ended: " + why,
-          "read faster, raise the bound, or choose an overflow policy that drops");
+          "the subscription to topic " + topic + " has ended: " + reason,
+          "read faster, enlarge the buffer, or choose an overflow policy that drops events");
     }
   }
 
-  /** An event and its codec do not fit together. */
+  /**
+ * An event could not be encoded or decoded.
+ */
   public static final class CodecFailed extends KaikuException {
-    /** Names the topic and the publisher. */
-    public CodecFailed(String topic, String whose, Throwable cause) {
+    /**
+ * Creates the exception for a topic and the publisher of the event.
+ */
+    public CodecFailed(String topic, String publisher, Throwable cause) {
       super(
           "codec",
-          "an event of "
-              + whose
-              + " on topic "
-              + topic
-              + " does not fit the codec: "
+          "the codec failed on an event from " + publisher + " on topic " + topic + ": "
               + messageOf(cause),
-          "use the same codec, and the same classes, at all members of the topic",
+          "use the same codec and event classes on all members of the topic",
           cause);
     }
   }
 
-  /** The peer has been stopped. */
+  /**
+ * An operation was attempted on a stopped peer, or was aborted by its shutdown.
+ */
   public static final class Stopped extends KaikuException {
-    /** Says what was not done. */
-    public Stopped(String what) {
-      super("stop", what + " was not done: the peer has been stopped", "start another one");
+    /**
+ * Creates the exception for the operation that failed.
+ */
+    public Stopped(String operation) {
+      super("stop", operation + " " failed: the peer has been stopped", "start a new peer");
     }
   }
 
-  /** The stack of an exception that remote peers cause at will says nothing and costs much. */
+  /**
+ * Records a stack trace only for local mistakes. For failures that remote peers can cause at will, it is expensive and uninformative.
+ */
   @Override
   public synchronized Throwable fillInStackTrace() {
     return switch (this) {
-      case Misconfigured ours -> super.fillInStackTrace();
-      case KeyUnusable ours -> super.fillInStackTrace();
-      case AlreadyServed ours -> super.fillInStackTrace();
-      case TopicRefused ours -> super.fillInStackTrace();
+      case Misconfigured local -> super.fillInStackTrace();
+      case KeyUnusable local -> super.fillInStackTrace();
+      case AlreadyServed local -> super.fillInStackTrace();
+      case TopicRefused local -> super.fillInStackTrace();
       default -> this;
     };
   }
 
-  /** What helps where the other peer has said why it refuses. */
-  private static String remedyOf(Throwable cause, String otherwise) {
-    ErrorCode code = cause instanceof TransportException told ? told.code() : ErrorCode.NO_ERROR;
+  /**
+ * Returns the remedy for the error code that the remote peer sent, or the fallback.
+ */
+  private static String remedyOf(Throwable cause, String fallback) {
+    ErrorCode code = cause instanceof TransportException transport ? transport.code() : ErrorCode.NO_ERROR;
     return switch (code.name()) {
-      case "GATED" -> "the peer does not let us in, and its log says which rule that is";
+      case "GATED" -> "the remote peer denies this peer access; its log names the rule";
       case "RESOURCE_LIMIT_EXCEEDED", "RATE_LIMITED" ->
-          "end some, or try again later; the log of the peer that refuses names the limit";
-      case "SHUTDOWN" -> "try again when the peer is back, or ask another one";
-      default -> otherwise;
+          "close some connections or substreams, or retry later; the log of the rejecting peer names the limit";
+      case "SHUTDOWN" -> "retry when the peer has restarted, or use another peer";
+      default -> fallback;
     };
   }
 
-  /** Exceptions of the file system name the file, and say by their type what is wrong with it. */
+  /**
+ * Describes a cause. File system exceptions need a description by type, because their message is only the path.
+ */
   private static String messageOf(Throwable cause) {
     String message = cause.getMessage();
     return switch (cause) {
-      case NoSuchFileException none -> "there is no such file";
+      case NoSuchFileException missing -> "there is no such file";
       case AccessDeniedException denied -> "permission denied";
       case FileAlreadyExistsException exists -> "it exists already";
       default -> message == null || message.isBlank() ? cause.getClass().getSimpleName() : message;

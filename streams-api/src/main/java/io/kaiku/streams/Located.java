@@ -5,13 +5,16 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * Where a peer is, as somebody says; only a connection proves it.
+ * The result of a peer lookup. The addresses are unverified until a connection to the peer succeeds.
  *
- * @param addresses where it can be dialed; may be empty
- * @param by which way of finding peers says so, such as {@code dht}
+ * @param peer the peer that was found
+ * @param addresses its addresses; may be empty
+ * @param by the source of the result, such as {@code dht}, {@code lan} or {@code address book}
  */
 public record Located(PeerId peer, List<Multiaddr> addresses, String by) {
-  /** Keeps an immutable list. */
+  /**
+ * Copies the list.
+ */
   public Located {
     addresses = List.copyOf(addresses);
   }

@@ -4,19 +4,30 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.End;
 
-/** A peer came or went. */
+/**
+ * A notification that a remote peer has connected or disconnected.
+ *
+ * @see Peer#onPeers
+ */
 public sealed interface PeerChange {
-  /** Who. */
+  /**
+ * Returns the remote peer.
+ */
   PeerId peer();
 
-  /** A first connection to it is open. */
+  /**
+ * The first connection to a peer was opened.
+ *
+ * @param peer the remote peer
+ */
   record Connected(PeerId peer) implements PeerChange {}
 
   /**
-   * Its last connection is closed.
-   *
-   * @param how who closed it, with which code: {@code SHUTDOWN} of a peer that stops, for example
-   */
+ * The last connection to a peer was closed.
+ *
+ * @param peer the remote peer
+ * @param how which side closed the connection, and the error code, such as {@code SHUTDOWN} from a peer that stops
+ */
   record Disconnected(PeerId peer, End how) implements PeerChange {
     /**
      * Creates the change for a connection that was lost for an unknown reason.

@@ -16,12 +16,24 @@ import org.apache.pekko.NotUsed;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A negotiated substream to one peer: two byte streams, back-pressured end to end by the muxer,
- * half-closable, resettable.
+ * A bidirectional byte stream to a remote peer, with a negotiated protocol. It is back-pressured end to end, each direction can be closed separately, and either peer can {@linkplain #reset reset} it.
  *
- * <p>It is used in one of two forms, once: as a Pekko {@link #flow()}, or as {@link #publisher()}
- * and {@link #subscriber()}. Each direction that is not used must be ended: a subscriber with
- * {@code onComplete}, a publisher by cancelling.
+ * <p>Use a substream once, in one of two forms: as a Pekko {@link #flow()}, or through {@link #publisher()} and {@link #subscriber()}. In the second form, close an unused direction explicitly: cancel the publisher's subscription, or call {@code onComplete} on the subscriber.
+ *
+ * <pre>{@code
+ * CompletionStage<ByteString> reply =
+ *     peer.open(remote, "/echo/1.0.0")
+ *         .thenCompose(
+ *             substream ->
+ *                 Source.single(ByteString.fromString("hello"))
+ *                     .via(substream.flow())
+ *                     .runFold(ByteString.emptyByteString(), ByteString::concat, peer.system()));
+ * }</pre>
+ *
+ * <p>A substream has no message boundaries: chunks may be split or merged in transit. This class is thread-safe.
+ *
+ * @see Peer#open
+ * @see Peer#accept
  */
 public final class PeerSubstream {
 
@@ -49,81 +61,91 @@ public final class PeerSubstream {
     }
   }
 
-  /** Who is at the other end, proved by its key. */
+  /**
+ * Returns the authenticated ID of the remote peer.
+ */
   public PeerId peer() {
     return substream.connection().remotePeer();
   }
 
-  /** The protocol that was negotiated. */
+  /**
+ * Returns the ID of the negotiated protocol.
+ */
   public String protocol() {
     return substream.protocol();
   }
 
-  /** Who opened it. */
+  /**
+ * Returns whether this peer or the remote peer opened the substream.
+ */
   public Direction direction() {
     return substream.direction();
   }
 
-  /** Whether a relay bounds its connection in time or bytes. */
+  /**
+ * Returns whether the substream runs over a relayed connection with a time or data limit.
+ */
   public boolean limited() {
     return substream.connection().limited();
   }
 
   /**
-   * What goes in is sent, what is received comes out. Completing the input closes our direction
-   * only, cancelling the output stops reading only; when both have ended so has the substream. A
-   * failure on either side resets it, and a reset by the other side fails the output, both with the
-   * code of a {@link SubstreamResetException}. At most 512 KiB are read ahead. To be run once.
-   */
+ * Returns a flow that sends its input and emits the received bytes. It can be run only once, and prefetches at most 512 KiB.
+ *
+ * <p>Completing the input closes only the write side, and cancelling the output closes only the read side. The substream ends when both are closed. If a local stage fails, the substream is reset, with the error code of the failure if that is a {@link SubstreamResetException}. A reset by the remote peer fails the output with a {@code SubstreamResetException}.
+ */
   public org.apache.pekko.stream.javadsl.Flow<ByteString, ByteString, NotUsed> flow() {
     return flow(cause -> {});
   }
 
-  /** The same, which also tells with what the stages on this side have failed. */
+  /**
+ * Returns {@link #flow()} with a callback for failures of local stages.
+ */
   org.apache.pekko.stream.javadsl.Flow<ByteString, ByteString, NotUsed> flow(
-      Consumer<Throwable> failed) {
+      Consumer<Throwable> onFailure) {
     return org.apache.pekko.stream.javadsl.Flow.fromSinkAndSource(
-        ByteStrings.sink(substream.outbound(), failed),
+        ByteStrings.sink(substream.outbound(), onFailure),
         ByteStrings.source(
             substream.inbound(),
             cause -> {
-              failed.accept(cause);
+              onFailure.accept(cause);
               substream.reset(SubstreamResetException.codeOf(cause));
             }));
   }
 
   /**
-   * What is received, in chunks of at most 64 KiB, one subscriber. Signals come one at a time on
-   * virtual threads, so it may block: then its writer is slowed down, and nobody else.
-   */
+ * Returns a publisher of the received bytes, in chunks of at most 64 KiB, for a single subscriber. Signals are delivered one at a time on virtual threads, so the subscriber may block; that slows down only the writer of this substream.
+ */
   public Flow.Publisher<Bytes> publisher() {
-    return new AsyncPublisher<>(substream.inbound(), ByteStrings.AHEAD);
+    return new AsyncPublisher<>(substream.inbound(), ByteStrings.PREFETCH_CHUNKS);
   }
 
   /**
-   * The same for a subscriber that never blocks: signals come on the thread of the connection,
-   * which saves a change of threads for each chunk. One that blocks there stalls others, too.
-   */
+ * Returns a variant of {@link #publisher()} that signals on the connection's event loop, which saves a thread hand-off for each chunk. The subscriber must never block, because that would stall every connection on the event loop.
+ */
   public Flow.Publisher<Bytes> publisherInPlace() {
     return substream.inbound();
   }
 
-  /** Sends what it gets; asks for more as the other side and the socket take it. */
+  /**
+ * Returns a subscriber that sends the bytes it receives. It requests more as the remote peer's window and the socket allow. {@code onComplete} closes the write side, and {@code onError} resets the substream.
+ */
   public Flow.Subscriber<Bytes> subscriber() {
     return substream.outbound();
   }
 
   /**
-   * Ends both directions at once, and tells the other side why. Idempotent.
-   *
-   * @param code one of libp2p's, or of your own from 0x10000 to 0x7fffffff: QUIC carries no higher
-   *     ones
-   */
+ * Aborts both directions at once, and sends an error code to the remote peer. Idempotent.
+ *
+ * @param code a libp2p error code, or an application code from 0x10000 to 0x7fffffff, the largest that QUIC carries
+ */
   public void reset(ErrorCode code) {
     substream.reset(code);
   }
 
-  /** Completes, never exceptionally, when both directions have ended. */
+  /**
+ * Returns a stage that completes with the reason when both directions have ended. It never fails.
+ */
   public CompletionStage<io.kaiku.kernel.net.End> closed() {
     return ApiFutures.translated(
         substream.closed(), cause -> new KaikuException.Stopped("a substream"));

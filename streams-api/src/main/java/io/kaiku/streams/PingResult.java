@@ -2,11 +2,23 @@ package io.kaiku.streams;
 
 import java.time.Duration;
 
-/** What became of one ping. */
+/**
+ * The outcome of one ping.
+ *
+ * @see Peer#ping
+ */
 public sealed interface PingResult {
-  /** It came back. */
+  /**
+ * The remote peer responded.
+ *
+ * @param rtt the round-trip time
+ */
   record Pong(Duration rtt) implements PingResult {}
 
-  /** It did not, for this reason. */
+  /**
+ * The ping failed or timed out.
+ *
+ * @param reason a description for logs
+ */
   record Failed(String reason) implements PingResult {}
 }

@@ -5,23 +5,29 @@ import java.util.List;
 import java.util.stream.LongStream;
 
 /**
- * What came of a series of pings.
+ * The statistics of a series of pings.
  *
- * @param answered pings that came back
- * @param failed those that did not
- * @param times of those that came back; all zero if none did
+ * @param answered the number of pings that received a response
+ * @param failed the number of pings that did not
+ * @param times the round-trip times; all zero if no ping received a response
+ * @see Peer#ping
  */
 public record PingSummary(long answered, long failed, Times times) {
 
   /**
-   * Round trips.
-   *
-   * @param p50 the median
-   * @param p99 the 99th percentile
-   */
+ * The distribution of round-trip times.
+ *
+ * @param min the minimum
+ * @param mean the arithmetic mean
+ * @param max the maximum
+ * @param p50 the median
+ * @param p99 the 99th percentile
+ */
   public record Times(Duration min, Duration mean, Duration max, Duration p50, Duration p99) {}
 
-  /** Sums up pings of which some have come back. */
+  /**
+ * Summarises the round-trip times of the successful pings among {@code sent} pings.
+ */
   static PingSummary of(List<Duration> roundTrips, long sent) {
     int answered = roundTrips.size();
     long[] nanos = roundTrips.stream().mapToLong(Duration::toNanos).sorted().toArray();

@@ -1,8 +1,13 @@
 package io.kaiku.streams;
 
-/** Something that was registered; closing it takes it back, and is idempotent. */
+/**
+ * A handle for a registered handler, listener or other resource, which stays active until the handle is closed.
+ */
 @FunctionalInterface
 public interface Registration extends AutoCloseable {
+/**
+ * Cancels the registration. Idempotent.
+ */
   @Override
   void close();
 }

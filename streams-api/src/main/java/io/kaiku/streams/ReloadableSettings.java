@@ -15,7 +15,9 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The settings of a peer: what its builder was told, over files that may be read again. */
+/**
+ * The effective settings of a peer: the builder's overrides on top of configuration files that can be reloaded. Thread-safe.
+ */
 final class ReloadableSettings {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReloadableSettings.class);
@@ -23,31 +25,34 @@ final class ReloadableSettings {
   /** The loader of the thread that starts the peer; other threads may not see the same files. */
   private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
 
-  private final Config told;
-  private final Config first;
+  private final Config overrides;
+  private final Config initial;
 
-  /** What holds, by key. */
-  private final Map<String, ConfigValue> holding;
+  /**
+ * The values in effect, by key without the {@code kaiku.} prefix.
+ */
+  private final Map<String, ConfigValue> effective;
 
-  ReloadableSettings(Config told) {
-    this.told = told;
-    this.first = read();
-    this.holding = values(first);
-  }
-
-  /** All of them as the peer begins. */
-  Config first() {
-    return first;
+  ReloadableSettings(Config overrides) {
+    this.overrides = overrides;
+    this.initial = read();
+    this.effective = values(initial);
   }
 
   /**
-   * What holds of that which {@code reference.conf} explains, by key; nothing else that system
-   * properties may have.
-   */
-  synchronized SortedMap<String, String> holding() {
+ * Returns the whole configuration as it was when the peer started.
+ */
+  Config initial() {
+    return initial;
+  }
+
+  /**
+ * Returns the values in effect as JSON, by key. Only keys defined in {@code reference.conf} are included, so that unrelated system properties are not exposed.
+ */
+  synchronized SortedMap<String, String> effective() {
     Config known = ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath("kaiku").resolve();
     SortedMap<String, String> all = new TreeMap<>();
-    holding.forEach(
+    effective.forEach(
         (key, value) -> {
           if (known.hasPath("kaiku." + key)) {
             all.put("kaiku." + key, value.render(ConfigRenderOptions.concise()));
@@ -57,26 +62,26 @@ final class ReloadableSettings {
   }
 
   /**
-   * Reads files again.
-   *
-   * @param take has those hold that can
-   * @return those that differ from what holds, and whether they do now
-   */
-  synchronized SortedMap<String, Boolean> reload(Consumer<PeerConfig> take) {
+ * Reloads the configuration files.
+ *
+ * @param apply applies the settings that can change at run time
+ * @return the changed keys, each mapped to whether the new value is now in effect
+ */
+  synchronized SortedMap<String, Boolean> reload(Consumer<PeerConfig> apply) {
     SortedMap<String, Boolean> changed = new TreeMap<>();
     try {
       ConfigFactory.invalidateCaches();
       Config all = read();
-      take.accept(PeerConfig.parse(all));
+      apply.accept(PeerConfig.parse(all));
       Map<String, ConfigValue> values = values(all);
-      var keys = new TreeSet<>(holding.keySet());
+      var keys = new TreeSet<>(effective.keySet());
       keys.addAll(values.keySet());
       for (String key : keys) {
         ConfigValue value = values.get(key);
-        if (!Objects.equals(value, holding.get(key))) {
-          changed.put("kaiku." + key, isTaken(key));
-          if (isTaken(key)) {
-            holding.compute(key, (same, before) -> value);
+        if (!Objects.equals(value, effective.get(key))) {
+          changed.put("kaiku." + key, isReloadable(key));
+          if (isReloadable(key)) {
+            effective.compute(key, (unusedKey, unusedValue) -> value);
           }
         }
       }
@@ -86,19 +91,19 @@ final class ReloadableSettings {
     return changed;
   }
 
-  private static boolean isTaken(String key) {
+  private static boolean isReloadable(String key) {
     return (key.startsWith("swarm.limits.") && !key.equals("swarm.limits.prefix.free"))
         || key.startsWith("swarm.gater.");
   }
 
   private Config read() {
     return DeprecatedSettings.translate(
-        told.withFallback(ConfigFactory.load(loader)).resolve(), LOG::warn);
+        overrides.withFallback(ConfigFactory.load(loader)).resolve(), LOG::warn);
   }
 
   private static Map<String, ConfigValue> values(Config all) {
     Map<String, ConfigValue> values = new TreeMap<>();
-    all.getConfig("kaiku").entrySet().forEach(one -> values.put(one.getKey(), one.getValue()));
+    all.getConfig("kaiku").entrySet().forEach(entry -> values.put(entry.getKey(), entry.getValue()));
     return values;
   }
 }

@@ -7,13 +7,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What is known of another peer at one moment.
+ * A snapshot of what this peer knows about a remote peer.
  *
- * @param id who
- * @param labels what it calls itself
- * @param protocols the protocol ids that it answers, as far as known
- * @param addresses where it can be dialed
- * @param connections how it is connected now, the preferred one first; empty if it is not
+ * @param id the remote peer's ID
+ * @param labels its descriptive labels
+ * @param protocols the protocol IDs that it is known to support
+ * @param addresses its known addresses
+ * @param connections the open connections to it, the preferred one first
+ * @see Peer#peers
  */
 public record RemotePeer(
     PeerId id,
@@ -22,7 +23,9 @@ public record RemotePeer(
     List<Multiaddr> addresses,
     List<Link> connections) {
 
-  /** Keeps immutable lists. */
+  /**
+ * Copies the lists.
+ */
   public RemotePeer {
     protocols = List.copyOf(protocols);
     addresses = List.copyOf(addresses);
@@ -30,26 +33,28 @@ public record RemotePeer(
   }
 
   /**
-   * Names, each of them empty if it is not known.
-   *
-   * @param name what the local user calls it
-   * @param dataCentre where it runs, as it says itself, signed
-   * @param agentVersion what it runs, such as {@code go-libp2p/0.48.0}
-   */
+ * The labels of a remote peer. Each is empty if it is unknown.
+ *
+ * @param name the display name in the local peerstore
+ * @param dataCentre the data centre that the peer announces in its signed metadata
+ * @param agentVersion its implementation, such as {@code go-libp2p/0.48.0}
+ */
   public record Labels(String name, String dataCentre, String agentVersion) {}
 
   /**
-   * One open connection.
-   *
-   * @param address the other end
-   * @param outbound whether we dialed
-   * @param limited whether a relay bounds it
-   * @param rtt the last measured round trip
-   */
+ * An open connection.
+ *
+ * @param address the remote address
+ * @param outbound whether this peer dialed
+ * @param limited whether it is a relayed connection with a time or data limit
+ * @param rtt the latest round-trip time, if one was measured
+ */
   public record Link(
       Multiaddr address, boolean outbound, boolean limited, Optional<Duration> rtt) {}
 
-  /** Whether a connection is open. */
+  /**
+ * Returns whether at least one connection is open.
+ */
   public boolean connected() {
     return !connections.isEmpty();
   }

@@ -23,7 +23,9 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What is known of other peers, for users. */
+/**
+ * Presents the peerstore and the connection table as API types.
+ */
 final class RemotePeerView {
 
   private static final Logger LOG = LoggerFactory.getLogger(RemotePeerView.class);
@@ -36,11 +38,11 @@ final class RemotePeerView {
 
   CompletionStage<List<RemotePeer>> all() {
     return ApiFutures.translated(
-        handle.peerstore().ask(Peerstore::snapshot).thenApply(this::merged),
+        handle.peerstore().ask(Peerstore::snapshot).thenApply(this::withConnections),
         cause -> new KaikuException.Unanswered("peers", "the peerstore", cause));
   }
 
-  private List<RemotePeer> merged(List<PeerInfo> known) {
+  private List<RemotePeer> withConnections(List<PeerInfo> known) {
     Map<PeerId, PeerState> connected = new LinkedHashMap<>();
     handle.swarm().peers().forEach(state -> connected.put(state.peer(), state));
     return known.stream()
@@ -71,48 +73,50 @@ final class RemotePeerView {
   }
 
   Registration watch(Consumer<PeerChange> listener) {
-    Watch watch = new Watch(listener);
-    PeerFeed feed = handle.swarm().feed(watch.serial::wake);
-    watch.feed.set(feed);
-    watch.serial.wake();
+    ChangeNotifier notifier = new ChangeNotifier(listener);
+    PeerFeed feed = handle.swarm().feed(notifier.serial::wake);
+    notifier.feed.set(feed);
+    notifier.serial.wake();
     return feed::close;
   }
 
-  /** Remembers the lives that were told of, so that each is told of once. */
-  private static final class Watch {
+  /**
+ * Converts peer states to {@link PeerChange}s. It tracks connection epochs, so that each connect and disconnect is reported once.
+ */
+  private static final class ChangeNotifier {
     private final Consumer<PeerChange> listener;
     private final AtomicReference<PeerFeed> feed = new AtomicReference<>();
     private final Serial serial = Serial.onVirtualThreads("kaiku-peers", this::drain);
-    private final Map<PeerId, Long> told = new HashMap<>();
+    private final Map<PeerId, Long> reportedEpochs = new HashMap<>();
 
-    Watch(Consumer<PeerChange> listener) {
+    ChangeNotifier(Consumer<PeerChange> listener) {
       this.listener = listener;
     }
 
     private void drain() {
       PeerFeed changes = feed.get();
       if (changes != null) {
-        changes.drain().forEach(this::changed);
+        changes.drain().forEach(this::onChange);
       }
     }
 
-    private void changed(PeerState state) {
+    private void onChange(PeerState state) {
       PeerId peer = state.peer();
-      Long epoch = told.get(peer);
+      Long epoch = reportedEpochs.get(peer);
       if (epoch != null && (!state.connected() || epoch != state.epoch())) {
-        told.remove(peer);
-        tell(new PeerChange.Disconnected(peer, state.left().orElseThrow()));
+        reportedEpochs.remove(peer);
+        notifyListener(new PeerChange.Disconnected(peer, state.left().orElseThrow()));
       }
-      if (state.connected() && told.putIfAbsent(peer, state.epoch()) == null) {
-        tell(new PeerChange.Connected(peer));
+      if (state.connected() && reportedEpochs.putIfAbsent(peer, state.epoch()) == null) {
+        notifyListener(new PeerChange.Connected(peer));
       }
     }
 
-    private void tell(PeerChange change) {
+    private void notifyListener(PeerChange change) {
       try {
         listener.accept(change);
       } catch (RuntimeException | Error e) {
-        LOG.warn("a listener of peers threw", e);
+        LOG.warn("a listener passed to Peer.onPeers threw", e);
       }
       serial.afterCallback();
     }

@@ -15,86 +15,106 @@ import org.apache.pekko.japi.function.Creator;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * A way to find out where peers are. What is sought is one peer ({@code Routing<PeerId>}), or all
- * that offer something under a name ({@code Routing<String>}). What is found comes as it is found;
- * who has enough cancels the stream, which ends the search. Routings are put together from others;
- * one that fails there is taken for one that finds nothing.
+ * A strategy for finding peers: by ID ({@code Routing<PeerId>}, peer routing), or by the name of something that they provide ({@code Routing<String>}, content routing).
  *
- * @param <K> what is sought
+ * <p>Results are emitted as they are found, and cancelling the stream ends the lookup. The default methods combine routings. {@link #parallel}, {@link #race} and {@link #fallback} treat a routing that fails as one that has no further results.
+ *
+ * <pre>{@code
+ * Routing<PeerId> registry =
+ *     id -> Source.single(new Located(id, addressesFromRegistry(id), "registry"));
+ *
+ * Peer.builder().routing(dht -> registry.cached(Duration.ofMinutes(1), 1_000).fallback(dht));
+ * }</pre>
+ *
+ * @param <K> the type of the lookup key
+ * @see PeerBuilder#routing
  */
 @FunctionalInterface
 public interface Routing<K> {
-  /** Searches whenever the source is run. */
-  Source<Located, NotUsed> find(K sought);
+  /**
+ * Returns a source that performs a new lookup each time it is run.
+ */
+  Source<Located, NotUsed> find(K key);
 
-  /** Asks both at the same time. */
+  /**
+ * Returns a routing that queries both routings concurrently and merges their results.
+ */
   default Routing<K> parallel(Routing<K> other) {
-    return sought -> unlessFailed(sought).merge(other.unlessFailed(sought));
+    return key -> findIgnoringFailure(key).merge(other.findIgnoringFailure(key));
   }
 
-  /** Asks both at the same time, and stays with the first that finds something. */
+  /**
+ * Returns a routing that queries both routings concurrently, and emits all results of the first that finds anything.
+ */
   default Routing<K> race(Routing<K> other) {
-    return sought ->
-        unlessFailed(sought)
+    return key ->
+        findIgnoringFailure(key)
             .prefixAndTail(1)
-            .merge(other.unlessFailed(sought).prefixAndTail(1))
-            .filter(begun -> !begun.first().isEmpty())
+            .merge(other.findIgnoringFailure(key).prefixAndTail(1))
+            .filter(results -> !results.first().isEmpty())
             .take(1)
-            .flatMapConcat(begun -> Source.from(begun.first()).concat(begun.second()));
+            .flatMapConcat(results -> Source.from(results.first()).concat(results.second()));
   }
 
-  /** Asks the other one only if this one finds nothing. */
+  /**
+ * Returns a routing that queries {@code other} only if this routing finds nothing.
+ */
   default Routing<K> fallback(Routing<K> other) {
-    return sought -> unlessFailed(sought).orElse(begunLate(() -> other.unlessFailed(sought)));
+    return key -> findIgnoringFailure(key).orElse(lazy(() -> other.findIgnoringFailure(key)));
   }
 
-  /** Ends the search when so many were found. */
-  default Routing<K> first(int most) {
-    return sought -> find(sought).take(most);
+  /**
+ * Returns a routing that ends the lookup after {@code limit} results.
+ */
+  default Routing<K> first(int limit) {
+    return key -> find(key).take(limit);
   }
 
-  /** Believes only addresses of these scopes, and leaves out who has none. */
+  /**
+ * Returns a routing that keeps only addresses of the given scopes, and omits peers that have none.
+ */
   default Routing<K> scoped(AddressScope... scopes) {
-    Set<AddressScope> believed = Set.of(scopes);
-    return sought ->
-        find(sought)
+    Set<AddressScope> allowed = Set.of(scopes);
+    return key ->
+        find(key)
             .map(
                 located ->
                     new Located(
                         located.peer(),
                         located.addresses().stream()
-                            .filter(address -> believed.contains(address.scope()))
+                            .filter(address -> allowed.contains(address.scope()))
                             .toList(),
                         located.by()))
             .filter(located -> !located.addresses().isEmpty());
   }
 
   /**
-   * Says again for a while what was found; that there was nothing is not remembered.
-   *
-   * @param most things that are remembered, those sought last
-   */
-  default Routing<K> cached(Duration time, int most) {
-    record Answer(List<Located> found, long untilNanos) {}
+ * Returns a routing that caches the results of each lookup. Empty results are not cached.
+ *
+ * @param ttl how long results stay valid
+ * @param limit the maximum number of cached keys; the least recently used is evicted first
+ */
+  default Routing<K> cached(Duration ttl, int limit) {
+    record CacheEntry(List<Located> found, long expiryNanos) {}
 
-    Map<K, Answer> answers =
+    Map<K, CacheEntry> cache =
         Collections.synchronizedMap(
             new LinkedHashMap<>(16, 0.75f, true) {
               private static final long serialVersionUID = 1;
 
               @Override
-              protected boolean removeEldestEntry(Map.Entry<K, Answer> eldest) {
-                return size() > most;
+              protected boolean removeEldestEntry(Map.Entry<K, CacheEntry> eldest) {
+                return size() > limit;
               }
             });
-    return sought ->
-        begunLate(
+    return key ->
+        lazy(
             () -> {
-              Answer known = answers.get(sought);
-              if (known != null && System.nanoTime() - known.untilNanos < 0) {
-                return Source.from(known.found);
+              CacheEntry entry = cache.get(key);
+              if (entry != null && System.nanoTime() - entry.expiryNanos < 0) {
+                return Source.from(entry.found);
               }
-              return find(sought)
+              return find(key)
                   .statefulMap(
                       ArrayList<Located>::new,
                       (found, located) -> {
@@ -103,21 +123,23 @@ public interface Routing<K> {
                       },
                       found -> {
                         if (!found.isEmpty()) {
-                          answers.put(
-                              sought,
-                              new Answer(List.copyOf(found), System.nanoTime() + time.toNanos()));
+                          cache.put(
+                              key,
+                              new CacheEntry(List.copyOf(found), System.nanoTime() + ttl.toNanos()));
                         }
                         return Optional.empty();
                       });
             });
   }
 
-  private Source<Located, NotUsed> unlessFailed(K sought) {
-    return find(sought).onErrorComplete();
+  private Source<Located, NotUsed> findIgnoringFailure(K key) {
+    return find(key).onErrorComplete();
   }
 
-  /** Runs a source when something is wanted of it, and not before. */
-  private static Source<Located, NotUsed> begunLate(Creator<Source<Located, NotUsed>> source) {
-    return Source.lazySource(source).mapMaterializedValue(begun -> NotUsed.getInstance());
+  /**
+ * Defers the creation of a source until there is demand.
+ */
+  private static Source<Located, NotUsed> lazy(Creator<Source<Located, NotUsed>> source) {
+    return Source.lazySource(source).mapMaterializedValue(results -> NotUsed.getInstance());
   }
 }

@@ -28,18 +28,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees to it that every seed is connected: dials it until it answers, and again as soon as it is
- * gone. The PeerId of a seed that was given without one is what the seed has proved.
+ * Keeps a peer connected to its seeds (bootstrap peers). It dials each seed with exponential back-off, and redials it when the connection closes. If an address has no peer ID, the seed is the peer that authenticates there.
  *
- * <p>Such an address may lead to several peers, through DNS or a load balancer, and those may have
- * formed separate clusters. It is therefore probed again while the seed is connected.
+ * <p>Such an address may lead to several peers, through DNS or a load balancer, and those may have formed separate clusters. It is therefore probed again while the seed is connected.
  */
 final class SeedDialer {
 
   private static final Logger LOG = LoggerFactory.getLogger(SeedDialer.class);
 
-  /** Those that are dialed at a time, of one name. */
-  private static final int MAX_STRANGERS = 8;
+  /**
+ * The maximum number of unknown addresses behind one DNS name that are dialed in one check.
+ */
+  private static final int MAX_UNKNOWN_ADDRESSES = 8;
 
   /** The longest interval between two probes of a connected seed, in checks. */
   private static final int MAX_PROBE_INTERVAL = 32;
@@ -58,39 +58,43 @@ final class SeedDialer {
     this.config = config;
   }
 
-  /** Begins to dial. */
-  static SeedDialer start(PeerHandle peer, StreamsConfig config, List<List<Multiaddr>> given) {
-    SeedDialer all = new SeedDialer(peer, config);
-    given.forEach(ways -> all.seeds.add(all.new Seed(ways)));
-    all.seeds.forEach(Seed::dial);
-    if (all.seeds.stream().allMatch(Seed::isSelf)) {
-      all.first.completeExceptionally(
-          new IllegalStateException("no other peer is given as a seed"));
+  /**
+ * Starts dialing the seeds, each given as its alternative addresses.
+ */
+  static SeedDialer start(PeerHandle peer, StreamsConfig config, List<List<Multiaddr>> seedAddresses) {
+    SeedDialer dialer = new SeedDialer(peer, config);
+    seedAddresses.forEach(dialAddresses -> dialer.seeds.add(dialer.new Seed(dialAddresses)));
+    dialer.seeds.forEach(Seed::dial);
+    if (dialer.seeds.stream().allMatch(Seed::isSelf)) {
+      dialer.first.completeExceptionally(
+          new IllegalStateException("no other peer is configured as a seed"));
     }
-    return all;
+    return dialer;
   }
 
   /**
-   * Completes when a first seed is connected; fails when all have failed once, or none is given.
-   */
+ * Returns a stage that completes when the first seed is connected. It fails when every seed has failed once, or there is none.
+ */
   CompletionStage<PeerId> first() {
     return first.copy();
   }
 
-  /** Begins to dial those that are new, and forgets those that are not among them. */
-  synchronized void replace(List<List<Multiaddr>> given) {
+  /**
+ * Replaces the seeds: dials the new ones, and stops maintaining the removed ones.
+ */
+  synchronized void replace(List<List<Multiaddr>> seedAddresses) {
     if (stopped) {
       return;
     }
     for (Seed seed : List.copyOf(seeds)) {
-      if (!given.contains(seed.ways)) {
+      if (!seedAddresses.contains(seed.dialAddresses)) {
         seeds.remove(seed);
         seed.stop();
       }
     }
-    for (List<Multiaddr> ways : given) {
-      if (seeds.stream().noneMatch(seed -> seed.ways.equals(ways))) {
-        Seed added = new Seed(ways);
+    for (List<Multiaddr> dialAddresses : seedAddresses) {
+      if (seeds.stream().noneMatch(seed -> seed.dialAddresses.equals(dialAddresses))) {
+        Seed added = new Seed(dialAddresses);
         seeds.add(added);
         added.dial();
       }
@@ -100,10 +104,10 @@ final class SeedDialer {
   synchronized void stop() {
     stopped = true;
     seeds.forEach(Seed::stop);
-    first.completeExceptionally(new KaikuException.Stopped("joining a seed"));
+    first.completeExceptionally(new KaikuException.Stopped("connecting to a seed"));
   }
 
-  private synchronized void failed(Throwable cause) {
+  private synchronized void onSeedFailed(Throwable cause) {
     if (seeds.stream().allMatch(seed -> seed.failures > 0 || seed.isSelf())) {
       first.completeExceptionally(cause);
     }
@@ -117,43 +121,47 @@ final class SeedDialer {
   }
 
   private final class Seed {
-    private final List<Multiaddr> ways;
+    private final List<Multiaddr> dialAddresses;
     private final Multiaddr address;
-    private volatile @Nullable PeerId known;
+    private volatile @Nullable PeerId seedId;
     private volatile int failures;
 
-    /** Connections in a row that ended before a check: whoever is refused is told so afterwards. */
-    private volatile int brief;
+    /**
+ * Consecutive connections that closed before the next check. They count towards the back-off, because a seed rejects a peer only after the handshake.
+ */
+    private volatile int shortLivedConnections;
 
-    private volatile long watched;
-    private volatile boolean over;
+    private volatile long watchedConnectionId;
+    private volatile boolean removed;
     private @Nullable Multiaddr reachedAt;
     private int probeInterval = 1;
     private int checksUntilProbe = 1;
-    private Registration alarm = () -> {};
-    private Registration kept = () -> {};
+    private Registration timer = () -> {};
+    private Registration protection = () -> {};
 
-    /** A seed that is dialed at one of these addresses. */
-    Seed(List<Multiaddr> ways) {
-      this.ways = ways;
-      this.address = ways.getFirst();
+    /**
+ * Creates a seed from its alternative addresses.
+ */
+    Seed(List<Multiaddr> dialAddresses) {
+      this.dialAddresses = dialAddresses;
+      this.address = dialAddresses.getFirst();
     }
 
     void dial() {
-      if (over || isSelf()) {
+      if (removed || isSelf()) {
         return;
       }
-      PeerId id = known;
+      PeerId id = seedId;
       Optional<PeerState> connected = id == null ? Optional.empty() : peer.swarm().peer(id);
       if (connected.isPresent()) {
-        brief = 0;
-        in(config.checkMs());
+        shortLivedConnections = 0;
+        scheduleDial(config.seedCheckMs());
         connected.get().connections().stream().findFirst().ifPresent(this::watch);
-        lookAround();
+        dialUnknownAddresses();
         dueProbe().ifPresent(this::probe);
         return;
       }
-      var unused = peer.swarm().dial(ways).whenComplete(this::answered);
+      var unused = peer.swarm().dial(dialAddresses).whenComplete(this::onDialResult);
     }
 
     /**
@@ -179,7 +187,7 @@ final class SeedDialer {
               .thenAccept(
                   connection -> {
                     if (before.contains(connection.remotePeer())) {
-                      long lingerMs = Math.min(config.checkMs(), PROBE_LINGER_MS);
+                      long lingerMs = Math.min(config.seedCheckMs(), PROBE_LINGER_MS);
                       var unusedTimer =
                           peer.tools().alarms().in(lingerMs, () -> closeIfSpare(connection));
                     }
@@ -195,120 +203,121 @@ final class SeedDialer {
     }
 
     /**
-     * A name may have several peers, such as that of a headless service of Kubernetes. Who is not
-     * known may be of another part of the network, so it is dialed.
-     */
-    private void lookAround() {
+ * Dials the unknown addresses behind a DNS name, such as that of a Kubernetes headless service. They may belong to another partition of the network.
+ */
+    private void dialUnknownAddresses() {
       if (DialableAddresses.hasDnsName(address)) {
         var unused =
             peer.behind(address)
                 .thenCombine(
                     peer.peerstore().ask((store, nowMs) -> addresses(store.snapshot(nowMs))),
-                    this::strangers)
-                .thenAccept(strangers -> strangers.forEach(peer.swarm()::dial));
+                    this::unknownAddresses)
+                .thenAccept(unknownAddresses -> unknownAddresses.forEach(peer.swarm()::dial));
       }
     }
 
-    private List<Multiaddr> strangers(List<Multiaddr> found, Set<Multiaddr> known) {
-      List<Multiaddr> own = peer.self().listenAddresses();
+    private List<Multiaddr> unknownAddresses(List<Multiaddr> found, Set<Multiaddr> known) {
+      List<Multiaddr> listenAddresses = peer.self().listenAddresses();
       return found.stream()
-          .filter(one -> !known.contains(one.withoutPeerId()) && !own.contains(one.withoutPeerId()))
-          .limit(MAX_STRANGERS)
+          .filter(candidate -> !known.contains(candidate.withoutPeerId()) && !listenAddresses.contains(candidate.withoutPeerId()))
+          .limit(MAX_UNKNOWN_ADDRESSES)
           .toList();
     }
 
     /**
-     * Looks after the seed as soon as this connection to it is gone, and after those that did not
-     * answer, at once: where seeds are restarted one after the other, the last one that we know
-     * goes just when the others are back.
-     */
+ * Redials the seed when this connection closes, and at once retries the seeds that have failed. During a rolling restart, the last connected seed stops just when the others are back.
+ */
     private void watch(Connection connection) {
-      if (watched != connection.id()) {
-        watched = connection.id();
+      if (watchedConnectionId != connection.id()) {
+        watchedConnectionId = connection.id();
         var unused =
             connection
                 .closed()
                 .thenAccept(
                     closed -> {
-                      int times = brief;
-                      brief = times + 1;
-                      if (times == 0) {
+                      int attempts = shortLivedConnections;
+                      shortLivedConnections = attempts + 1;
+                      if (attempts == 0) {
                         seeds.stream().filter(seed -> seed.failures > 0).forEach(Seed::dial);
                       }
-                      in(pauseAfter(times));
+                      scheduleDial(backoffMs(attempts));
                     });
       }
     }
 
-    private void answered(@Nullable Connection connection, @Nullable Throwable cause) {
+    private void onDialResult(@Nullable Connection connection, @Nullable Throwable cause) {
       if (connection == null) {
-        int times = failures;
-        failures = times + 1;
-        Throwable why = cause == null ? new IllegalStateException("no connection") : cause;
-        if (times == 0 && !over && !isSelf(why)) {
+        int attempts = failures;
+        failures = attempts + 1;
+        Throwable failure = cause == null ? new IllegalStateException("no connection") : cause;
+        if (attempts == 0 && !removed && !isSelf(failure)) {
           LOG.warn(
-              "seed {} is not connected, dialing it again: {}",
+              "cannot connect to seed {}, retrying: {}",
               address,
-              ApiFutures.cause(why).getMessage());
+              ApiFutures.cause(failure).getMessage());
         }
-        failed(why);
-        in(pauseAfter(times));
+        onSeedFailed(failure);
+        scheduleDial(backoffMs(attempts));
         return;
       }
       PeerId id = connection.remotePeer();
       boolean quic = connection.remoteAddress().has(Protocol.QUIC_V1);
-      Multiaddr bare = (quic ? ways.getLast() : address).withoutPeerId();
-      keep(id, bare);
+      Multiaddr addressWithoutId = (quic ? dialAddresses.getLast() : address).withoutPeerId();
+      protect(id, addressWithoutId);
       failures = 0;
       first.complete(id);
       peer.peerstore()
-          .update((store, nowMs) -> store.add(id, List.of(bare), Provenance.SEED, nowMs));
-      in(config.checkMs());
+          .update((store, nowMs) -> store.add(id, List.of(addressWithoutId), Provenance.SEED, nowMs));
+      scheduleDial(config.seedCheckMs());
       watch(connection);
     }
 
     /** Protects the peer behind the seed address from pruning, and releases its predecessor. */
-    private synchronized void keep(PeerId id, Multiaddr at) {
-      PeerId former = known;
-      if (former != null && !former.equals(id)) {
-        peer.peerstore().update((store, nowMs) -> store.removeSeeds(former, ways, nowMs));
+    private synchronized void protect(PeerId id, Multiaddr at) {
+      PeerId previous = seedId;
+      if (previous != null && !previous.equals(id)) {
+        peer.peerstore().update((store, nowMs) -> store.removeSeeds(previous, dialAddresses, nowMs));
       }
       reachedAt = at;
-      if (!over && !id.equals(known)) {
-        kept.close();
-        kept = peer.swarm().protect(id);
+      if (!removed && !id.equals(seedId)) {
+        protection.close();
+        protection = peer.swarm().protect(id);
       }
-      known = id;
+      seedId = id;
     }
 
-    private long pauseAfter(int times) {
-      return Math.min(config.longestPauseMs(), config.firstPauseMs() << Math.min(times, 20));
+    private long backoffMs(int attempts) {
+      return Math.min(config.seedMaxBackoffMs(), config.seedMinBackoffMs() << Math.min(attempts, 20));
     }
 
-    /** Many lists of seeds name their own reader. */
+    /**
+ * Returns whether the seed is this peer, which is common when all peers share one list of seeds.
+ */
     private boolean isSelf() {
       return address.peerId().filter(peer.id()::equals).isPresent()
-          || ways.stream()
-              .anyMatch(way -> peer.self().listenAddresses().contains(way.withoutPeerId()));
+          || dialAddresses.stream()
+              .anyMatch(dialAddress -> peer.self().listenAddresses().contains(dialAddress.withoutPeerId()));
     }
 
-    /** A name may lead to somebody else later, so it is dialed again. */
-    private static boolean isSelf(Throwable why) {
-      return ApiFutures.cause(why) instanceof SwarmException.DialFailed dial
+    /**
+ * Returns whether a dial reached this peer itself. The seed is still retried, because its name may later resolve to another peer.
+ */
+    private static boolean isSelf(Throwable failure) {
+      return ApiFutures.cause(failure) instanceof SwarmException.DialFailed dial
           && dial.failure().kind() == DialFailure.Kind.SELF;
     }
 
-    private synchronized void in(long delayMs) {
-      alarm.close();
-      if (!over) {
-        alarm = peer.tools().alarms().in(delayMs, this::dial);
+    private synchronized void scheduleDial(long delayMs) {
+      timer.close();
+      if (!removed) {
+        timer = peer.tools().alarms().in(delayMs, this::dial);
       }
     }
 
     synchronized void stop() {
-      over = true;
-      alarm.close();
-      kept.close();
+      removed = true;
+      timer.close();
+      protection.close();
     }
   }
 }

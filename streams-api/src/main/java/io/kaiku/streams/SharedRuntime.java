@@ -14,8 +14,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * What peers stand on: an ActorSystem and event loops. Peers that are given the same ActorSystem
- * share both; a peer that is given none has its own.
+ * The reference-counted ActorSystem and Netty event loops on which peers run. Peers that are given the same ActorSystem share one instance; any other peer has its own.
  */
 final class SharedRuntime {
 
@@ -25,22 +24,24 @@ final class SharedRuntime {
 
   private final ActorSystem<?> system;
   private final NodeTransports transports;
-  private final boolean own;
-  private int users = 1;
+  private final boolean ownsSystem;
+  private int references = 1;
 
-  private SharedRuntime(ActorSystem<?> system, NodeTransports transports, boolean own) {
+  private SharedRuntime(ActorSystem<?> system, NodeTransports transports, boolean ownsSystem) {
     this.system = system;
     this.transports = transports;
-    this.own = own;
+    this.ownsSystem = ownsSystem;
   }
 
-  /** The ground of a system, or one of its own; to be released once. */
-  static SharedRuntime acquire(Optional<ActorSystem<?>> given, Config config) {
+  /**
+ * Returns the runtime of the caller's system, or a new runtime if there is none. The caller must {@link #release} it once.
+ */
+  static SharedRuntime acquire(Optional<ActorSystem<?>> callerSystem, Config config) {
     if (!config.getBoolean("kaiku.node.native-crypto")) {
       NativeCrypto.disable();
     }
     JdkTimer.start();
-    if (given.isEmpty()) {
+    if (callerSystem.isEmpty()) {
       NodeTransports transports = NodeTransports.start(config);
       try {
         return new SharedRuntime(
@@ -53,14 +54,14 @@ final class SharedRuntime {
       }
     }
     synchronized (SHARED) {
-      SharedRuntime known = SHARED.get(given.get().classicSystem());
-      if (known != null) {
-        known.users++;
-        return known;
+      SharedRuntime existing = SHARED.get(callerSystem.get().classicSystem());
+      if (existing != null) {
+        existing.references++;
+        return existing;
       }
-      SharedRuntime made = new SharedRuntime(given.get(), NodeTransports.start(config), false);
-      SHARED.put(given.get().classicSystem(), made);
-      return made;
+      SharedRuntime created = new SharedRuntime(callerSystem.get(), NodeTransports.start(config), false);
+      SHARED.put(callerSystem.get().classicSystem(), created);
+      return created;
     }
   }
 
@@ -70,27 +71,29 @@ final class SharedRuntime {
 
   /** Returns whether the ActorSystem was created for the peer and terminates with it. */
   boolean ownsSystem() {
-    return own;
+    return ownsSystem;
   }
 
   NodeTransports transports() {
     return transports;
   }
 
-  /** Ends the event loops after their last user, and the system if it is our own. */
+  /**
+ * Releases one reference. The last one stops the event loops, and the ActorSystem if this class created it.
+ */
   CompletionStage<Done> release() {
     synchronized (SHARED) {
-      users--;
-      if (users > 0) {
+      references--;
+      if (references > 0) {
         return CompletableFuture.completedFuture(Done.getInstance());
       }
-      if (!own) {
+      if (!ownsSystem) {
         SHARED.remove(system.classicSystem());
       }
     }
     CompletionStage<Done> closed =
-        transports.close().handle((nothing, failure) -> Done.getInstance());
-    if (!own) {
+        transports.close().handle((unusedResult, failure) -> Done.getInstance());
+    if (!ownsSystem) {
       return closed;
     }
     return closed.thenCompose(

@@ -6,13 +6,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.Supplier;
 
 /**
- * Refuses an event whose arrays, strings and collections declare more elements than it has bytes:
- * each element takes at least a byte, and Kryo makes room for the declared number before it reads
- * the first.
+ * A Kryo input that rejects an event whose arrays, strings and collections declare more elements than the event has bytes. Each element takes at least one byte, and Kryo allocates the declared number before it reads the first, so a few bytes could otherwise exhaust the heap.
  *
- * <p>Kryo reads every such number with one of the first two methods overridden here. It reads other
- * numbers with them, too: plain integers through the third method, and the ids of classes and enum
- * constants, around which its user puts {@link #uncounted}.
+ * <p>Kryo reads every element count with {@link #readVarInt} or {@link #readVarIntFlag}. It also uses them for numbers that are not counts: plain integers, which {@link #readInt} exempts, and the IDs of classes and enum constants, which the caller must read inside {@link #uncounted}.
  */
 final class BoundedKryoInput extends Input {
   private static final int SLACK = 1024;
@@ -25,7 +21,9 @@ final class BoundedKryoInput extends Input {
     this.budget = (long) event.size() + SLACK;
   }
 
-  /** Reads something whose numbers declare no elements. */
+  /**
+ * Runs a read whose varints are not element counts, without charging them to the budget.
+ */
   <R> R uncounted(Supplier<R> read) {
     boolean outer = uncounted;
     uncounted = true;
@@ -57,7 +55,7 @@ final class BoundedKryoInput extends Input {
       budget -= Integer.toUnsignedLong(declared);
     }
     if (budget < 0) {
-      throw new KryoException("more elements are declared than there are bytes");
+      throw new KryoException("the event declares more elements than it has bytes");
     }
     return declared;
   }

@@ -8,64 +8,98 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How events of a topic become bytes and back. The bytes go on the wire as they are, so that peers
- * of other languages read them. Implementations are thread-safe.
+ * Converts the events of a topic to and from bytes.
  *
- * @param <T> the events
+ * <p>The encoded bytes are the payload of the gossipsub message, with no envelope, so peers written in other languages can read and write the same topic. All members of a topic must use compatible codecs.
+ *
+ * <p>Implementations must be thread-safe: {@link #encode} runs on the publishing thread, and {@link #decode} on the virtual thread of each subscriber.
+ *
+ * <pre>{@code
+ * record Order(String id, long cents) {}
+ *
+ * EventTopic<Order> orders = bus.topic("orders", Codec.json(Order.class));
+ * }</pre>
+ *
+ * @param <T> the event type
  */
 public interface Codec<T> {
-  /** The MIME type of the bytes, for tools that show events. */
+  /**
+ * Returns the MIME type of the encoded bytes, for tools that display events.
+ */
   String contentType();
 
-  /** Encodes an event; throws {@link CodecException} when it cannot be expressed. */
+  /**
+ * Encodes an event.
+ *
+ * @throws CodecException if the event cannot be encoded
+ */
   Bytes encode(T event);
 
   /**
-   * Decodes an event that any member of the topic may have sent; throws {@link CodecException}, and
-   * nothing else, whatever the bytes are.
-   */
+ * Decodes an event. The bytes are untrusted, because any member of the topic may have sent them.
+ *
+ * @throws CodecException if the bytes are not a valid event; implementations should throw no other exception, whatever the input
+ */
   T decode(Bytes bytes);
 
-  /** The bytes themselves. */
+  /**
+ * Returns a codec that passes bytes through unchanged.
+ */
   static Codec<Bytes> bytes() {
     return PlainCodec.BYTES;
   }
 
-  /** Text in UTF-8; other bytes are refused. */
+  /**
+ * Returns a codec for UTF-8 text. It rejects bytes that are not valid UTF-8.
+ */
   static Codec<String> utf8() {
     return PlainCodec.UTF8;
   }
 
   /**
-   * JSON by Jackson, with its default bounds on depth, numbers and strings. Records, enums, {@code
-   * Optional} and sealed types work as they are; dates, times and durations are written as ISO 8601
-   * has them. Properties that the class does not know are ignored, so that publishers may add some.
-   * Subtypes are told apart by {@code "@type"}: the simple name of the class, or what {@code
-   * JsonTypeInfo}, {@code JsonSubTypes} and {@code JsonTypeName} say; never by names of classes.
-   */
+ * Returns a JSON codec that uses Jackson, with Jackson's default limits on nesting depth and on the length of numbers and strings.
+ *
+ * <ul>
+ * <li>Records, enums, {@code Optional} and sealed types need no annotations.
+ * <li>Dates, times and durations are written in ISO 8601.
+ * <li>Unknown properties are ignored, so publishers can add properties before subscribers are upgraded.
+ * <li>The property {@code "@type"} identifies a subtype by its simple class name, unless {@code JsonTypeInfo}, {@code JsonSubTypes} or {@code JsonTypeName} specify otherwise. A class named in the data is never loaded.
+ * </ul>
+ *
+ * @throws IllegalArgumentException if two subtypes of a sealed type have the same name in JSON
+ */
   static <T> Codec<T> json(Class<T> type) {
     return json(type, JsonCodec.MAPPER);
   }
 
-  /** The same for a generic type, such as {@code new TypeReference<List<Order>>() {}}. */
+  /**
+ * Returns the codec of {@link #json(Class)} for a generic type, such as {@code new TypeReference<List<Order>>() {}}.
+ */
   static <T> Codec<T> json(TypeReference<T> type) {
     return json(type, JsonCodec.MAPPER);
   }
 
-  /** JSON as a mapper of Jackson 2 is configured to write and read it. */
+  /**
+ * Returns a JSON codec that uses the given Jackson 2 mapper.
+ */
   static <T> Codec<T> json(Class<T> type, ObjectMapper mapper) {
     return JsonCodec.of(mapper, mapper.constructType(type));
   }
 
-  /** The same for a generic type. */
+  /**
+ * Returns a JSON codec for a generic type that uses the given Jackson 2 mapper.
+ */
   static <T> Codec<T> json(TypeReference<T> type, ObjectMapper mapper) {
     return JsonCodec.of(mapper, mapper.constructType(type));
   }
 
   /**
-   * JSON by any other mapper; that of Jackson 3, for example, by {@code Codec.json(Order.class,
-   * mapper::writeValueAsBytes, mapper::readValue)}.
-   */
+ * Returns a JSON codec that uses any other library. For example, with Jackson 3:
+ *
+ * <pre>{@code
+ * Codec.json(Order.class, mapper::writeValueAsBytes, mapper::readValue)
+ * }</pre>
+ */
   static <T> Codec<T> json(
       Class<T> type,
       Function<? super T, byte[]> writer,
@@ -75,10 +109,10 @@ public interface Codec<T> {
   }
 
   /**
-   * Kryo, for services that trust one another: classes must be registered, in the same order
-   * everywhere. See {@link KryoCodec.Builder}. Needs the dependency {@code
-   * com.esotericsoftware:kryo}.
-   */
+ * Returns a builder for a {@link KryoCodec}. Use Kryo only between services that trust each other.
+ *
+ * @throws IllegalStateException if the optional dependency {@code com.esotericsoftware:kryo} is missing
+ */
   static <T> KryoCodec.Builder<T> kryo(Class<T> type) {
     return new KryoCodec.Builder<>(type);
   }

@@ -1,4 +1,5 @@
 package io.kaiku.streams.codec;
+import org.springframework.beans.factory.annotation.Value;
 
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.JsonTypeName;
@@ -25,19 +26,19 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** JSON by a mapper. */
+/**
+ * A JSON codec that delegates to a mapper and wraps its failures in {@link CodecException}.
+ */
 final class JsonCodec<T> implements Codec<T> {
 
   /**
-   * The mapper of those who bring none. Names of classes in the data are refused even where {@code
-   * T} is annotated to have them, so nothing but {@code T}, its properties and the subtypes that
-   * they list is ever made.
-   */
+ * The default mapper. It rejects class names in the data even if {@code T} is annotated to use them, so it instantiates only {@code T}, its properties and their declared subtypes.
+ */
   static final ObjectMapper MAPPER =
       JsonMapper.builder()
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-          .annotationIntrospector(new SealedTypes()) // before modules, which add their own to it
+          .annotationIntrospector(new SealedTypes()) // Must precede the modules, which extend the introspector.
           .addModules(new JavaTimeModule(), new Jdk8Module(), new ParameterNamesModule())
           .addModules(ObjectMapper.findModules(ApplicationLoader.get()))
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
@@ -46,12 +47,16 @@ final class JsonCodec<T> implements Codec<T> {
           .polymorphicTypeValidator(BasicPolymorphicTypeValidator.builder().build())
           .build();
 
-  /** Writes an event, or throws what its mapper throws. */
+  /**
+ * Serialises an event, and propagates the mapper's exceptions.
+ */
   interface Writer<T> {
     byte[] write(T event) throws IOException;
   }
 
-  /** Reads an event, or throws what its mapper throws; null when the event is JSON null. */
+  /**
+ * Deserialises an event, and propagates the mapper's exceptions. Returns null for JSON null.
+ */
   interface Reader<T> {
     @Nullable T read(Bytes bytes) throws IOException;
   }
@@ -94,7 +99,7 @@ final class JsonCodec<T> implements Codec<T> {
     try {
       event = reader.read(bytes);
     } catch (IOException | RuntimeException e) {
-      throw new CodecException("the event is no JSON of " + type, e);
+      throw new CodecException("the event is not valid JSON for " + type, e);
     }
     if (event == null) {
       throw new CodecException("the event is JSON null, not a " + type);
@@ -103,9 +108,8 @@ final class JsonCodec<T> implements Codec<T> {
   }
 
   /**
-   * Tells the subtypes of a sealed type apart by their simple names in the property {@code @type},
-   * as if it were annotated so. What is annotated comes first.
-   */
+ * Treats sealed types as if they were annotated to identify their subtypes by simple name in the property {@code @type}. Explicit annotations take precedence.
+ */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
   private static final class SealedTypes extends JacksonAnnotationIntrospector {
     private static final long serialVersionUID = 1;
@@ -116,44 +120,46 @@ final class JsonCodec<T> implements Codec<T> {
     @Override
     public JsonTypeInfo.@Nullable Value findPolymorphicTypeInfo(
         MapperConfig<?> config, Annotated annotated) {
-      JsonTypeInfo.Value said = super.findPolymorphicTypeInfo(config, annotated);
-      return said == null && annotated instanceof AnnotatedClass && isSealed(annotated.getRawType())
+      JsonTypeInfo.Value annotatedValue = super.findPolymorphicTypeInfo(config, annotated);
+      return annotatedValue == null && annotated instanceof AnnotatedClass && isSealed(annotated.getRawType())
           ? BY_NAME
-          : said;
+          : annotatedValue;
     }
 
     @Override
     public @Nullable List<NamedType> findSubtypes(Annotated annotated) {
-      List<NamedType> said = super.findSubtypes(annotated);
-      if (said != null || !isSealed(annotated.getRawType())) {
-        return said;
+      List<NamedType> annotatedValue = super.findSubtypes(annotated);
+      if (annotatedValue != null || !isSealed(annotated.getRawType())) {
+        return annotatedValue;
       }
-      Map<String, Class<?>> named = new LinkedHashMap<>();
-      name(annotated.getRawType(), named);
-      return named.entrySet().stream()
+      Map<String, Class<?>> subtypesByName = new LinkedHashMap<>();
+      collectSubtypes(annotated.getRawType(), subtypesByName);
+      return subtypesByName.entrySet().stream()
           .map(entry -> new NamedType(entry.getValue(), entry.getKey()))
           .toList();
     }
 
-    private static void name(Class<?> type, Map<String, Class<?>> named) {
+    private static void collectSubtypes(Class<?> type, Map<String, Class<?>> subtypesByName) {
       for (Class<?> subtype : type.getPermittedSubclasses()) {
-        JsonTypeName given = subtype.getAnnotation(JsonTypeName.class);
-        String name = given == null ? subtype.getSimpleName() : given.value();
-        Class<?> other = named.putIfAbsent(name, subtype);
+        JsonTypeName annotation = subtype.getAnnotation(JsonTypeName.class);
+        String name = annotation == null ? subtype.getSimpleName() : annotation.value();
+        Class<?> other = subtypesByName.putIfAbsent(name, subtype);
         if (other != null && other != subtype) {
           throw new IllegalArgumentException(
               other.getName()
                   + " and "
                   + subtype.getName()
-                  + " have the same name in JSON; give one of them another by @JsonTypeName");
+                  + " have the same name in JSON; rename one of them with @JsonTypeName");
         }
         if (isSealed(subtype)) {
-          name(subtype, named);
+          collectSubtypes(subtype, subtypesByName);
         }
       }
     }
 
-    /** An enum whose constants have bodies is sealed, too, but no such type. */
+    /**
+ * Excludes enums, which the JVM reports as sealed if their constants have bodies.
+ */
     private static boolean isSealed(Class<?> type) {
       return type.isSealed() && !type.isEnum();
     }

@@ -14,23 +14,32 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Kryo, for services that trust one another. Only registered classes are ever made, and their ids
- * follow the order of registration, so every service registers the same classes in the same order.
- * Object graphs with cycles are refused.
+ * A codec that uses Kryo, for services that trust each other.
  *
- * <p>Bounds: {@value #MAX_DEPTH} levels; an event of the size that the builder allows; and all
- * arrays, strings and collections of an event together declare no more elements than it has bytes.
+ * <p>Only registered classes are instantiated. Their IDs follow the order of registration, so every service must register the same classes in the same order:
+ *
+ * <pre>{@code
+ * Codec<Order> codec = Codec.kryo(Order.class).register(Order.class, ArrayList.class).build();
+ * }</pre>
+ *
+ * <p>The codec rejects object graphs with cycles or more than {@value #MAX_DEPTH} levels, events larger than {@link Builder#maxBytes}, and events whose arrays, strings and collections together declare more elements than the event has bytes. It is thread-safe.
+ *
+ * @param <T> the event type
  */
 public final class KryoCodec<T> implements Codec<T> {
-  /** How deep objects may be nested. */
+  /**
+ * The maximum nesting depth of an event.
+ */
   public static final int MAX_DEPTH = 64;
 
-  private static final int FIRST_BUFFER = 256;
+  private static final int INITIAL_BUFFER_BYTES = 256;
 
   private final Class<T> type;
   private final int maxBytes;
 
-  /** One that has failed does not come back: it keeps types of where it stopped, for ever. */
+  /**
+ * An instance that has thrown is not returned to the pool, because it would retain its stack of generic types for ever.
+ */
   private final Pool<Kryo> pool;
 
   private KryoCodec(Builder<T> builder) {
@@ -41,12 +50,16 @@ public final class KryoCodec<T> implements Codec<T> {
         new Pool<>(true, true, 2 * Runtime.getRuntime().availableProcessors()) {
           @Override
           protected Kryo create() {
-            return kryo(registered);
+            return newKryo(registered);
           }
         };
   }
 
-  /** Collects what a {@link KryoCodec} may make. */
+  /**
+ * A builder for a {@link KryoCodec}, created by {@link Codec#kryo}. Not thread-safe.
+ *
+ * @param <T> the event type
+ */
   public static final class Builder<T> {
     private final Class<T> type;
     private final Set<Class<?>> registered = new LinkedHashSet<>();
@@ -58,19 +71,25 @@ public final class KryoCodec<T> implements Codec<T> {
         Class.forName("com.esotericsoftware.kryo.Kryo", false, Builder.class.getClassLoader());
       } catch (ClassNotFoundException absent) {
         throw new IllegalStateException(
-            "Codec.kryo needs a library that Kaiku does not bring along: add the dependency"
+            "Codec.kryo needs an optional library that is not on the class path: add the dependency"
                 + " com.esotericsoftware:kryo:5.6.2",
             absent);
       }
     }
 
-    /** Registers classes, in this order; the class of the events is one of them. */
+    /**
+ * Registers classes in the given order. The event class itself must be registered too.
+ */
     public Builder<T> register(Class<?>... classes) {
       registered.addAll(List.of(classes));
       return this;
     }
 
-    /** The largest event, in bytes; 1 MiB unless told. */
+    /**
+ * Sets the maximum size of an encoded event. The default is 1 MiB.
+ *
+ * @throws IllegalArgumentException if {@code bytes} is not positive
+ */
     public Builder<T> maxBytes(int bytes) {
       if (bytes < 1) {
         throw new IllegalArgumentException("maxBytes must be at least 1, not " + bytes);
@@ -79,10 +98,15 @@ public final class KryoCodec<T> implements Codec<T> {
       return this;
     }
 
+/**
+ * Creates the codec.
+ *
+ * @throws IllegalArgumentException if the event class is not registered
+ */
     public KryoCodec<T> build() {
       if (!registered.contains(type)) {
         throw new IllegalArgumentException(
-            "register " + type.getName() + " too: Kryo makes only registered classes");
+            "the event class " + type.getName() + " is not registered; pass it to register()");
       }
       return new KryoCodec<>(this);
     }
@@ -97,7 +121,7 @@ public final class KryoCodec<T> implements Codec<T> {
   public Bytes encode(T event) {
     var kryo = pool.obtain();
     try {
-      var output = new Output(Math.min(FIRST_BUFFER, maxBytes), maxBytes);
+      var output = new Output(Math.min(INITIAL_BUFFER_BYTES, maxBytes), maxBytes);
       kryo.writeObject(output, event);
       pool.free(kryo);
       return Bytes.wrap(output.toBytes());
@@ -110,54 +134,54 @@ public final class KryoCodec<T> implements Codec<T> {
   public T decode(Bytes bytes) {
     if (bytes.size() > maxBytes) {
       throw new CodecException(
-          "the event has " + bytes.size() + " bytes, more than the " + maxBytes + " of the codec");
+          "the event has " + bytes.size() + " bytes, but maxBytes is " + maxBytes);
     }
     var kryo = pool.obtain();
     try {
       var input = new BoundedKryoInput(bytes);
       T event = kryo.readObject(input, type);
       if (!input.end()) {
-        throw new CodecException("bytes follow the event");
+        throw new CodecException("the event has trailing bytes");
       }
       pool.free(kryo);
       return event;
     } catch (CodecException e) {
       throw e;
     } catch (RuntimeException e) {
-      // Serializers meet hostile bytes with whatever their classes throw.
-      throw new CodecException("the event is no " + type.getName() + " written by Kryo", e);
+      // Malformed input can make a serializer throw any exception.
+      throw new CodecException("Kryo cannot read the event as " + type.getName(), e);
     }
   }
 
-  private static Kryo kryo(List<Class<?>> registered) {
-    var kryo = new Kryo(new ClassIds(), null);
+  private static Kryo newKryo(List<Class<?>> registered) {
+    var kryo = new Kryo(new UncountedClassResolver(), null);
     kryo.setRegistrationRequired(true);
     kryo.setMaxDepth(MAX_DEPTH);
     for (Class<?> type : registered) {
       Registration registration = kryo.register(type);
       if (type.isEnum()) {
-        registration.setSerializer(new Constants(serializer(registration)));
+        registration.setSerializer(new UncountedEnumSerializer(serializer(registration)));
       }
     }
     return kryo;
   }
 
-  private static final class ClassIds extends DefaultClassResolver {
+  private static final class UncountedClassResolver extends DefaultClassResolver {
     @Override
     public Registration readClass(Input input) {
       return ((BoundedKryoInput) input).uncounted(() -> super.readClass(input));
     }
   }
 
-  @SuppressWarnings("unchecked") // a registration does not say of which class it is
+  @SuppressWarnings("unchecked") // Registration exposes only the raw type
   private static Serializer<Object> serializer(Registration registration) {
     return registration.getSerializer();
   }
 
-  private static final class Constants extends Serializer<Object> {
+  private static final class UncountedEnumSerializer extends Serializer<Object> {
     private final Serializer<Object> serializer;
 
-    Constants(Serializer<Object> serializer) {
+    UncountedEnumSerializer(Serializer<Object> serializer) {
       super(serializer.getAcceptsNull(), serializer.isImmutable());
       this.serializer = serializer;
     }

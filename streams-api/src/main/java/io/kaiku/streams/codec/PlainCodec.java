@@ -4,7 +4,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.function.Function;
 
-/** Events that are bytes or text already. */
+/**
+ * The codecs for raw bytes and UTF-8 text.
+ */
 record PlainCodec<T>(String contentType, Function<T, Bytes> encoder, Function<Bytes, T> decoder)
     implements Codec<T> {
   static final Codec<Bytes> BYTES =
@@ -22,7 +24,7 @@ record PlainCodec<T>(String contentType, Function<T, Bytes> encoder, Function<By
     return decoder.apply(bytes);
   }
 
-  private static String text(Bytes bytes) {
+  private static String decodeUtf8(Bytes bytes) {
     try {
       return bytes.strictUtf8();
     } catch (MalformedException e) {

@@ -1,5 +1,5 @@
 /**
- * How typed events become bytes and back.
+ * Codecs that convert typed events to and from bytes.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

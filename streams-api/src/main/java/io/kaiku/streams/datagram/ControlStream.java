@@ -11,17 +11,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The substream that a way of datagrams lasts as long as (libp2p specs: datagrams, pull request
- * 680). Its first frame says which protocol they are of. Where the connection has no datagrams they
- * are its other frames, and those that find it full are dropped.
+ * The substream that defines the lifetime of a datagram flow (libp2p specs, pull request 680, "Datagrams"). Its first frame names the application protocol. If the connection has no native datagrams, the following frames carry them, and are dropped when the send buffer is full.
  */
 final class ControlStream {
-  /** The most bytes of a frame. */
-  static final int LARGEST = 64 * 1024;
+  static final int MAX_FRAME_BYTES = 64 * 1024;
 
   private final Substream substream;
   private final DatagramBuffer outgoing = new DatagramBuffer(false, () -> {});
-  private @Nullable Reading reading;
+  private @Nullable FrameSubscriber reader;
 
   ControlStream(Substream substream) {
     this.substream = substream;
@@ -32,41 +29,46 @@ final class ControlStream {
     return substream;
   }
 
-  /** Sends a frame; false if it is full. */
+  /**
+ * Sends a frame. Returns false if it was dropped.
+ */
   boolean send(Bytes frame) {
     return outgoing.offer(Varint.delimited(frame)) == 0;
   }
 
-  /** Sends no more. */
+  /**
+ * Closes the write side after the buffered frames.
+ */
   void finish() {
     outgoing.end(null);
   }
 
   /**
-   * Gives its frames to somebody else from now on; to be called on the thread that it is read on,
-   * or first.
-   *
-   * @param ended told when there are no more, with what broke it, if anything did
-   */
-  void read(Consumer<Bytes> frames, Consumer<@Nullable Throwable> ended) {
-    if (reading == null) {
-      reading = new Reading(frames, ended);
-      substream.inbound().subscribe(reading);
+ * Starts reading, or replaces the callbacks. After the first call, it may only be called from one of these callbacks.
+ *
+ * @param onEnd called after the last frame, with the failure or null
+ */
+  void read(Consumer<Bytes> onFrame, Consumer<@Nullable Throwable> onEnd) {
+    if (reader == null) {
+      reader = new FrameSubscriber(onFrame, onEnd);
+      substream.inbound().subscribe(reader);
     } else {
-      reading.frames = frames;
-      reading.ended = ended;
+      reader.onFrame = onFrame;
+      reader.onEnd = onEnd;
     }
   }
 
-  /** Takes all that comes, because datagrams are never waited for. */
-  private final class Reading implements Flow.Subscriber<Bytes> {
-    private final FrameDecoder decoder = new FrameDecoder(LARGEST);
-    private Consumer<Bytes> frames;
-    private Consumer<@Nullable Throwable> ended;
+  /**
+ * Requests without limit, because datagrams exert no back-pressure.
+ */
+  private final class FrameSubscriber implements Flow.Subscriber<Bytes> {
+    private final FrameDecoder decoder = new FrameDecoder(MAX_FRAME_BYTES);
+    private Consumer<Bytes> onFrame;
+    private Consumer<@Nullable Throwable> onEnd;
 
-    Reading(Consumer<Bytes> frames, Consumer<@Nullable Throwable> ended) {
-      this.frames = frames;
-      this.ended = ended;
+    FrameSubscriber(Consumer<Bytes> onFrame, Consumer<@Nullable Throwable> onEnd) {
+      this.onFrame = onFrame;
+      this.onEnd = onEnd;
     }
 
     @Override
@@ -79,7 +81,7 @@ final class ControlStream {
       decoder.feed(chunk);
       try {
         for (Bytes frame = decoder.poll(); frame != null; frame = decoder.poll()) {
-          frames.accept(frame);
+          onFrame.accept(frame);
         }
       } catch (MalformedException e) {
         substream.reset(ErrorCode.PROTOCOL_VIOLATION);
@@ -88,12 +90,12 @@ final class ControlStream {
 
     @Override
     public void onError(Throwable cause) {
-      ended.accept(cause);
+      onEnd.accept(cause);
     }
 
     @Override
     public void onComplete() {
-      ended.accept(null);
+      onEnd.accept(null);
     }
   }
 }

@@ -7,64 +7,72 @@ import java.util.Queue;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
-/** Datagrams that wait for one subscriber; when it is full, some are dropped. */
+/**
+ * A bounded buffer that publishes datagrams to a single subscriber, and drops some when it is full.
+ */
 final class DatagramBuffer implements Flow.Publisher<Bytes> {
   private static final int MAX_BYTES = 512 * 1024;
 
-  /** What a datagram counts beside its payload. */
-  private static final int EACH = 256;
+  /**
+ * The bytes charged for each datagram in addition to its payload.
+ */
+  private static final int OVERHEAD_BYTES = 256;
 
   private final Serial serial = new Serial(Runnable::run, this::deliver);
-  private final Queue<Bytes> waiting = new ArrayDeque<>(0);
-  private final Runnable cancelled;
+  private final Queue<Bytes> queue = new ArrayDeque<>(0);
+  private final Runnable onCancel;
   private boolean dropsOldest;
   private int bytes;
   private long demand;
-  private boolean taken;
+  private boolean subscribed;
   private Flow.@Nullable Subscriber<? super Bytes> target;
   private boolean ending;
-  private boolean over;
+  private boolean terminated;
   private @Nullable Throwable failure;
 
   /**
-   * An empty buffer.
-   *
-   * @param dropsOldest whether the newest are kept when it is full, or the oldest
-   * @param cancelled run if the subscriber wants no more
-   */
-  DatagramBuffer(boolean dropsOldest, Runnable cancelled) {
+ * Creates an empty buffer.
+ *
+ * @param dropsOldest whether a full buffer drops its oldest datagrams instead of the new one
+ * @param onCancel runs when the subscriber cancels
+ */
+  DatagramBuffer(boolean dropsOldest, Runnable onCancel) {
     this.dropsOldest = dropsOldest;
-    this.cancelled = cancelled;
+    this.onCancel = onCancel;
   }
 
   synchronized void dropOldest(boolean value) {
     dropsOldest = value;
   }
 
-  /** Takes a datagram, and returns how many were dropped for it, or instead of it. */
+  /**
+ * Adds a datagram, and returns the number of datagrams dropped, which may include this one.
+ */
   int offer(Bytes datagram) {
     int dropped = 0;
     synchronized (this) {
-      if (ending || over) {
+      if (ending || terminated) {
         return 1;
       }
-      int size = datagram.size() + EACH;
-      while (dropsOldest && bytes + size > MAX_BYTES && !waiting.isEmpty()) {
-        bytes -= waiting.remove().size() + EACH;
+      int size = datagram.size() + OVERHEAD_BYTES;
+      while (dropsOldest && bytes + size > MAX_BYTES && !queue.isEmpty()) {
+        bytes -= queue.remove().size() + OVERHEAD_BYTES;
         dropped++;
       }
       if (bytes + size > MAX_BYTES) {
         return 1;
       }
-      waiting.add(datagram);
+      queue.add(datagram);
       bytes += size;
     }
     serial.wake();
     return dropped;
   }
 
-  /** Ends after what waits. */
-  void end(@Nullable Throwable cause) {
+  /**
+ * Signals completion, or the failure, after the buffered datagrams.
+ */
+  void complete(@Nullable Throwable cause) {
     synchronized (this) {
       if (!ending) {
         ending = true;
@@ -78,44 +86,44 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
   public void subscribe(Flow.Subscriber<? super Bytes> subscriber) {
     boolean first;
     synchronized (this) {
-      first = !taken;
-      taken = true;
+      first = !subscribed;
+      subscribed = true;
     }
-    subscriber.onSubscribe(first ? new Demand() : new Nothing());
+    subscriber.onSubscribe(first ? new Demand() : new EmptySubscription());
     if (first) {
       synchronized (this) {
         target = subscriber;
       }
       serial.wake();
     } else {
-      subscriber.onError(new IllegalStateException("these datagrams have a reader already"));
+      subscriber.onError(new IllegalStateException("the source of a datagram flow can be run only once"));
     }
   }
 
   private void deliver() {
     boolean more = true;
     while (more) {
-      Flow.Subscriber<? super Bytes> to;
+      Flow.Subscriber<? super Bytes> subscriber;
       Bytes next = null;
       synchronized (this) {
-        to = target;
-        if (to == null || over) {
+        subscriber = target;
+        if (subscriber == null || terminated) {
           return;
         }
-        if (demand > 0 && !waiting.isEmpty()) {
-          next = waiting.remove();
-          bytes -= next.size() + EACH;
+        if (demand > 0 && !queue.isEmpty()) {
+          next = queue.remove();
+          bytes -= next.size() + OVERHEAD_BYTES;
           demand -= demand == Long.MAX_VALUE ? 0 : 1;
         }
-        over = next == null && ending && waiting.isEmpty();
+        terminated = next == null && ending && queue.isEmpty();
       }
       more = next != null;
       if (next != null) {
-        to.onNext(next);
-      } else if (over && failure == null) {
-        to.onComplete();
-      } else if (over) {
-        to.onError(failure);
+        subscriber.onNext(next);
+      } else if (terminated && failure == null) {
+        subscriber.onComplete();
+      } else if (terminated) {
+        subscriber.onError(failure);
       }
     }
   }
@@ -132,17 +140,17 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
     @Override
     public void cancel() {
       synchronized (DatagramBuffer.this) {
-        if (over) {
+        if (terminated) {
           return;
         }
-        over = true;
-        waiting.clear();
+        terminated = true;
+        queue.clear();
       }
-      cancelled.run();
+      onCancel.run();
     }
   }
 
-  private static final class Nothing implements Flow.Subscription {
+  private static final class EmptySubscription implements Flow.Subscription {
     @Override
     public void request(long n) {}
 

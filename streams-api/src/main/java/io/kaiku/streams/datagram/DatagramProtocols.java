@@ -15,84 +15,96 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The protocols whose datagrams a peer takes, and who gets them. */
+/**
+ * The datagram handlers and the open datagram flows of one peer. Thread-safe.
+ */
 public final class DatagramProtocols {
-  /** What the substreams speak that ways of datagrams begin with. */
+  /**
+ * The protocol ID of the control substream that opens a flow.
+ */
   public static final String CONTROL = "/dg/1";
 
   private static final Logger LOG = LoggerFactory.getLogger(DatagramProtocols.class);
 
   private final Map<String, Consumer<PeerDatagrams>> handlers = new ConcurrentHashMap<>();
-  private final Set<PeerDatagrams> ways = ConcurrentHashMap.newKeySet();
+  private final Set<PeerDatagrams> flows = ConcurrentHashMap.newKeySet();
   private final Swarm swarm;
   private final Counters counters;
-  private Registration serving = () -> {};
+  private Registration controlHandler = () -> {};
 
-  /** Takes none yet. */
+  /**
+ * Creates an instance without handlers.
+ */
   public DatagramProtocols(Swarm swarm, Counters counters) {
     this.swarm = swarm;
     this.counters = counters;
   }
 
   /**
-   * Serves a protocol until the registration is closed; ways that were opened before go on.
-   *
-   * @throws IllegalStateException if somebody serves it
-   */
+ * Registers a handler until the returned registration is closed. Closing it does not affect open flows.
+ *
+ * @throws IllegalStateException if the protocol already has a handler
+ */
   public synchronized Registration serve(String protocol, Consumer<PeerDatagrams> handler) {
     if (handlers.isEmpty()) {
-      serving = swarm.handle(List.of(CONTROL), this::accept);
+      controlHandler = swarm.handle(List.of(CONTROL), this::accept);
     }
     if (handlers.putIfAbsent(protocol, handler) != null) {
-      throw new IllegalStateException("datagrams of " + protocol + " have a handler");
+      throw new IllegalStateException("a datagram handler is registered for " + protocol);
     }
-    return () -> leave(protocol, handler);
+    return () -> unregister(protocol, handler);
   }
 
-  private synchronized void leave(String protocol, Consumer<PeerDatagrams> handler) {
+  private synchronized void unregister(String protocol, Consumer<PeerDatagrams> handler) {
     if (handlers.remove(protocol, handler) && handlers.isEmpty()) {
-      serving.close();
+      controlHandler.close();
     }
   }
 
-  /** Makes a way of an opened substream. */
-  public PeerDatagrams begin(Substream opened, String protocol) {
+  /**
+ * Starts a flow on an outbound control substream.
+ */
+  public PeerDatagrams open(Substream opened, String protocol) {
     ControlStream control = new ControlStream(opened);
     control.send(Bytes.utf8(protocol));
-    return way(control, protocol);
+    return newFlow(control, protocol);
   }
 
-  /** Ends all ways, because the peer stops. */
+  /**
+ * Resets all flows with {@code SHUTDOWN}.
+ */
   public void stop() {
-    ways.forEach(way -> way.reset(ErrorCode.SHUTDOWN));
+    flows.forEach(flow -> flow.reset(ErrorCode.SHUTDOWN));
   }
 
-  /** Takes a substream that another peer has opened. */
-  private void accept(Substream arrived) {
-    ControlStream control = new ControlStream(arrived);
-    control.read(name -> begin(control, name.utf8()), broken -> control.finish());
+  /**
+ * Reads the protocol name from an inbound control substream.
+ */
+  private void accept(Substream substream) {
+    ControlStream control = new ControlStream(substream);
+    control.read(frame -> dispatch(control, frame.utf8()), failure -> control.finish());
   }
 
-  private PeerDatagrams way(ControlStream control, String protocol) {
-    PeerDatagrams way = new PeerDatagrams(control, protocol, counters);
-    ways.add(way);
-    var unused = way.closed().thenRun(() -> ways.remove(way));
-    return way;
+  private PeerDatagrams newFlow(ControlStream control, String protocol) {
+    PeerDatagrams flow = new PeerDatagrams(control, protocol, counters);
+    flows.add(flow);
+    var unused = flow.closed().thenRun(() -> flows.remove(flow));
+    return flow;
   }
 
-  private void begin(ControlStream control, String protocol) {
+  private void dispatch(ControlStream control, String protocol) {
     Consumer<PeerDatagrams> handler = handlers.get(protocol);
     if (handler == null) {
       control.substream().reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
       return;
     }
-    PeerDatagrams datagrams = way(control, protocol);
+    PeerDatagrams datagrams = newFlow(control, protocol);
     ApiFutures.aside(
         () -> {
           try {
             handler.accept(datagrams);
           } catch (RuntimeException | Error thrown) {
-            LOG.warn("a handler of {} threw; its datagrams end", protocol, thrown);
+            LOG.warn("the datagram handler for {} threw; resetting the flow", protocol, thrown);
             datagrams.reset(ErrorCode.NO_ERROR);
           }
         });

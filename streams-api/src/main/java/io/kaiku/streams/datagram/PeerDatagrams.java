@@ -26,115 +26,142 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A way of datagrams to one peer: messages of a protocol that may get lost or overtake one another,
- * for what is only worth anything while it is new. Nothing waits for them, and no sender is slowed
- * down: those that find no room are dropped and counted. Thread-safe; nothing blocks.
+ * A flow of unreliable datagrams to and from one remote peer, for data that is useful only while it is fresh.
  *
- * <p>Over QUIC they are datagrams on the network, too. Other connections carry them in a substream.
+ * <p>Datagrams may be lost or reordered. There is no back-pressure: a datagram that does not fit into a buffer is dropped and {@linkplain #counts counted}. Over QUIC they are sent as QUIC datagrams; other transports carry them in a substream.
+ *
+ * <pre>{@code
+ * // Receiver
+ * peer.acceptDatagrams(
+ *     flow -> flow.source().runForeach(this::render, peer.system()), "/game/position/1.0.0");
+ *
+ * // Sender
+ * peer.openDatagrams(remote, "/game/position/1.0.0").thenAccept(flow -> flow.send(position));
+ * }</pre>
+ *
+ * <p>This class is thread-safe, and no method blocks.
  */
 public final class PeerDatagrams implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerDatagrams.class);
 
-  /** The codec of QUIC may send the end of a stream before datagrams that it was given earlier. */
-  private static final long LAST_MS = 50;
+  /**
+ * Delays the end of the control substream, which the QUIC codec might otherwise send before earlier datagrams.
+ */
+  private static final long FINISH_DELAY_MS = 50;
 
-  /** How long what was sent may take to arrive after the end, before the other side is told. */
+  /**
+ * The time that datagrams in flight have to arrive after a close, before the control substream is reset.
+ */
   private static final long LINGER_MS = 2_000;
 
-  /** Datagrams that a source takes before somebody asks for them. */
-  private static final int AHEAD = 2;
+  /**
+ * The number of datagrams that a source prefetches.
+ */
+  private static final int READ_AHEAD = 2;
 
   private final ControlStream control;
   private final String protocol;
   private final Counters counters;
-  private final Optional<Datagrams> direct;
+  private final Optional<Datagrams> nativeDatagrams;
   private final DatagramBuffer incoming = new DatagramBuffer(true, this::close);
   private final LongAdder sent = new LongAdder();
   private final LongAdder unsent = new LongAdder();
   private final LongAdder received = new LongAdder();
   private final LongAdder unread = new LongAdder();
-  private final LogThrottle complaints = new LogThrottle();
-  private final CompletableFuture<Done> over = new CompletableFuture<>();
+  private final LogThrottle dropLog = new LogThrottle();
+  private final CompletableFuture<Done> closed = new CompletableFuture<>();
 
-  /** Which datagrams are dropped when the reader is too slow. */
+  /**
+ * Selects the datagrams to drop when the reader is too slow.
+ */
   public enum Excess {
-    /** Those that wait longest, so that the reader gets the newest. */
+    /**
+ * Drops the oldest buffered datagrams, so that the reader receives the newest.
+ */
     DROP_OLDEST,
-    /** Those that come last. */
+    /**
+ * Drops arriving datagrams until the buffer has room.
+ */
     DROP_NEWEST
   }
 
   /**
-   * What became of the datagrams here; those that the network loses nobody counts.
-   *
-   * @param sent handed to the network
-   * @param unsent dropped, because more were sent than the network takes
-   * @param received those that arrived
-   * @param unread of these dropped, because the reader is too slow
-   */
+ * The local counters of a flow. Datagrams lost in the network are not counted.
+ *
+ * @param sent the datagrams passed to the transport
+ * @param unsent the datagrams dropped because the send buffer was full or the flow was closed
+ * @param received the datagrams that arrived
+ * @param unread the received datagrams that were dropped because the reader was too slow
+ */
   public record Counts(long sent, long unsent, long received, long unread) {}
 
   PeerDatagrams(ControlStream control, String protocol, Counters counters) {
     this.control = control;
     this.protocol = protocol;
     this.counters = counters;
-    this.direct = control.substream().datagrams();
-    direct.ifPresent(path -> path.receive(this::received));
-    control.read(this::received, incoming::end);
-    var unused = control.substream().closed().thenAccept(how -> close());
+    this.nativeDatagrams = control.substream().datagrams();
+    nativeDatagrams.ifPresent(path -> path.receive(this::onReceived));
+    control.read(this::onReceived, incoming::complete);
+    var unused = control.substream().closed().thenAccept(end -> close());
   }
 
-  /** Who is at the other end, proved by its key. */
+  /**
+ * Returns the authenticated ID of the remote peer.
+ */
   public PeerId peer() {
     return control.substream().connection().remotePeer();
   }
 
-  /** What they are about. */
+  /**
+ * Returns the application protocol of the flow.
+ */
   public String protocol() {
     return protocol;
   }
 
-  /** The most bytes that one may have: some 1,100 over QUIC, else 64 KiB. */
+  /**
+ * Returns the maximum size of a datagram in bytes: about 1,100 over QUIC, and 64 KiB otherwise.
+ */
   public int largest() {
-    return direct.map(Datagrams::largest).orElse(ControlStream.LARGEST);
+    return nativeDatagrams.map(Datagrams::largest).orElse(ControlStream.MAX_FRAME_BYTES);
   }
 
   /**
-   * Sends one, or drops it.
-   *
-   * @throws KaikuException.DatagramTooLarge if it can never be sent
-   */
+ * Sends a datagram, or drops it if the send buffer is full or the flow is closed.
+ *
+ * @throws KaikuException.DatagramTooLarge if it is larger than {@link #largest()}
+ */
   public void send(ByteString datagram) {
-    int most = largest();
-    if (datagram.size() > most) {
-      throw new KaikuException.DatagramTooLarge(datagram.size(), most);
+    int maxBytes = largest();
+    if (datagram.size() > maxBytes) {
+      throw new KaikuException.DatagramTooLarge(datagram.size(), maxBytes);
     }
     Bytes data = ByteStrings.toBytes(datagram);
     sent.increment();
-    if (over.isDone()) {
-      unsent();
-    } else if (direct.isPresent()) {
-      direct.get().send(data, this::unsent);
+    if (closed.isDone()) {
+      onUnsent();
+    } else if (nativeDatagrams.isPresent()) {
+      nativeDatagrams.get().send(data, this::onUnsent);
     } else if (!control.send(data)) {
-      unsent();
+      onUnsent();
     }
   }
 
   /**
-   * Sends what it gets, and is never slower than that. When it completes, so does the source of the
-   * other side; when the way has ended, it takes no more. One that is too large fails it, and ends
-   * the way.
-   */
+ * Returns a sink that sends each element as a datagram, without back-pressure.
+ *
+ * <p>Completing the sink completes the remote peer's source. The sink cancels when the flow is closed. An element larger than {@link #largest()} fails the sink and closes the flow.
+ */
   public Sink<ByteString, CompletionStage<Done>> sink() {
     Source<ByteString, NotUsed> end =
-        Source.completionStage(over).map(done -> ByteString.emptyByteString()).drop(1);
+        Source.completionStage(closed).map(done -> ByteString.emptyByteString()).drop(1);
     return Flow.of(ByteString.class)
         .merge(end, true)
         .toMat(Sink.foreach(this::send), Keep.right())
         .mapMaterializedValue(
             done ->
                 done.whenComplete(
-                    (all, failure) -> {
+                    (result, failure) -> {
                       if (failure == null) {
                         finish();
                       } else {
@@ -144,16 +171,21 @@ public final class PeerDatagrams implements AutoCloseable {
   }
 
   /**
-   * What arrives, to be run once; a slow reader gets the newest. It completes when the other side
-   * sends no more, and cancelling it closes the way.
-   */
+ * Returns {@link #source(Excess)} with {@link Excess#DROP_OLDEST}.
+ */
   public Source<ByteString, NotUsed> source() {
     return source(Excess.DROP_OLDEST);
   }
 
-  /** The same with a choice of what a slow reader misses. At most 512 KiB wait for it. */
+  /**
+ * Returns the received datagrams as a source, which can be run only once.
+ *
+ * <p>Up to 512 KiB are buffered for a slow reader. The source completes when the remote peer has finished sending. Cancelling it closes the flow.
+ *
+ * @param excess selects the datagrams to drop when the buffer is full
+ */
   public Source<ByteString, NotUsed> source(Excess excess) {
-    return Source.fromGraph(new PublisherSource<>(incoming, AHEAD, ByteStrings::of))
+    return Source.fromGraph(new PublisherSource<>(incoming, READ_AHEAD, ByteStrings::of))
         .mapMaterializedValue(
             run -> {
               incoming.dropOldest(excess == Excess.DROP_OLDEST);
@@ -161,37 +193,47 @@ public final class PeerDatagrams implements AutoCloseable {
             });
   }
 
-  /** Both directions, to be run once. */
+  /**
+ * Returns {@link #sink()} and {@link #source()} as one flow, which can be run only once.
+ */
   public Flow<ByteString, ByteString, NotUsed> flow() {
     return Flow.fromSinkAndSource(sink(), source());
   }
 
-  /** How it goes. */
+  /**
+ * Returns a snapshot of the counters.
+ */
   public Counts counts() {
     long dropped = unsent.sum();
     return new Counts(sent.sum() - dropped, dropped, received.sum(), unread.sum());
   }
 
-  /** Completes when the way has ended, whoever has closed it. */
+  /**
+ * Returns a stage that completes when either peer has closed the flow.
+ */
   public CompletionStage<Done> closed() {
-    return ApiFutures.translated(over, cause -> new KaikuException.Stopped("a datagram flow"));
+    return ApiFutures.translated(closed, cause -> new KaikuException.Stopped("a datagram flow"));
   }
 
-  /** Ends it for both sides, after what was sent. Idempotent. */
+  /**
+ * Closes the flow for both peers. Datagrams that were already sent may still arrive. Idempotent.
+ */
   @Override
   public void close() {
-    if (over.complete(Done.getInstance())) {
+    if (closed.complete(Done.getInstance())) {
       finish();
-      incoming.end(null);
+      incoming.complete(null);
       CompletableFuture.delayedExecutor(LINGER_MS, TimeUnit.MILLISECONDS)
           .execute(() -> reset(ErrorCode.NO_ERROR));
     }
   }
 
-  /** Sends no more. */
+  /**
+ * Closes the sending direction.
+ */
   private void finish() {
-    if (direct.isPresent()) {
-      CompletableFuture.delayedExecutor(LAST_MS, TimeUnit.MILLISECONDS).execute(control::finish);
+    if (nativeDatagrams.isPresent()) {
+      CompletableFuture.delayedExecutor(FINISH_DELAY_MS, TimeUnit.MILLISECONDS).execute(control::finish);
     } else {
       control.finish();
     }
@@ -201,17 +243,17 @@ public final class PeerDatagrams implements AutoCloseable {
     control.substream().reset(code);
   }
 
-  private void unsent() {
+  private void onUnsent() {
     unsent.increment();
     counters.count("datagram.unsent");
-    if (!over.isDone()) {
-      complain("more are sent than the network takes: send fewer, or smaller ones");
+    if (!closed.isDone()) {
+      warnDropped("the send buffer is full; send fewer or smaller datagrams");
     }
   }
 
-  private void received(Bytes datagram) {
-    if (over.isDone()) {
-      reset(ErrorCode.NO_ERROR); // which tells the other side to stop
+  private void onReceived(Bytes datagram) {
+    if (closed.isDone()) {
+      reset(ErrorCode.NO_ERROR); // Makes the remote peer stop sending.
       return;
     }
     received.increment();
@@ -219,14 +261,16 @@ public final class PeerDatagrams implements AutoCloseable {
     if (dropped > 0) {
       unread.add(dropped);
       counters.count("datagram.unread", dropped);
-      complain("their reader is too slow: make it faster, or have the other side send fewer");
+      warnDropped("the reader is too slow; read faster, or make the remote peer send fewer");
     }
   }
 
-  /** The first loss is told at once, others once a minute. */
-  private void complain(String why) {
-    if (complaints.record(1, System.currentTimeMillis()) > 0) {
-      LOG.warn("datagrams of {} with {} are dropped, because {}", protocol, peer(), why);
+  /**
+ * Logs the first drop at once, and further drops at most once a minute.
+ */
+  private void warnDropped(String reason) {
+    if (dropLog.record(1, System.currentTimeMillis()) > 0) {
+      LOG.warn("dropping datagrams of {} with peer {}: {}", protocol, peer(), reason);
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Datagrams: messages to a peer that may get lost, for what is only worth anything while it is new.
+ * Unreliable datagrams between two peers, for data that is useful only while it is fresh.
  *
  * <p><b>Partly API:</b> {@code PeerDatagrams}. All other types are internal.
  */

@@ -8,39 +8,38 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Addresses as people write them. */
+/**
+ * Parses user-supplied addresses: multiaddrs, {@code host:port} and DNS SRV names.
+ */
 public final class AddressParser {
 
   private static final Pattern IP4 = Pattern.compile("\\d{1,3}(\\.\\d{1,3}){3}");
-  private static final Pattern SERVICE = Pattern.compile("_[^\\s/:]+\\._tcp\\.[^\\s/:]+");
+  private static final Pattern SRV_NAME = Pattern.compile("_[^\\s/:]+\\._tcp\\.[^\\s/:]+");
   private static final Pattern HOST_PORT =
       Pattern.compile("(?:\\[(?<six>[0-9a-fA-F:.]+)]|(?<host>[^\\s/:\\[\\]]+)):(?<port>\\d{1,5})");
 
   private AddressParser() {}
 
   /**
-   * Reads a multiaddr, with or without {@code /p2p/…}, or {@code host:port}, which is TCP; an IPv6
-   * address stands in brackets. A name such as {@code _kaiku._tcp.example.org} is a service, whose
-   * hosts and ports DNS knows.
-   *
-   * @param setting named by the exception
-   * @throws KaikuException.Misconfigured if it is neither
-   */
+ * Parses a multiaddr, with or without {@code /p2p/…}, or {@code host:port}, which means TCP. An IPv6 host is written in brackets. A name such as {@code _kaiku._tcp.example.org} is resolved through DNS SRV records.
+ *
+ * @param setting the setting to name in the exception
+ * @throws KaikuException.Misconfigured if the text has none of these forms
+ */
   public static Multiaddr parse(String setting, String text) {
     try {
       return Multiaddr.parse(text.startsWith("/") ? text : fromHostAndPort(text));
     } catch (MalformedException | IllegalArgumentException malformed) {
       throw new KaikuException.Misconfigured(
           setting,
-          "\"" + text + "\" is no address: " + malformed.getMessage(),
+          "\"" + text + "\" is not a valid address: " + malformed.getMessage(),
           "write host:port, or a multiaddr such as /ip4/192.0.2.1/tcp/4001");
     }
   }
 
   /**
-   * Where to dial what {@link #parse} reads. Behind {@code host:port} may be TCP, which is faster
-   * and so comes first, or QUIC.
-   */
+ * Parses like {@link #parse}, and returns the addresses to dial. For {@code host:port} these are TCP, which is faster and therefore first, and QUIC.
+ */
   public static List<Multiaddr> dialAddresses(String setting, String text) {
     Multiaddr address = parse(setting, text);
     if (!HOST_PORT.matcher(text).matches()) {
@@ -51,17 +50,17 @@ public final class AddressParser {
   }
 
   private static String fromHostAndPort(String text) throws MalformedException {
-    if (SERVICE.matcher(text).matches()) {
+    if (SRV_NAME.matcher(text).matches()) {
       return "/dns/" + text;
     }
     Matcher matcher = HOST_PORT.matcher(text);
     if (!matcher.matches()) {
-      throw new MalformedException("it is not host:port");
+      throw new MalformedException("expected host:port or a multiaddr");
     }
     String tcp = "/tcp/" + matcher.group("port");
-    String six = matcher.group("six");
-    if (six != null) {
-      return "/ip6/" + six + tcp;
+    String ip6 = matcher.group("six");
+    if (ip6 != null) {
+      return "/ip6/" + ip6 + tcp;
     }
     String host = matcher.group("host");
     return (IP4.matcher(host).matches() ? "/ip4/" + host : "/dns/" + IDN.toASCII(host)) + tcp;

@@ -15,69 +15,76 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How this module behaves; every value is explained in {@code reference.conf} under {@code
- * kaiku.streams}.
+ * The validated settings under {@code kaiku.streams}, which {@code reference.conf} documents.
  *
- * @param maxBlockMs for how long a publish blocks its caller while there is no room
- * @param labelsMs for how long it waits for the data centres of peers that have just connected
- * @param events how many wait for one subscriber, unless it says otherwise
- * @param bytes what they may take; each counts its payload and 256 bytes
- * @param maxHeldBytes what all subscribers with back-pressure may hold beyond their buffers
- * @param firstPauseMs before a seed that did not answer is dialed again, doubled each time
- * @param longestPauseMs the longest of these pauses
- * @param checkMs how often it is seen to that each seed is connected
- * @param closeMs how long handlers have when a peer is closed
- * @param topics what operators have said of single topics
- * @param overlay whether the peer tells other members of itself, and may ask them
+ * @param maxBlockMs how long {@code publish} blocks while the publish queue is full
+ * @param dataCentreTimeoutMs how long to wait for the data centre of a newly connected peer
+ * @param bufferEvents the default capacity of a subscriber's buffer, in events
+ * @param bufferBytes the same in bytes; each event counts as its payload plus 256 bytes
+ * @param maxSpillBytes the size of the spill area that all subscribers share
+ * @param seedMinBackoffMs the delay before the first redial of a seed, doubled after each failure
+ * @param seedMaxBackoffMs the maximum of that delay
+ * @param seedCheckMs the interval between checks that each seed is connected
+ * @param closeTimeoutMs how long publishers and subscribers may take to finish when the peer stops
+ * @param topics the configured overrides, by topic name
+ * @param overlay whether the peer takes part in overlay monitoring
  */
 public record StreamsConfig(
     long maxBlockMs,
-    long labelsMs,
-    int events,
-    long bytes,
-    long maxHeldBytes,
-    long firstPauseMs,
-    long longestPauseMs,
-    long checkMs,
-    long closeMs,
+    long dataCentreTimeoutMs,
+    int bufferEvents,
+    long bufferBytes,
+    long maxSpillBytes,
+    long seedMinBackoffMs,
+    long seedMaxBackoffMs,
+    long seedCheckMs,
+    long closeTimeoutMs,
     Map<String, Profile> topics,
     boolean overlay) {
 
-  /** Checks the values. */
+  /**
+ * Validates the values.
+ */
   public StreamsConfig {
     require(maxBlockMs >= 0, "publish.max-block", "must not be negative", maxBlockMs);
-    require(labelsMs >= 0, "publish.labels", "must not be negative", labelsMs);
-    require(events >= 1, "subscription.events", "must be at least 1", events);
-    require(bytes > 256, "subscription.bytes", "must be more than 256", bytes);
-    require(maxHeldBytes >= 0, "subscription.max-held", "must not be negative", maxHeldBytes);
-    require(firstPauseMs >= 1, "seed.first-pause", "must be positive", firstPauseMs);
+    require(dataCentreTimeoutMs >= 0, "publish.labels", "must not be negative", dataCentreTimeoutMs);
+    require(bufferEvents >= 1, "subscription.events", "must be at least 1", bufferEvents);
+    require(bufferBytes > 256, "subscription.bytes", "must be more than 256", bufferBytes);
+    require(maxSpillBytes >= 0, "subscription.max-held", "must not be negative", maxSpillBytes);
+    require(seedMinBackoffMs >= 1, "seed.first-pause", "must be positive", seedMinBackoffMs);
     require(
-        longestPauseMs >= firstPauseMs,
+        seedMaxBackoffMs >= seedMinBackoffMs,
         "seed.longest-pause",
         "must be at least seed.first-pause",
-        longestPauseMs);
-    require(checkMs >= 1, "seed.check", "must be positive", checkMs);
-    require(closeMs >= 0, "close.handlers", "must not be negative", closeMs);
+        seedMaxBackoffMs);
+    require(seedCheckMs >= 1, "seed.check", "must be positive", seedCheckMs);
+    require(closeTimeoutMs >= 0, "close.handlers", "must not be negative", closeTimeoutMs);
     topics = Map.copyOf(topics);
   }
 
-  /** Who takes part in a topic, and its settings with the keys of {@code kaiku.gossipsub.topic}. */
+  /**
+ * The configured overrides for one topic: its access lists, and keys of {@code kaiku.gossipsub.topic}.
+ */
   public record Profile(TopicAccess access, Config settings) {
-    /** What holds where the code has given these rules. */
-    public TopicConfig over(TopicConfig rules, GossipsubSettings gossipsub) {
+    /**
+ * Returns the rules set in code, with these overrides applied.
+ */
+    public TopicConfig applyTo(TopicConfig rules, GossipsubSettings gossipsub) {
       TopicConfig changed = gossipsub.applyOverrides(rules, settings);
       return access.equals(TopicAccess.OPEN) ? changed : changed.withAccess(access);
     }
   }
 
-  /** Reads the settings below {@code kaiku.streams}. */
+  /**
+ * Parses the section {@code kaiku.streams}.
+ */
   public static StreamsConfig parse(Config streams) {
     return new StreamsConfig(
         ms(streams, "publish.max-block"),
         ms(streams, "publish.labels"),
         streams.getInt("subscription.events"),
         streams.getBytes("subscription.bytes"),
-        Math.min(streams.getBytes("subscription.max-held"), mostHeldBytes()),
+        Math.min(streams.getBytes("subscription.max-held"), spillLimitForHeap()),
         ms(streams, "seed.first-pause"),
         ms(streams, "seed.longest-pause"),
         ms(streams, "seed.check"),
@@ -114,8 +121,10 @@ public record StreamsConfig(
     return peers;
   }
 
-  /** An eighth of the heap: small heaps stay whole. */
-  private static long mostHeldBytes() {
+  /**
+ * Returns an eighth of the heap, but at least 4 MiB, so that the spill area cannot exhaust a small heap.
+ */
+  private static long spillLimitForHeap() {
     return Math.max(4L << 20, Runtime.getRuntime().maxMemory() / 8);
   }
 
@@ -123,8 +132,8 @@ public record StreamsConfig(
     return config.getDuration(key).toMillis();
   }
 
-  private static void require(boolean holds, String key, String rule, Object value) {
-    if (!holds) {
+  private static void require(boolean valid, String key, String rule, Object value) {
+    if (!valid) {
       throw new KaikuException.Misconfigured(
           "kaiku.streams." + key,
           "kaiku.streams." + key + " " + rule + ", but is " + value,

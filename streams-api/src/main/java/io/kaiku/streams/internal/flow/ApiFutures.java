@@ -6,24 +6,25 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** Failures of the layers below in the words of this one. */
+/**
+ * Adapts the stages of lower layers to the API's contract: they fail with {@link KaikuException}, and their callbacks run on virtual threads.
+ */
 public final class ApiFutures {
 
   private ApiFutures() {}
 
   /**
-   * The same stage for users, failing with what {@code translate} makes of the cause. What they do
-   * then runs on a virtual thread, so it may block, and stop the peer.
-   */
+ * Returns a stage with the same result, whose failures are translated to {@link KaikuException}. It completes on a new virtual thread, so callbacks may block or stop the peer.
+ */
   public static <T> CompletionStage<T> translated(
       CompletionStage<T> stage, Function<Throwable, KaikuException> translate) {
     CompletableFuture<T> translated = new CompletableFuture<>();
     Thread caller = Thread.currentThread();
-    boolean[] returned = {false}; // only for the caller's thread
+    boolean[] returned = {false}; // Confined to the caller's thread.
     var unused =
         stage.whenComplete(
             (value, failure) -> {
-              Runnable end =
+              Runnable complete =
                   () -> {
                     if (failure == null) {
                       translated.complete(value);
@@ -32,9 +33,9 @@ public final class ApiFutures {
                     }
                   };
               if (caller.equals(Thread.currentThread()) && !returned[0]) {
-                end.run(); // it is known already, and nobody waits yet
+                complete.run(); // The result has no dependent stages yet.
               } else {
-                aside(end);
+                runCallback(complete);
               }
             });
     returned[0] = true;
@@ -54,18 +55,20 @@ public final class ApiFutures {
   private static KaikuException translate(
       Throwable failure, Function<Throwable, KaikuException> translate) {
     Throwable cause = cause(failure);
-    return cause instanceof KaikuException ours ? ours : translate.apply(cause);
+    return cause instanceof KaikuException known ? known : translate.apply(cause);
   }
 
   /**
    * Runs user code on a new virtual thread. The current thread will not do even if it is virtual:
    * it may run an actor, or have further callbacks to complete.
    */
-  public static void aside(Runnable task) {
+  public static void runCallback(Runnable task) {
     var unused = Thread.ofVirtual().name("kaiku-callback").start(task);
   }
 
-  /** What a stage failed with. */
+  /**
+ * Unwraps a {@link CompletionException}.
+ */
   public static Throwable cause(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? failure.getCause()

@@ -7,57 +7,56 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls the subscriber of a publisher on virtual threads, one signal at a time, so that it may
- * block: then its publisher is slowed down, and nobody else.
+ * A publisher that signals its subscriber on virtual threads, one signal at a time. A subscriber that blocks slows down only its own upstream.
  */
 public final class AsyncPublisher<T> implements Flow.Publisher<T> {
   private static final Logger LOG = LoggerFactory.getLogger(AsyncPublisher.class);
-  private static final long VIOLATED = -1;
+  private static final long INVALID_DEMAND = -1;
 
   private final Flow.Publisher<? extends T> publisher;
-  private final int ahead;
+  private final int prefetch;
 
   /**
-   * The same elements for a subscriber that may block.
-   *
-   * @param ahead how many are read before it has asked for them, at most
-   */
-  public AsyncPublisher(Flow.Publisher<? extends T> publisher, int ahead) {
+ * Wraps a publisher.
+ *
+ * @param prefetch the maximum number of elements to request before the subscriber does
+ */
+  public AsyncPublisher(Flow.Publisher<? extends T> publisher, int prefetch) {
     this.publisher = publisher;
-    this.ahead = ahead;
+    this.prefetch = prefetch;
   }
 
   @Override
   public void subscribe(Flow.Subscriber<? super T> subscriber) {
-    Hop<T> hop = new Hop<>(Objects.requireNonNull(subscriber, "subscriber"), ahead);
-    publisher.subscribe(hop.arrivals);
-    hop.serial.wake();
+    AsyncSubscription<T> subscription = new AsyncSubscription<>(Objects.requireNonNull(subscriber, "subscriber"), prefetch);
+    publisher.subscribe(subscription.upstream);
+    subscription.serial.wake();
   }
 
-  private static final class Hop<T> implements Flow.Subscription {
+  private static final class AsyncSubscription<T> implements Flow.Subscription {
     private final Flow.Subscriber<? super T> target;
     private final AtomicLong demand = new AtomicLong();
     private final Serial serial = Serial.onVirtualThreads("kaiku-subscriber", this::deliver);
-    private final ReadAhead<T> arrivals;
-    private volatile boolean over;
+    private final ReadAhead<T> upstream;
+    private volatile boolean terminated;
     private boolean subscribed;
 
-    Hop(Flow.Subscriber<? super T> target, int ahead) {
+    AsyncSubscription(Flow.Subscriber<? super T> target, int prefetch) {
       this.target = target;
-      this.arrivals = new ReadAhead<>(ahead, serial::wake, serial::wake);
+      this.upstream = new ReadAhead<>(prefetch, serial::wake, serial::wake);
     }
 
     @Override
     public void request(long n) {
       demand.getAndUpdate(
-          old -> n <= 0 || old == VIOLATED ? VIOLATED : old + n < 0 ? Long.MAX_VALUE : old + n);
+          old -> n <= 0 || old == INVALID_DEMAND ? INVALID_DEMAND : old + n < 0 ? Long.MAX_VALUE : old + n);
       serial.wake();
     }
 
     @Override
     public void cancel() {
-      over = true;
-      arrivals.cancel();
+      terminated = true;
+      upstream.cancel();
     }
 
     private void deliver() {
@@ -67,33 +66,33 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
           target.onSubscribe(this);
         }
         boolean more = true;
-        while (more && !over) {
+        while (more && !terminated) {
           more = deliverNext();
         }
       } catch (RuntimeException | Error thrown) {
-        LOG.warn("a subscriber threw, which rule 2.13 forbids, so it gets no more", thrown);
+        LOG.warn("a subscriber threw, which violates Reactive Streams rule 2.13; cancelling its subscription", thrown);
         cancel();
       }
     }
 
     private boolean deliverNext() {
-      Object end = arrivals.end(); // read before what came before it
-      long asked = demand.get();
-      if (asked == VIOLATED) {
+      Object terminal = upstream.terminal(); // Read first, so that no element before it is missed.
+      long requested = demand.get();
+      if (requested == INVALID_DEMAND) {
         cancel();
         target.onError(new IllegalArgumentException("rule 3.9: demand must be positive"));
         return false;
       }
-      T element = asked == 0 ? null : arrivals.poll();
+      T element = requested == 0 ? null : upstream.poll();
       if (element != null) {
-        demand.getAndUpdate(left -> left == Long.MAX_VALUE || left == VIOLATED ? left : left - 1);
+        demand.getAndUpdate(left -> left == Long.MAX_VALUE || left == INVALID_DEMAND ? left : left - 1);
         target.onNext(element);
         serial.afterCallback();
         return true;
       }
-      if (end != null && arrivals.isEmpty()) {
-        over = true;
-        if (end instanceof Throwable cause) {
+      if (terminal != null && upstream.isEmpty()) {
+        terminated = true;
+        if (terminal instanceof Throwable cause) {
           target.onError(cause);
         } else {
           target.onComplete();

@@ -4,20 +4,24 @@ import io.kaiku.streams.KaikuException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
-/** For the few methods that wait, each of which says so. */
+/**
+ * Supports the few API methods that block, such as {@code startBlocking} and {@code close}.
+ */
 public final class Blocking {
 
   private Blocking() {}
 
-  /** Waits for a stage and throws what it fails with. */
+  /**
+ * Waits for a stage and returns its result. A {@link KaikuException} is rethrown unwrapped.
+ */
   public static <T> T join(CompletionStage<T> stage) {
     try {
       return stage.toCompletableFuture().join();
     } catch (CompletionException e) {
-      if (e.getCause() instanceof KaikuException ours) {
-        // It was made elsewhere, and perhaps without a trace: where it is thrown is what helps.
-        ours.setStackTrace(new Throwable().getStackTrace());
-        throw ours;
+      if (e.getCause() instanceof KaikuException failure) {
+        // It was created on another thread, possibly without a stack trace. The caller's trace is more useful.
+        failure.setStackTrace(new Throwable().getStackTrace());
+        throw failure;
       }
       throw e;
     }

@@ -8,47 +8,55 @@ import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** Pekko's bytes and ours. */
+/**
+ * Conversions between {@link Bytes} and Pekko's {@link ByteString}, and between their streams.
+ */
 public final class ByteStrings {
 
-  /** Chunks of at most 64 KiB that are read before somebody asks for them. */
-  public static final int AHEAD = 8;
+  /**
+ * The number of chunks, of at most 64 KiB each, that a reader prefetches.
+ */
+  public static final int PREFETCH_CHUNKS = 8;
 
   private ByteStrings() {}
 
-  /** The same bytes, not copied. */
+  /**
+ * Wraps the bytes without copying.
+ */
   public static ByteString of(Bytes bytes) {
     return ByteString.fromArrayUnsafe(bytes.array(), bytes.offset(), bytes.size());
   }
 
-  /** The same bytes; copied once if they are a slice or consist of several pieces. */
+  /**
+ * Unwraps the bytes. A slice or a concatenation is copied once, because Pekko does not expose its arrays.
+ */
   public static Bytes toBytes(ByteString bytes) {
     return Bytes.wrap(bytes.toArrayUnsafe());
   }
 
   /**
-   * What a publisher gives, read at most 512 KiB ahead.
-   *
-   * @param failed told when a stage that reads has failed
-   */
+ * Returns a source that reads from the publisher and prefetches at most 512 KiB.
+ *
+ * @param onFailure called when a downstream stage fails
+ */
   public static Source<ByteString, NotUsed> source(
-      Flow.Publisher<Bytes> publisher, Consumer<Throwable> failed) {
-    return Source.fromGraph(new PublisherSource<>(publisher, AHEAD, ByteStrings::of, failed));
+      Flow.Publisher<Bytes> publisher, Consumer<Throwable> onFailure) {
+    return Source.fromGraph(new PublisherSource<>(publisher, PREFETCH_CHUNKS, ByteStrings::of, onFailure));
   }
 
   /**
-   * Into a subscriber; empty elements are left out.
-   *
-   * @param failed told when a stage that writes has failed, as is the subscriber
-   */
+ * Returns a sink that writes non-empty elements to the subscriber.
+ *
+ * @param onFailure called, like the subscriber, when an upstream stage fails
+ */
   public static Sink<ByteString, NotUsed> sink(
-      Flow.Subscriber<Bytes> subscriber, Consumer<Throwable> failed) {
+      Flow.Subscriber<Bytes> subscriber, Consumer<Throwable> onFailure) {
     return org.apache.pekko.stream.javadsl.Flow.of(ByteString.class)
         .filter(ByteString::nonEmpty)
         .mapError(
             Throwable.class,
             cause -> {
-              failed.accept(cause);
+              onFailure.accept(cause);
               return cause;
             })
         .to(

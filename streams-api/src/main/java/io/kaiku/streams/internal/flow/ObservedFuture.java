@@ -9,68 +9,71 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /**
- * A stage that knows whether anybody looks at its result: a failure that nobody looks at within a
- * second is told to somebody else.
+ * A future that detects ignored failures. If no caller has attached a dependent stage or queried the result one second after a failure, the failure is passed to a fallback, which typically logs it.
  */
 public final class ObservedFuture<T> extends CompletableFuture<T> {
-  private static final Executor LATER = delayedExecutor(1, TimeUnit.SECONDS);
+  private static final Executor AFTER_GRACE_PERIOD = delayedExecutor(1, TimeUnit.SECONDS);
 
-  private volatile boolean attended;
+  private volatile boolean observed;
 
-  /** The same stage, whose failure is told to {@code otherwise} if nobody looks at it. */
-  public static <T> CompletionStage<T> of(CompletionStage<T> stage, Consumer<Throwable> otherwise) {
-    ObservedFuture<T> attended = new ObservedFuture<>();
+  /**
+ * Returns a stage with the same outcome that reports an ignored failure to the callback.
+ */
+  public static <T> CompletionStage<T> of(CompletionStage<T> stage, Consumer<Throwable> onUnobservedFailure) {
+    ObservedFuture<T> future = new ObservedFuture<>();
     var unused =
         stage.whenComplete(
             (value, failure) -> {
               if (failure == null) {
-                attended.complete(value);
+                future.complete(value);
                 return;
               }
               Throwable cause = ApiFutures.cause(failure);
-              attended.attended |= attended.getNumberOfDependents() > 0;
-              attended.completeExceptionally(cause);
-              if (!attended.attended) {
-                LATER.execute(
+              future.observed |= future.getNumberOfDependents() > 0;
+              future.completeExceptionally(cause);
+              if (!future.observed) {
+                AFTER_GRACE_PERIOD.execute(
                     () -> {
-                      if (!attended.attended) {
-                        otherwise.accept(cause);
+                      if (!future.observed) {
+                        onUnobservedFailure.accept(cause);
                       }
                     });
               }
             });
-    return attended;
+    return future;
   }
 
-  /** Called by whatever is done after this stage. */
+  /**
+ * Detects dependent stages, all of which {@link CompletableFuture} creates through this method.
+ */
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
-    attended = true;
+    observed = true;
     return new CompletableFuture<>();
   }
 
   @Override
   public T join() {
-    attended = true;
+    observed = true;
     return super.join();
   }
 
   @Override
   public T get() throws InterruptedException, ExecutionException {
-    attended = true;
+    observed = true;
     return super.get();
   }
 
   @Override
   public T get(long timeout, TimeUnit unit)
       throws InterruptedException, ExecutionException, TimeoutException {
-    attended = true;
+    observed = true;
     return super.get(timeout, unit);
   }
 
   @Override
   public boolean isCompletedExceptionally() {
-    attended = true;
+    observed = true;
     return super.isCompletedExceptionally();
   }
 }

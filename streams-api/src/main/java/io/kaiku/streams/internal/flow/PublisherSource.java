@@ -15,49 +15,48 @@ import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 
 /**
- * A publisher as a Pekko source. It asks for a few elements ahead, and its actor is woken once for
- * what arrived while it was idle instead of once for each element.
+ * Adapts a {@link Flow.Publisher} to a Pekko source. Pekko's {@code JavaFlowSupport} sends every element through the mailbox of the stream's actor. This stage prefetches into a ring buffer, and wakes the actor only when it is idle, so a burst costs one message.
  *
- * @param <T> what the publisher gives
- * @param <R> what the source emits
+ * @param <T> the publisher's element type
+ * @param <R> the source's element type
  */
 public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
 
   private final Flow.Publisher<? extends T> publisher;
-  private final int ahead;
+  private final int prefetch;
   private final Function<? super T, ? extends R> map;
-  private final Consumer<Throwable> failed;
+  private final Consumer<Throwable> onDownstreamFailure;
   private final Outlet<R> out = Outlet.create("PublisherSource.out");
   private final SourceShape<R> shape = SourceShape.of(out);
 
   /**
-   * Creates a source.
-   *
-   * @param ahead how many elements are asked for and not emitted yet, at most
-   * @param map applied to each element in the stream
-   */
+ * Creates a source.
+ *
+ * @param prefetch the maximum number of elements that are requested but not yet emitted
+ * @param map applied to each element, on the stream's thread
+ */
   public PublisherSource(
-      Flow.Publisher<? extends T> publisher, int ahead, Function<? super T, ? extends R> map) {
-    this(publisher, ahead, map, cause -> {});
+      Flow.Publisher<? extends T> publisher, int prefetch, Function<? super T, ? extends R> map) {
+    this(publisher, prefetch, map, cause -> {});
   }
 
   /**
-   * Creates a source.
-   *
-   * @param failed told when a stage that reads has failed, which for the publisher is only a cancel
-   */
+ * Creates a source that reports downstream failures.
+ *
+ * @param onDownstreamFailure called when a downstream stage fails, which the publisher sees only as a cancellation
+ */
   public PublisherSource(
       Flow.Publisher<? extends T> publisher,
-      int ahead,
+      int prefetch,
       Function<? super T, ? extends R> map,
-      Consumer<Throwable> failed) {
-    if (ahead < 1) {
-      throw new IllegalArgumentException("a source reads at least 1 element ahead, not " + ahead);
+      Consumer<Throwable> onDownstreamFailure) {
+    if (prefetch < 1) {
+      throw new IllegalArgumentException("prefetch must be at least 1, but is " + prefetch);
     }
     this.publisher = publisher;
-    this.ahead = ahead;
+    this.prefetch = prefetch;
     this.map = map;
-    this.failed = failed;
+    this.onDownstreamFailure = onDownstreamFailure;
   }
 
   @Override
@@ -73,7 +72,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
   private final class Logic extends GraphStageLogic {
     private final AtomicBoolean idle = new AtomicBoolean();
     private final AsyncCallback<NotUsed> wake = createAsyncCallback(unused -> emit());
-    private final ReadAhead<T> arrivals = new ReadAhead<>(ahead, this::arrived, this::ended);
+    private final ReadAhead<T> upstream = new ReadAhead<>(prefetch, this::onElement, this::onTerminal);
 
     Logic() {
       super(shape);
@@ -88,7 +87,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
             @Override
             public void onDownstreamFinish(Throwable cause) throws Exception {
               if (!(cause instanceof SubscriptionWithCancelException.NonFailureCancellation)) {
-                failed.accept(cause);
+                onDownstreamFailure.accept(cause);
               }
               super.onDownstreamFinish(cause);
             }
@@ -97,42 +96,46 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
 
     @Override
     public void preStart() {
-      publisher.subscribe(arrivals);
+      publisher.subscribe(upstream);
     }
 
     @Override
     public void postStop() {
-      arrivals.cancel();
+      upstream.cancel();
     }
 
-    /** On the thread of the publisher. */
-    private void arrived() {
+    /**
+ * Wakes the stage if it is idle. Runs on the publisher's thread.
+ */
+    private void onElement() {
       if (idle.compareAndSet(true, false)) {
         wake.invoke(NotUsed.getInstance());
       }
     }
 
-    private void ended() {
+    private void onTerminal() {
       idle.set(false);
       wake.invoke(NotUsed.getInstance());
     }
 
-    /** Emits one element if it was asked for; ends when everything was emitted. */
+    /**
+ * Emits one element if there is demand, or the terminal signal after the last element.
+ */
     private void emit() {
       if (isClosed(out)) {
         return;
       }
-      Object end = arrivals.end();
-      T element = isAvailable(out) ? arrivals.poll() : null;
+      Object terminal = upstream.terminal();
+      T element = isAvailable(out) ? upstream.poll() : null;
       if (element != null) {
         push(out, map.apply(element));
-      } else if (end instanceof Throwable cause && (isAvailable(out) || arrivals.isEmpty())) {
+      } else if (terminal instanceof Throwable cause && (isAvailable(out) || upstream.isEmpty())) {
         failStage(cause);
-      } else if (end != null && (isAvailable(out) || arrivals.isEmpty())) {
+      } else if (terminal != null && (isAvailable(out) || upstream.isEmpty())) {
         completeStage();
       } else if (isAvailable(out)) {
         idle.set(true);
-        if ((!arrivals.isEmpty() || arrivals.end() != null) && idle.compareAndSet(true, false)) {
+        if ((!upstream.isEmpty() || upstream.terminal() != null) && idle.compareAndSet(true, false)) {
           emit();
         }
       }

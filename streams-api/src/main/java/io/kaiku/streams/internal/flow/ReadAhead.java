@@ -1,4 +1,5 @@
 package io.kaiku.streams.internal.flow;
+import io.kaiku.streams.topic.Subscription;
 
 import java.util.Objects;
 import java.util.concurrent.Flow;
@@ -6,66 +7,68 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks a publisher for a few elements before anybody wants them, and hands them from its thread to
- * the one that takes them through a ring without a lock.
+ * A subscriber that prefetches elements, and passes them from the publisher's thread to one consumer through a lock-free ring buffer.
  */
 final class ReadAhead<T> implements Flow.Subscriber<T> {
-  /** An end without a failure. */
+  /**
+ * The terminal signal for normal completion.
+ */
   static final Object COMPLETED = new Object();
 
-  private final int ahead;
-  private final Runnable arrived;
-  private final Runnable ended;
-  private final AtomicReferenceArray<@Nullable T> slots;
+  private final int prefetch;
+  private final Runnable onElement;
+  private final Runnable onTerminal;
+  private final AtomicReferenceArray<@Nullable T> ring;
   private final int mask;
-  private int added; // only for the thread of the publisher
-  private int taken; // this and the next only for the thread that takes
-  private int uncredited;
+  private int writeIndex; // Confined to the publisher.
+  private int readIndex; // Confined to the consumer, like the next field.
+  private int consumed;
   private volatile Flow.@Nullable Subscription subscription;
-  private volatile @Nullable Object end;
+  private volatile @Nullable Object terminal;
   private volatile boolean cancelled;
 
   /**
-   * Reads once it has subscribed.
-   *
-   * @param ahead how many elements are asked for and not taken yet, at most
-   * @param arrived called after each element
-   * @param ended called after the end
-   */
-  ReadAhead(int ahead, Runnable arrived, Runnable ended) {
-    this.ahead = ahead;
-    this.arrived = arrived;
-    this.ended = ended;
-    int size = Integer.highestOneBit(Math.max(2, 2 * ahead - 1));
-    this.slots = new AtomicReferenceArray<>(size);
+ * Creates a subscriber.
+ *
+ * @param prefetch the maximum number of elements that are requested but not yet consumed
+ * @param onElement called after each element
+ * @param onTerminal called after the terminal signal
+ */
+  ReadAhead(int prefetch, Runnable onElement, Runnable onTerminal) {
+    this.prefetch = prefetch;
+    this.onElement = onElement;
+    this.onTerminal = onTerminal;
+    int size = Integer.highestOneBit(Math.max(2, 2 * prefetch - 1));
+    this.ring = new AtomicReferenceArray<>(size);
     this.mask = size - 1;
   }
 
   /**
-   * {@link #COMPLETED} or a failure, null before; what {@link #poll} gives after it is the rest.
-   */
-  @Nullable Object end() {
-    return end;
+ * Returns {@link #COMPLETED}, the failure, or null if the publisher has not terminated. After termination, {@link #poll} returns the remaining elements.
+ */
+  @Nullable Object terminal() {
+    return terminal;
   }
 
-  /** Whether there is nothing to take. */
   boolean isEmpty() {
-    return slots.getAcquire(taken & mask) == null;
+    return ring.getAcquire(readIndex & mask) == null;
   }
 
-  /** Takes the first element, or null, and asks for more when half of them are taken. */
+  /**
+ * Removes and returns the next element, or returns null. Requests more once half of the prefetch is consumed.
+ */
   @Nullable T poll() {
-    int slot = taken & mask;
-    T element = slots.getAcquire(slot);
+    int slot = readIndex & mask;
+    T element = ring.getAcquire(slot);
     if (element != null) {
-      slots.setRelease(slot, null);
-      taken++;
-      uncredited++;
-      Flow.Subscription from = subscription;
-      if (2 * uncredited >= ahead && from != null && end == null) {
-        int more = uncredited;
-        uncredited = 0;
-        from.request(more);
+      ring.setRelease(slot, null);
+      readIndex++;
+      consumed++;
+      Flow.Subscription upstream = subscription;
+      if (2 * consumed >= prefetch && upstream != null && terminal == null) {
+        int more = consumed;
+        consumed = 0;
+        upstream.request(more);
       }
     }
     return element;
@@ -73,53 +76,53 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
 
   void cancel() {
     cancelled = true;
-    Flow.Subscription from = subscription;
-    if (from != null) {
-      from.cancel();
+    Flow.Subscription upstream = subscription;
+    if (upstream != null) {
+      upstream.cancel();
     }
   }
 
   @Override
-  public void onSubscribe(Flow.Subscription newcomer) {
-    Objects.requireNonNull(newcomer, "subscription");
+  public void onSubscribe(Flow.Subscription offered) {
+    Objects.requireNonNull(offered, "subscription");
     if (subscription != null || cancelled) {
-      newcomer.cancel();
+      offered.cancel();
       return;
     }
-    subscription = newcomer;
+    subscription = offered;
     if (cancelled) {
-      newcomer.cancel();
+      offered.cancel();
     } else {
-      newcomer.request(ahead);
+      offered.request(prefetch);
     }
   }
 
   @Override
   public void onNext(T element) {
     Objects.requireNonNull(element, "element");
-    int slot = added & mask;
-    if (slots.getAcquire(slot) != null) {
+    int slot = writeIndex & mask;
+    if (ring.getAcquire(slot) != null) {
       cancel();
-      end(new IllegalStateException("the publisher gave more elements than were asked for"));
+      terminate(new IllegalStateException("the publisher emitted more elements than were requested"));
       return;
     }
-    slots.setRelease(slot, element);
-    added++;
-    arrived.run();
+    ring.setRelease(slot, element);
+    writeIndex++;
+    onElement.run();
   }
 
   @Override
   public void onError(Throwable cause) {
-    end(Objects.requireNonNull(cause, "cause"));
+    terminate(Objects.requireNonNull(cause, "cause"));
   }
 
   @Override
   public void onComplete() {
-    end(COMPLETED);
+    terminate(COMPLETED);
   }
 
-  private void end(Object how) {
-    end = how;
-    ended.run();
+  private void terminate(Object signal) {
+    terminal = signal;
+    onTerminal.run();
   }
 }

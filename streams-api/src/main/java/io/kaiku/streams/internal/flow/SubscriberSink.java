@@ -13,12 +13,10 @@ import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 
 /**
- * A subscriber as a Pekko sink. Each element that the subscriber asks for is pulled once; it is
- * handed over on the thread of the stream, and the stream's actor is woken only when demand comes
- * after there was none.
+ * Adapts a {@link Flow.Subscriber} to a Pekko sink. It pulls one element for each that the subscriber requests, and delivers it on the stream's thread. The stream's actor is woken only when demand rises from zero, not for every request.
  *
- * @param <T> what the sink takes
- * @param <R> what the subscriber gets
+ * @param <T> the sink's element type
+ * @param <R> the subscriber's element type
  */
 public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
 
@@ -48,8 +46,8 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
     private final AtomicLong demand = new AtomicLong();
     private final AtomicBoolean idle = new AtomicBoolean();
     private final AtomicBoolean cancelled = new AtomicBoolean();
-    private final AsyncCallback<Runnable> step = createAsyncCallback(Runnable::run);
-    private boolean ended;
+    private final AsyncCallback<Runnable> runInStage = createAsyncCallback(Runnable::run);
+    private boolean terminated;
 
     Logic() {
       super(shape);
@@ -61,19 +59,19 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
               R element = map.apply(grab(in));
               demand.getAndUpdate(left -> left == Long.MAX_VALUE ? left : left - 1);
               subscriber.onNext(element);
-              pullIfAsked();
+              pullIfRequested();
             }
 
             @Override
             public void onUpstreamFinish() {
-              ended = true;
+              terminated = true;
               subscriber.onComplete();
               completeStage();
             }
 
             @Override
             public void onUpstreamFailure(Throwable cause) {
-              ended = true;
+              terminated = true;
               subscriber.onError(cause);
               failStage(cause);
             }
@@ -83,19 +81,19 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
     @Override
     public void preStart() {
       subscriber.onSubscribe(new Demand());
-      pullIfAsked();
+      pullIfRequested();
     }
 
     @Override
     public void postStop() {
-      if (!ended) {
-        ended = true;
-        subscriber.onError(new IllegalStateException("the stream was stopped before its end"));
+      if (!terminated) {
+        terminated = true;
+        subscriber.onError(new IllegalStateException("the stream was stopped before it completed"));
       }
     }
 
-    private void pullIfAsked() {
-      if (ended || isClosed(in) || hasBeenPulled(in)) {
+    private void pullIfRequested() {
+      if (terminated || isClosed(in) || hasBeenPulled(in)) {
         return;
       }
       if (demand.get() > 0) {
@@ -108,15 +106,15 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
       }
     }
 
-    private void stopped() {
-      ended = true;
+    private void onCancel() {
+      terminated = true;
       completeStage();
     }
 
-    private void violated(long asked) {
-      if (!ended) {
-        ended = true;
-        var cause = new IllegalArgumentException("rule 3.9: demand must be positive, not " + asked);
+    private void onInvalidDemand(long requested) {
+      if (!terminated) {
+        terminated = true;
+        var cause = new IllegalArgumentException("rule 3.9: demand must be positive, not " + requested);
         subscriber.onError(cause);
         failStage(cause);
       }
@@ -129,19 +127,19 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
           return;
         }
         if (n <= 0) {
-          step.invoke(() -> violated(n));
+          runInStage.invoke(() -> onInvalidDemand(n));
           return;
         }
         demand.getAndUpdate(old -> old + n < 0 ? Long.MAX_VALUE : old + n);
         if (idle.compareAndSet(true, false)) {
-          step.invoke(Logic.this::pullIfAsked);
+          runInStage.invoke(Logic.this::pullIfRequested);
         }
       }
 
       @Override
       public void cancel() {
         cancelled.set(true);
-        step.invoke(Logic.this::stopped);
+        runInStage.invoke(Logic.this::onCancel);
       }
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Pekko stages over {@link java.util.concurrent.Flow}, without a mailbox for each element.
+ * Adapters between futures, {@link java.util.concurrent.Flow} and Pekko Streams.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */
