@@ -1,12 +1,16 @@
 package io.kaiku.streams;
 
+import io.kaiku.identify.core.IdentifyEvent.Identified;
+import io.kaiku.identify.core.IdentifyMessage;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The response of a remote peer to the identify protocol. Only {@code peer} is authenticated; the other values are the peer's own claims.
+ * The response of a remote peer to the identify protocol. Only {@code peer} is authenticated; the
+ * other values are the peer's own claims.
  *
  * @param peer the remote peer
  * @param agentVersion its implementation, such as {@code go-libp2p/0.48.0}; empty if not sent
@@ -24,19 +28,29 @@ public record Identification(
     List<Multiaddr> addresses,
     Observed observed) {
 
-  /**
- * Copies the lists.
- */
+  /** Copies the lists. */
   public Identification {
     protocols = List.copyOf(protocols);
     addresses = List.copyOf(addresses);
   }
 
+  static Identification of(Identified response) {
+    IdentifyMessage message = response.message();
+    return new Identification(
+        response.peer(),
+        Objects.requireNonNullElse(message.agentVersion(), ""),
+        Objects.requireNonNullElse(message.protocolVersion(), ""),
+        message.protocols(),
+        response.addresses(),
+        new Observed(
+            Optional.ofNullable(message.observedAddress()), message.signedPeerRecord() != null));
+  }
+
   /**
- * Further details of an identify response.
- *
- * @param address the address of this peer, as the remote peer observes it
- * @param signedRecord whether the response contained a peer record with a valid signature
- */
+   * Further details of an identify response.
+   *
+   * @param address the address of this peer, as the remote peer observes it
+   * @param signedRecord whether the response contained a peer record with a valid signature
+   */
   public record Observed(Optional<Multiaddr> address, boolean signedRecord) {}
 }

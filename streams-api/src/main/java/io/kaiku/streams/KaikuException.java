@@ -1,7 +1,6 @@
 package io.kaiku.streams;
 
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.SwarmException;
@@ -15,9 +14,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The base class of Kaiku's failures.
  *
- * <p>Each message has the form {@code problem; remedy [setting]}. The last two parts are also available from {@link #remedy()} and {@link #setting()}. The wording may change between releases, so match on the subclass instead of the text.
+ * <p>Each message has the form {@code problem; remedy [setting]}. The last two parts are also
+ * available from {@link #remedy()} and {@link #setting()}. The wording may change between releases,
+ * so match on the subclass instead of the text.
  *
- * <p>Asynchronous methods report failures through their {@code CompletionStage}, where the exception may be wrapped in a {@code CompletionException}. Builders and other synchronous methods throw it directly. Failures that a remote peer can cause at will have no stack trace.
+ * <p>Asynchronous methods report failures through their {@code CompletionStage}, where the
+ * exception may be wrapped in a {@code CompletionException}. Builders and other synchronous methods
+ * throw it directly. Failures that a remote peer can cause at will have no stack trace.
  */
 public abstract sealed class KaikuException extends RuntimeException {
 
@@ -37,68 +40,55 @@ public abstract sealed class KaikuException extends RuntimeException {
   }
 
   /**
- * Returns the configuration key, or the name of the method or argument, that is relevant to the failure.
- */
+   * Returns the configuration key, or the name of the method or argument, that is relevant to the
+   * failure.
+   */
   public final String setting() {
     return setting;
   }
 
-  /**
- * Returns the suggested remedy.
- */
+  /** Returns the suggested remedy. */
   public final String remedy() {
     return remedy;
   }
 
   /**
- * A setting or builder argument is invalid, or the application's dependencies are incompatible with Kaiku.
- */
+   * A setting or builder argument is invalid, or the application's dependencies are incompatible
+   * with Kaiku.
+   */
   public static final class Misconfigured extends KaikuException {
-    /**
- * Creates the exception from a description of the problem and its remedy.
- */
+    /** Creates the exception from a description of the problem and its remedy. */
     public Misconfigured(String setting, String problem, String remedy) {
       super(setting, problem, remedy);
     }
 
-    /**
- * Creates the exception with the message of its cause.
- */
+    /** Creates the exception with the message of its cause. */
     public Misconfigured(String setting, Throwable cause) {
       super(setting, messageOf(cause), "correct the setting", cause);
     }
 
     /** Creates the exception from a description of the problem, its remedy and its cause. */
-public Misconfigured(String setting, String problem, String remedy, Throwable cause) {
+    public Misconfigured(String setting, String problem, String remedy, Throwable cause) {
       super(setting, problem, remedy, cause);
     }
-
-    
   }
 
-  /**
- * A key file cannot be read, decoded or written.
- */
+  /** A key file cannot be read, decoded or written. */
   public static final class KeyUnusable extends KaikuException {
-    /**
- * Creates the exception for a file and the cause of the failure.
- */
+    /** Creates the exception for a file and the cause of the failure. */
     public KeyUnusable(Path file, Throwable cause) {
       super(
           "keyFile",
           "the key file " + file + " cannot be used: " + messageOf(cause),
-          "use a file that this user can read and write, or omit the setting to get a new identity at each start",
+          "use a file that this user can read and write, or omit the setting to get a new identity"
+              + " at each start",
           cause);
     }
   }
 
-  /**
- * The peer cannot listen on one of its addresses.
- */
+  /** The peer cannot listen on one of its addresses. */
   public static final class ListenFailed extends KaikuException {
-    /**
- * Creates the exception from the transport's failure, which names the address.
- */
+    /** Creates the exception from the transport's failure, which names the address. */
     public ListenFailed(Throwable cause) {
       super(
           "kaiku.node.listen",
@@ -112,23 +102,18 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * A remote peer, or every seed, could not be reached.
- */
+  /** A remote peer, or every seed, could not be reached. */
   public static final class Unreachable extends KaikuException {
     private static final String REMEDY =
-        "check that the peer is running, that the address is correct and that no firewall blocks it";
+        "check that the peer is running, that the address is correct and that no firewall blocks"
+            + " it";
 
-    /**
- * Creates the exception for unreachable seeds, from the failure of the last one.
- */
+    /** Creates the exception for unreachable seeds, from the failure of the last one. */
     public Unreachable(Throwable cause) {
       super("seeds", "no seed is reachable: " + problem(cause), remedy(cause), cause);
     }
 
-    /**
- * Creates the exception for a peer ID or an address.
- */
+    /** Creates the exception for a peer ID or an address. */
     public Unreachable(String target, Throwable cause) {
       super(
           "connect",
@@ -140,8 +125,9 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
 
     /**
- * Returns the cause's message without the remedy that a {@link SwarmException} appends after its last semicolon.
- */
+     * Returns the cause's message without the remedy that a {@link SwarmException} appends after
+     * its last semicolon.
+     */
     private static String problem(Throwable cause) {
       String message = messageOf(cause);
       return hasRemedy(cause) ? message.substring(0, message.lastIndexOf("; ")) : message;
@@ -161,13 +147,16 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
 
   /** A substream could not be opened. */
   public static final class SubstreamFailed extends KaikuException {
-    /**
- * Creates the exception for a remote peer and the protocols proposed to it.
- */
+    /** Creates the exception for a remote peer and the protocols proposed to it. */
     public SubstreamFailed(PeerId peer, List<String> protocols, Throwable cause) {
       super(
           "protocols",
-          "cannot open a substream for " + protocols + " to " + peer + ": " + Unreachable.problem(cause),
+          "cannot open a substream for "
+              + protocols
+              + " to "
+              + peer
+              + ": "
+              + Unreachable.problem(cause),
           Unreachable.hasRemedy(cause)
               ? Unreachable.remedy(cause)
               : remedyOf(
@@ -177,13 +166,9 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * A protocol already has a handler.
- */
+  /** A protocol already has a handler. */
   public static final class AlreadyServed extends KaikuException {
-    /**
- * Creates the exception for the protocols that were to be registered.
- */
+    /** Creates the exception for the protocols that were to be registered. */
     public AlreadyServed(List<String> protocols, Throwable cause) {
       super(
           "protocols",
@@ -193,13 +178,9 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * A request failed or timed out.
- */
+  /** A request failed or timed out. */
   public static sealed class Unanswered extends KaikuException {
-    /**
- * Creates the exception for an operation, such as {@code "ping to 12D3…"}.
- */
+    /** Creates the exception for an operation, such as {@code "ping to 12D3…"}. */
     public Unanswered(String setting, String operation, Throwable cause) {
       super(
           setting,
@@ -232,28 +213,23 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * A datagram exceeds the maximum size of its flow.
- */
+  /** A datagram exceeds the maximum size of its flow. */
   public static final class DatagramTooLarge extends KaikuException {
-    /**
- * Creates the exception for the size of the datagram and the maximum size.
- */
+    /** Creates the exception for the size of the datagram and the maximum size. */
     public DatagramTooLarge(int bytes, int maxBytes) {
       super(
           "largest",
-          "a datagram of " + bytes + " " bytes exceeds the maximum of " + maxBytes,
+          "a datagram of " + bytes + " bytes exceeds the maximum of " + maxBytes,
           "split the data, or use a substream");
     }
   }
 
   /**
- * An event was not published because the publish queue was full, or was dropped from the send queue of every peer.
- */
+   * An event was not published because the publish queue was full, or was dropped from the send
+   * queue of every peer.
+   */
   public static final class BacklogFull extends KaikuException {
-    /**
- * Reports an event that did not fit into the publish queue. The reason names the limit.
- */
+    /** Reports an event that did not fit into the publish queue. The reason names the limit. */
     public BacklogFull(String topic, String reason) {
       super(
           "kaiku.gossipsub.publish",
@@ -270,37 +246,28 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * The router rejected an event, for example because it is too large or a duplicate.
- */
+  /** The router rejected an event, for example because it is too large or a duplicate. */
   public static final class PublishRefused extends KaikuException {
-    /**
- * Creates the exception with the router's reason.
- */
+    /** Creates the exception with the router's reason. */
     public PublishRefused(String topic, String reason) {
       super("kaiku.gossipsub.topic", "an event of topic " + topic + " cannot be published", reason);
     }
   }
 
   /**
- * A topic's name or rules are invalid, its rules conflict with earlier ones, or too many topics are in use.
- */
+   * A topic's name or rules are invalid, its rules conflict with earlier ones, or too many topics
+   * are in use.
+   */
   public static final class TopicRefused extends KaikuException {
-    /**
- * Creates the exception from a description of the problem and its remedy.
- */
+    /** Creates the exception from a description of the problem and its remedy. */
     public TopicRefused(String topic, String problem, String remedy) {
       super("topic", "topic " + topic + ": " + problem, remedy);
     }
   }
 
-  /**
- * A topic did not reach the requested number of peers in time.
- */
+  /** A topic did not reach the requested number of peers in time. */
   public static final class NotReady extends KaikuException {
-    /**
- * Creates the exception from the router's timeout, which describes the state of the topic.
- */
+    /** Creates the exception from the router's timeout, which describes the state of the topic. */
     public NotReady(String topic, long waitedMs, Throwable timeout) {
       super(
           "ready",
@@ -310,13 +277,9 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * The buffer of a subscriber with the overflow policy {@code FAIL} was full.
- */
+  /** The buffer of a subscriber with the overflow policy {@code FAIL} was full. */
   public static final class Overflowed extends KaikuException {
-    /**
- * Creates the exception for the capacity of the buffer.
- */
+    /** Creates the exception for the capacity of the buffer. */
     public Overflowed(String topic, int events, long bytes) {
       this(
           topic,
@@ -341,38 +304,35 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     }
   }
 
-  /**
- * An event could not be encoded or decoded.
- */
+  /** An event could not be encoded or decoded. */
   public static final class CodecFailed extends KaikuException {
-    /**
- * Creates the exception for a topic and the publisher of the event.
- */
+    /** Creates the exception for a topic and the publisher of the event. */
     public CodecFailed(String topic, String publisher, Throwable cause) {
       super(
           "codec",
-          "the codec failed on an event from " + publisher + " on topic " + topic + ": "
+          "the codec failed on an event from "
+              + publisher
+              + " on topic "
+              + topic
+              + ": "
               + messageOf(cause),
           "use the same codec and event classes on all members of the topic",
           cause);
     }
   }
 
-  /**
- * An operation was attempted on a stopped peer, or was aborted by its shutdown.
- */
+  /** An operation was attempted on a stopped peer, or was aborted by its shutdown. */
   public static final class Stopped extends KaikuException {
-    /**
- * Creates the exception for the operation that failed.
- */
+    /** Creates the exception for the operation that failed. */
     public Stopped(String operation) {
-      super("stop", operation + " " failed: the peer has been stopped", "start a new peer");
+      super("stop", operation + " failed: the peer has been stopped", "start a new peer");
     }
   }
 
   /**
- * Records a stack trace only for local mistakes. For failures that remote peers can cause at will, it is expensive and uninformative.
- */
+   * Records a stack trace only for local mistakes. For failures that remote peers can cause at
+   * will, it is expensive and uninformative.
+   */
   @Override
   public synchronized Throwable fillInStackTrace() {
     return switch (this) {
@@ -384,23 +344,24 @@ public Misconfigured(String setting, String problem, String remedy, Throwable ca
     };
   }
 
-  /**
- * Returns the remedy for the error code that the remote peer sent, or the fallback.
- */
+  /** Returns the remedy for the error code that the remote peer sent, or the fallback. */
   private static String remedyOf(Throwable cause, String fallback) {
-    ErrorCode code = cause instanceof TransportException transport ? transport.code() : ErrorCode.NO_ERROR;
+    ErrorCode code =
+        cause instanceof TransportException transport ? transport.code() : ErrorCode.NO_ERROR;
     return switch (code.name()) {
       case "GATED" -> "the remote peer denies this peer access; its log names the rule";
       case "RESOURCE_LIMIT_EXCEEDED", "RATE_LIMITED" ->
-          "close some connections or substreams, or retry later; the log of the rejecting peer names the limit";
+          "close some connections or substreams, or retry later; the log of the rejecting peer"
+              + " names the limit";
       case "SHUTDOWN" -> "retry when the peer has restarted, or use another peer";
       default -> fallback;
     };
   }
 
   /**
- * Describes a cause. File system exceptions need a description by type, because their message is only the path.
- */
+   * Describes a cause. File system exceptions need a description by type, because their message is
+   * only the path.
+   */
   private static String messageOf(Throwable cause) {
     String message = cause.getMessage();
     return switch (cause) {

@@ -4,39 +4,24 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
-import io.kaiku.discovery.mdns.actor.MdnsModule;
-import io.kaiku.discovery.mdns.actor.MdnsSettings;
-import io.kaiku.discovery.pex.actor.PeerExchangeModule;
-import io.kaiku.discovery.pex.actor.PeerExchangeSettings;
-import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
-import io.kaiku.discovery.rendezvous.actor.RendezvousSettings;
-import io.kaiku.gossipsub.actor.GossipsubModule;
-import io.kaiku.gossipsub.actor.GossipsubSettings;
-import io.kaiku.identify.actor.IdentifyModule;
-import io.kaiku.identify.actor.IdentifySettings;
-import io.kaiku.identify.actor.PingModule;
-import io.kaiku.identify.actor.PingSettings;
-import io.kaiku.kademlia.actor.KademliaModule;
-import io.kaiku.kademlia.actor.KademliaSettings;
 import io.kaiku.kademlia.core.Validator;
-import io.kaiku.kademlia.core.Validators;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.PeerConfig;
-import io.kaiku.node.PeerSettings;
-import io.kaiku.node.PeerSupervisor;
-import io.kaiku.node.config.ApplicationLoader;
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.streams.internal.AddressParser;
+import io.kaiku.streams.internal.BuilderConfig;
+import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
-import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.peer.GuardedDialPolicy;
+import io.kaiku.streams.internal.peer.PeerProtocols;
+import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.streams.internal.peer.Startup;
 import io.kaiku.swarm.dial.DialPolicy;
-import io.kaiku.swarm.peers.PeerLabels;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -46,9 +31,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -56,19 +38,35 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects what a peer is to be. Whatever is not said is as {@code application.conf} and the {@code
- * reference.conf} of each module say. Methods throw {@link KaikuException.Misconfigured}.
+ * A builder for a {@link Peer}, created by {@link Peer#builder()}. Not thread-safe.
+ *
+ * <pre>{@code
+ * Peer peer =
+ *     Peer.builder()
+ *         .network("shop")
+ *         .listen("0.0.0.0:4001")
+ *         .seeds("seed.example.org:4001")
+ *         .keyFile(Path.of("peer.key"))
+ *         .startBlocking();
+ * }</pre>
+ *
+ * <p>Settings are taken from these sources, in order of precedence: the methods for individual
+ * settings, {@link #config(String) config}, system properties, {@code application.conf}, and the
+ * defaults in {@code reference.conf}.
+ *
+ * <p>A malformed argument causes a {@link KaikuException.Misconfigured} at once. Other mistakes are
+ * reported by {@link #start}.
  */
 public final class PeerBuilder {
-
   private final BuilderConfig config = new BuilderConfig();
-  private Config said = ConfigFactory.empty();
+  private Config overrides = ConfigFactory.empty();
   private @Nullable Supplier<Identity> identity;
   private @Nullable List<Multiaddr> listen;
   private final List<List<Multiaddr>> seeds = new ArrayList<>();
   private final Map<String, Validator> namespaces = new LinkedHashMap<>();
+  private final Map<String, ProtocolModule<?>> customProtocols = new LinkedHashMap<>();
   private UnaryOperator<Routing<PeerId>> routing = UnaryOperator.identity();
-  private DialPolicy dialing = DialPolicy.DEFAULT;
+  private DialPolicy dialPolicy = DialPolicy.DEFAULT;
   private @Nullable String dataCentre;
   private Optional<ActorSystem<?>> system = Optional.empty();
 
@@ -97,39 +95,62 @@ public final class PeerBuilder {
   }
 
   /**
-   * The folder in which the peer keeps its key, unless it is told elsewhere, and what it knows, so
-   * that it is the same peer after a restart and finds its network even if no seed is left. Made if
-   * there is none; each peer needs its own. Needs the library {@code com.h2database:h2-mvstore}.
+   * Sets the data directory, in which the peer stores known peers, DHT records and, unless another
+   * identity is set, its key. After a restart it then has the same ID, and can rejoin its network
+   * even if no seed is left.
+   *
+   * <p>The directory is created if necessary, and cannot be shared between peers. This needs the
+   * optional dependency {@code com.h2database:h2-mvstore}.
    */
-  public PeerBuilder dataFolder(Path folder) {
-    return say("kaiku.node.data-folder", folder.toString());
+  public PeerBuilder dataFolder(Path directory) {
+    return set("kaiku.node.data-folder", directory.toString());
   }
 
-  /** Who the peer is; unless told, a new identity at each start. */
-  public PeerBuilder identity(Identity who) {
-    identity = () -> who;
+  /**
+   * Sets the peer's key pair. Without an identity, a key file or a data directory, the peer has a
+   * new ID at each start.
+   */
+  public PeerBuilder identity(Identity keyPair) {
+    identity = () -> keyPair;
     return this;
   }
 
-  /** The file of the private key; it is made when the peer starts for the first time. */
+  /**
+   * Loads the private key from a file at the start. If the file does not exist, an Ed25519 key is
+   * generated and written to it.
+   *
+   * @see Keys
+   */
   public PeerBuilder keyFile(Path file) {
     identity = Keys.plain(file)::loadOrCreate;
     return this;
   }
 
-  /** The same, encrypted with a password. */
+  /** Loads or creates the private key like {@link #keyFile(Path)}, encrypted with a password. */
   public PeerBuilder keyFile(Path file, char[] password) {
     identity = Keys.encrypted(file, password)::loadOrCreate;
     return this;
   }
 
-  /** Where to listen: multiaddrs or {@code host:port}; none: the peer only dials. */
+  /**
+   * Sets the listen addresses, in place of {@code kaiku.node.listen}. Without arguments, the peer
+   * only dials.
+   *
+   * @param addresses multiaddrs, or {@code host:port} for TCP; port 0 selects a free port
+   */
   public PeerBuilder listen(String... addresses) {
     listen = Arrays.stream(addresses).map(text -> AddressParser.parse("listen", text)).toList();
     return this;
   }
 
-  /** Peers to begin with: multiaddrs with or without {@code /p2p/…}, or {@code host:port}. */
+  /**
+   * Adds seeds (bootstrap peers), through which the peer joins its network. The peer stays
+   * connected to them, and redials them with back-off.
+   *
+   * @param addresses multiaddrs with or without {@code /p2p/…}, {@code host:port}, or DNS SRV names
+   *     such as {@code _kaiku._tcp.example.org}
+   * @see Peer#seeded
+   */
   public PeerBuilder seeds(String... addresses) {
     for (String text : addresses) {
       seeds.add(AddressParser.dialAddresses("seeds", text));
@@ -138,124 +159,155 @@ public final class PeerBuilder {
   }
 
   /**
-   * The name of the network. Peers of networks with other names refuse one another; who names none
-   * is of every network.
+   * Sets the network name. Peers with different network names reject each other, but a peer without
+   * one is always accepted. The name prevents mistakes; for access control use {@link
+   * #networkKeyFile} or {@link #membersFile}.
    */
   public PeerBuilder network(String name) {
-    return say("kaiku.node.network", name);
+    return set("kaiku.node.network", name);
   }
 
   /**
-   * The file with the key of a private network: only who has it, too, can connect. It is read again
-   * when it changes; {@link Keys#createNetworkKey} makes one.
+   * Makes the network private: only peers with the pre-shared key in this file can connect. The
+   * file is reloaded when it changes.
+   *
+   * @see Keys#createNetworkKey
    */
   public PeerBuilder networkKeyFile(Path file) {
-    return say("kaiku.node.network-key-file", file.toString());
+    return set("kaiku.node.network-key-file", file.toString());
   }
 
   /**
-   * The file with the PeerIds of all members, one a line: others cannot connect. It is read again
-   * when it changes.
+   * Allows connections only with the peers listed in this file, one peer ID per line. The file is
+   * reloaded when it changes.
    */
   public PeerBuilder membersFile(Path file) {
-    return say("kaiku.node.members-file", file.toString());
+    return set("kaiku.node.members-file", file.toString());
   }
 
   /**
-   * The PEM files of the certificate that it shows where it listens at {@code /tls/ws}, and of its
-   * private key. They are read again when they change. Peers that share an ActorSystem have those
-   * of the first.
+   * Sets the PEM files of the certificate and private key for {@code /tls/ws} listeners. The files
+   * are reloaded when they change. Peers that share an ActorSystem all use those of the first peer.
    */
   public PeerBuilder certificate(Path certificate, Path key) {
-    return say("kaiku.netty.websocket.certificate-file", certificate.toString())
-        .say("kaiku.netty.websocket.key-file", key.toString());
+    return set("kaiku.netty.websocket.certificate-file", certificate.toString())
+        .set("kaiku.netty.websocket.key-file", key.toString());
   }
 
-  /** The label of the data centre in which the peer runs. */
+  /**
+   * Sets the label of the peer's data centre, such as {@code eu}. The router uses it to reduce the
+   * traffic between data centres.
+   */
   public PeerBuilder dataCentre(String label) {
     dataCentre = label;
     return this;
   }
 
-  /** What people who look at the network see instead of the PeerId, such as {@code eu-1}. */
-  public PeerBuilder name(String friendly) {
-    return say("kaiku.node.name", friendly);
+  /** Sets a display name, such as {@code eu-1}, that monitoring shows in place of the peer ID. */
+  public PeerBuilder name(String displayName) {
+    return set("kaiku.node.name", displayName);
   }
 
-  /** Whether it finds the peers of its local network, and is found by them, without any seed. */
-  public PeerBuilder lan(boolean finds) {
-    return say("kaiku.mdns.mode", finds);
+  /** Sets whether the peer uses mDNS to discover peers on the local network, without any seed. */
+  public PeerBuilder lan(boolean enabled) {
+    return set("kaiku.mdns.mode", enabled);
   }
 
   /**
-   * Peers at which it is listed, and meets others of its network; each address ends in {@code
-   * /p2p/…}.
+   * Sets the rendezvous points at which the peer registers and discovers peers of its network.
+   *
+   * @param points multiaddrs that end in {@code /p2p/…}
    */
   public PeerBuilder rendezvous(String... points) {
-    return say("kaiku.rendezvous.points", Arrays.asList(points));
+    return set("kaiku.rendezvous.points", Arrays.asList(points));
   }
 
-  /** Whether others may meet at this peer. */
-  public PeerBuilder rendezvousPoint(boolean serves) {
-    return say("kaiku.rendezvous.serve.mode", serves);
+  /** Sets whether the peer runs a rendezvous point for other peers. */
+  public PeerBuilder rendezvousPoint(boolean enabled) {
+    return set("kaiku.rendezvous.serve.mode", enabled);
   }
 
   /**
-   * Relays through which others reach it where they cannot dial it, as behind a NAT; each address
-   * ends in {@code /p2p/…}.
+   * Sets the circuit relays through which the peer can be reached when it cannot be dialed
+   * directly, for example behind a NAT.
+   *
+   * @param relays multiaddrs that end in {@code /p2p/…}
    */
   public PeerBuilder relays(String... relays) {
-    return say("kaiku.relay.via", Arrays.asList(relays));
+    return set("kaiku.relay.via", Arrays.asList(relays));
   }
 
-  /** Whether it is a relay: leads others to one another, who all must be able to dial it. */
-  public PeerBuilder relay(boolean serves) {
-    return say("kaiku.relay.serve.mode", serves);
+  /** Sets whether the peer runs a circuit relay. A relay needs a publicly reachable address. */
+  public PeerBuilder relay(boolean enabled) {
+    return set("kaiku.relay.serve.mode", enabled);
   }
 
   /**
-   * Whether the router is asked to forward the ports at which it listens, by PCP, NAT-PMP or UPnP.
-   * That opens them to the internet.
+   * Sets whether the peer requests port mappings from the gateway with PCP, NAT-PMP or UPnP. This
+   * exposes its listen ports to the internet.
    */
-  public PeerBuilder portMapping(boolean asks) {
-    return say("kaiku.reach.port-mapping", asks);
+  public PeerBuilder portMapping(boolean enabled) {
+    return set("kaiku.reach.port-mapping", enabled);
   }
 
   /**
-   * STUN servers that tell it its public address, beside peers: {@code host} or {@code host:port}.
+   * Sets STUN servers from which the peer learns its public address, in addition to the addresses
+   * that other peers observe.
+   *
+   * @param servers each as {@code host} or {@code host:port}
    */
   public PeerBuilder stun(String... servers) {
-    return say("kaiku.reach.stun-servers", Arrays.asList(servers));
+    return set("kaiku.reach.stun-servers", Arrays.asList(servers));
   }
 
-  /** Which addresses of a peer are dialed, in which order, and which connection is used. */
+  /**
+   * Sets the policy that selects and orders the addresses to dial, and ranks connections. If one of
+   * its methods throws, the failure is logged and the default policy handles that call.
+   */
   public PeerBuilder dialPolicy(DialPolicy policy) {
-    dialing = new GuardedDialPolicy(Objects.requireNonNull(policy, "policy"), new LogThrottle());
+    dialPolicy = new GuardedDialPolicy(Objects.requireNonNull(policy, "policy"), new LogThrottle());
     return this;
   }
 
   /**
-   * Takes part in the DHT.
+   * Enables the DHT in automatic mode: the peer is a server while AutoNAT confirms that it is
+   * reachable, and a client otherwise.
    *
-   * @param serves whether it also answers, which others must be able to dial it for
+   * @see Peer#dht()
    */
-  public PeerBuilder dht(boolean serves) {
-    return say("kaiku.dht.mode", serves ? "server" : "client");
-  }
-
-  /** Takes part in the DHT, and answers while others are known to reach it. */
   public PeerBuilder dht() {
-    return say("kaiku.dht.mode", "auto");
+    return set("kaiku.dht.mode", "auto");
   }
 
-  /** In the DHT, anybody may store anything under keys such as {@code /name/…}, of these names. */
-  public PeerBuilder openNamespaces(List<String> names) {
-    return say("kaiku.dht.open-namespaces", names);
+  /** Enables the DHT in server mode if the argument is true, and in client mode if it is false. */
+  public PeerBuilder dht(boolean server) {
+    return server ? dhtServer() : dhtClient();
   }
 
   /**
-   * Stores values under keys such as {@code /name/…} in the DHT, if it takes part in one. All its
-   * servers must do the same.
+   * Enables the DHT in server mode: the peer also stores records and responds to requests. Other
+   * peers must be able to dial it.
+   */
+  public PeerBuilder dhtServer() {
+    return set("kaiku.dht.mode", "server");
+  }
+
+  /** Enables the DHT in client mode: the peer sends requests, but does not respond to any. */
+  public PeerBuilder dhtClient() {
+    return set("kaiku.dht.mode", "client");
+  }
+
+  /**
+   * Sets the DHT namespaces without validation: any peer can store any value under a key {@code
+   * /name/…} with one of these names.
+   */
+  public PeerBuilder openNamespaces(List<String> names) {
+    return set("kaiku.dht.open-namespaces", names);
+  }
+
+  /**
+   * Adds a DHT namespace, whose values are stored under keys {@code /name/…} and checked by the
+   * validator. All DHT servers need the same namespace. This does not enable the DHT.
    */
   public PeerBuilder namespace(String name, Validator validator) {
     namespaces.put(name, validator);
@@ -263,147 +315,102 @@ public final class PeerBuilder {
   }
 
   /**
-   * Finds peers whose address is not known in other ways, too, or instead.
+   * Extends or replaces the routing that finds peers without a working address.
    *
-   * @param change is given how the peer finds them otherwise
+   * @param customiser receives the default routing, which queries the enabled DHTs, and returns the
+   *     routing to use
    */
-  public PeerBuilder routing(UnaryOperator<Routing<PeerId>> change) {
-    routing = change;
+  public PeerBuilder routing(UnaryOperator<Routing<PeerId>> customiser) {
+    routing = customiser;
     return this;
   }
 
-  /** An ActorSystem to live in, which stays the caller's; unless told, the peer makes its own. */
+  /**
+   * Adds a protocol module. The peer advertises its protocol IDs and runs it as a supervised actor,
+   * like the built-in protocols. For a protocol that only exchanges bytes, {@link Peer#handle} is
+   * simpler.
+   *
+   * <pre>{@code
+   * CensusModule census = new CensusModule(System.out::println);
+   * Peer peer = Peer.builder().protocol(census).startBlocking();
+   * peer.protocol(census).tell(new Census.Count());
+   * }</pre>
+   *
+   * <p>{@link #start} fails if another module serves one of the same protocol IDs.
+   *
+   * @param module its name consists of lower-case letters, digits and hyphens
+   * @throws KaikuException.Misconfigured if the name is invalid, was already added, or is reserved
+   *     for a built-in module such as {@code gossipsub}
+   * @see Peer#protocol
+   */
+  public PeerBuilder protocol(ProtocolModule<?> module) {
+    String name = module.name();
+    PeerProtocols.checkCustomName(name);
+    if (customProtocols.putIfAbsent(name, module) != null) {
+      throw new KaikuException.Misconfigured(
+          "protocol", "a module named " + name + " was already added", "use another name");
+    }
+    return this;
+  }
+
+  /**
+   * Runs the peer in an existing ActorSystem, which it does not terminate. Peers in the same system
+   * also share their event loops. By default, each peer creates its own system.
+   */
   public PeerBuilder system(ActorSystem<?> existing) {
     system = Optional.of(existing);
     return this;
   }
 
   /**
-   * Starts the peer.
+   * Starts the peer. This method blocks while it loads the configuration and the key.
    *
-   * @return the peer, listening; fails with {@link KaikuException}
+   * @return a stage that completes when the peer is listening, without waiting for its seeds. It
+   *     fails with {@link KaikuException.Misconfigured}, {@link KaikuException.KeyUnusable} or
+   *     {@link KaikuException.ListenFailed}.
    */
   public CompletionStage<Peer> start() {
-    return CompletableFuture.supplyAsync(this::tryBegin, PeerBuilder::runOnNewThread).join();
+    return Startup.run(this::assemble);
   }
 
-  /** {@link #start}, and waits for it. */
+  /**
+   * Starts the peer, and blocks until it is listening.
+   *
+   * @throws KaikuException if {@link #start} fails
+   */
   public Peer startBlocking() {
     return Blocking.join(start());
   }
 
-  private PeerBuilder say(String key, Object value) {
-    said = said.withValue(key, ConfigValueFactory.fromAnyRef(value));
+  private PeerBuilder set(String key, Object value) {
+    overrides = overrides.withValue(key, ConfigValueFactory.fromAnyRef(value));
     return this;
   }
 
-  /**
-   * Keeps the start off the caller's thread, which may belong to a container. Netty and
-   * BouncyCastle leave thread-local values that would retain the application's class loader, and
-   * Typesafe Config, Pekko and Kamon find their resources through the context class loader.
-   */
-  private static void runOnNewThread(Runnable task) {
-    Thread thread = Thread.ofPlatform().name("kaiku-start").unstarted(task);
-    thread.setContextClassLoader(ApplicationLoader.get());
-    thread.start();
-  }
-
-  private CompletionStage<Peer> tryBegin() {
-    try {
-      ClassPathChecks.requireNetty();
-      ClassPathChecks.requirePekko();
-      return begin();
-    } catch (Exception | LinkageError e) { // Pekko throws checked exceptions undeclared
-      return CompletableFuture.failedFuture(startFailure(e));
-    }
-  }
-
-  private static KaikuException startFailure(Throwable cause) {
-    return switch (cause) {
-      case KaikuException known -> known;
-      case TransportException address -> new KaikuException.ListenFailed(address);
-      case UnusableFileException file -> KaikuException.Misconfigured.of(file);
-      default -> ClassPathChecks.explain(cause).orElseGet(() -> unexplained(cause));
-    };
-  }
-
-  private static KaikuException unexplained(Throwable cause) {
-    return cause instanceof IllegalArgumentException || cause instanceof ConfigException
-        ? new KaikuException.Misconfigured("config", cause)
-        : new KaikuException.Misconfigured(
-            "start", "the peer failed to start: " + cause, "see the cause's stack trace", cause);
-  }
-
-  private CompletionStage<Peer> begin() {
-    ReloadableSettings settings = new ReloadableSettings(said.withFallback(config.merged()));
-    Config all = settings.first();
+  private CompletionStage<Peer> assemble() {
+    var settings = new ReloadableSettings(overrides.withFallback(config.merged()));
+    Config all = settings.initial();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
-    PeerConfig listening = listen == null ? node : node.withListen(listen);
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
-    PeerExchangeSettings peers = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
-    SortedMap<String, KademliaModule> dhts = new TreeMap<>();
-    KademliaSettings.parse(kaiku.getConfig("dht"))
-        .forEach(
-            (name, dht) ->
-                dhts.put(
-                    name,
-                    new KademliaModule(
-                        name, dht, new Validators(namespaces, dht.openNamespaces()))));
-    MdnsSettings lan = MdnsSettings.parse(kaiku.getConfig("mdns"));
-    RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
-    IdentifyModule identify =
-        new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
-    GossipsubSettings gossipsub =
-        GossipsubSettings.parse(
-            kaiku.getConfig("gossipsub"),
-            Objects.requireNonNullElse(dataCentre, kaiku.getString("peers.data-centre")),
-            !node.swarm().access().membership().isOpen());
-    streams
-        .topics()
-        .values()
-        .forEach(profile -> profile.over(gossipsub.router().topicDefaults(), gossipsub));
-    Peer.Protocols protocols =
-        new Peer.Protocols(
-            identify,
-            new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
-            new PeerExchangeModule(dataCentre == null ? peers : peers.withDataCentre(dataCentre)),
-            new GossipsubModule(gossipsub),
-            dhts,
-            lan.enabled() ? Optional.of(new MdnsModule(lan)) : Optional.empty(),
-            rendezvous.isEnabled()
-                ? Optional.of(new RendezvousModule(rendezvous))
-                : Optional.empty(),
-            new Reach.Modules(kaiku, identify));
-    PeerLabels labels = PeerLabels.NONE.withName(kaiku.getString("node.name"));
-    Identity who = identity == null ? ownIdentity(node.dataFolder()) : identity.get();
-    List<List<Multiaddr>> known = List.copyOf(seeds);
-    SharedRuntime ground = SharedRuntime.acquire(system, all);
-    PeerSettings parts =
-        new PeerSettings(who, listening, ground.transports(), protocols.all(), dialing);
-    return ApiFutures.translated(
-        PeerSupervisor.start(ground.system(), parts)
-            .thenApply(
-                handle ->
-                    new Peer(
-                        ground,
-                        handle,
-                        protocols,
-                        known,
-                        settings,
-                        streams,
-                        routing,
-                        labels.name()))
-            .exceptionallyCompose(
-                failure ->
-                    ground.release().thenCompose(done -> CompletableFuture.failedStage(failure))),
-        PeerBuilder::startFailure);
+    var options =
+        new PeerRuntime.Options(
+            all,
+            listen == null ? node : node.withListen(listen),
+            streams,
+            PeerProtocols.create(
+                kaiku, node, streams, dataCentre, namespaces, customProtocols.values()),
+            identity == null ? defaultIdentity(node.dataFolder()) : identity.get(),
+            dialPolicy,
+            List.copyOf(seeds),
+            system);
+    return PeerRuntime.start(options, runtime -> new Peer(runtime, settings, routing));
   }
 
-  /** The one of the data folder, or a new one if there is none. */
-  private static Identity ownIdentity(Optional<Path> dataFolder) {
-    return dataFolder
-        .map(folder -> Keys.plain(folder.resolve("key")).loadOrCreate())
+  /** Returns the identity in the data directory, or a new one if there is no data directory. */
+  private static Identity defaultIdentity(Optional<Path> dataDirectory) {
+    return dataDirectory
+        .map(directory -> Keys.plain(directory.resolve("key")).loadOrCreate())
         .orElseGet(() -> Identity.generate(KeyType.ED25519, new SecureRandom()));
   }
 }

@@ -9,16 +9,16 @@ import java.time.Duration;
  */
 public sealed interface PingResult {
   /**
- * The remote peer responded.
- *
- * @param rtt the round-trip time
- */
+   * The remote peer responded.
+   *
+   * @param rtt the round-trip time
+   */
   record Pong(Duration rtt) implements PingResult {}
 
   /**
- * The ping failed or timed out.
- *
- * @param reason a description for logs
- */
+   * The ping failed or timed out.
+   *
+   * @param reason a description for logs
+   */
   record Failed(String reason) implements PingResult {}
 }

@@ -15,19 +15,17 @@ import java.util.stream.LongStream;
 public record PingSummary(long answered, long failed, Times times) {
 
   /**
- * The distribution of round-trip times.
- *
- * @param min the minimum
- * @param mean the arithmetic mean
- * @param max the maximum
- * @param p50 the median
- * @param p99 the 99th percentile
- */
+   * The distribution of round-trip times.
+   *
+   * @param min the minimum
+   * @param mean the arithmetic mean
+   * @param max the maximum
+   * @param p50 the median
+   * @param p99 the 99th percentile
+   */
   public record Times(Duration min, Duration mean, Duration max, Duration p50, Duration p99) {}
 
-  /**
- * Summarises the round-trip times of the successful pings among {@code sent} pings.
- */
+  /** Summarises the round-trip times of the successful pings among {@code sent} pings. */
   static PingSummary of(List<Duration> roundTrips, long sent) {
     int answered = roundTrips.size();
     long[] nanos = roundTrips.stream().mapToLong(Duration::toNanos).sorted().toArray();

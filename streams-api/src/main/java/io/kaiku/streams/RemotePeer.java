@@ -23,9 +23,7 @@ public record RemotePeer(
     List<Multiaddr> addresses,
     List<Link> connections) {
 
-  /**
- * Copies the lists.
- */
+  /** Copies the lists. */
   public RemotePeer {
     protocols = List.copyOf(protocols);
     addresses = List.copyOf(addresses);
@@ -33,28 +31,26 @@ public record RemotePeer(
   }
 
   /**
- * The labels of a remote peer. Each is empty if it is unknown.
- *
- * @param name the display name in the local peerstore
- * @param dataCentre the data centre that the peer announces in its signed metadata
- * @param agentVersion its implementation, such as {@code go-libp2p/0.48.0}
- */
+   * The labels of a remote peer. Each is empty if it is unknown.
+   *
+   * @param name the display name in the local peerstore
+   * @param dataCentre the data centre that the peer announces in its signed metadata
+   * @param agentVersion its implementation, such as {@code go-libp2p/0.48.0}
+   */
   public record Labels(String name, String dataCentre, String agentVersion) {}
 
   /**
- * An open connection.
- *
- * @param address the remote address
- * @param outbound whether this peer dialed
- * @param limited whether it is a relayed connection with a time or data limit
- * @param rtt the latest round-trip time, if one was measured
- */
+   * An open connection.
+   *
+   * @param address the remote address
+   * @param outbound whether this peer dialed
+   * @param limited whether it is a relayed connection with a time or data limit
+   * @param rtt the latest round-trip time, if one was measured
+   */
   public record Link(
       Multiaddr address, boolean outbound, boolean limited, Optional<Duration> rtt) {}
 
-  /**
- * Returns whether at least one connection is open.
- */
+  /** Returns whether at least one connection is open. */
   public boolean connected() {
     return !connections.isEmpty();
   }

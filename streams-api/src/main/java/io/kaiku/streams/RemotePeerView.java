@@ -23,9 +23,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Presents the peerstore and the connection table as API types.
- */
+/** Presents the peerstore and the connection table as API types. */
 final class RemotePeerView {
 
   private static final Logger LOG = LoggerFactory.getLogger(RemotePeerView.class);
@@ -81,8 +79,9 @@ final class RemotePeerView {
   }
 
   /**
- * Converts peer states to {@link PeerChange}s. It tracks connection epochs, so that each connect and disconnect is reported once.
- */
+   * Converts peer states to {@link PeerChange}s. It tracks connection epochs, so that each connect
+   * and disconnect is reported once.
+   */
   private static final class ChangeNotifier {
     private final Consumer<PeerChange> listener;
     private final AtomicReference<PeerFeed> feed = new AtomicReference<>();

@@ -15,9 +15,12 @@ import org.apache.pekko.japi.function.Creator;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * A strategy for finding peers: by ID ({@code Routing<PeerId>}, peer routing), or by the name of something that they provide ({@code Routing<String>}, content routing).
+ * A strategy for finding peers: by ID ({@code Routing<PeerId>}, peer routing), or by the name of
+ * something that they provide ({@code Routing<String>}, content routing).
  *
- * <p>Results are emitted as they are found, and cancelling the stream ends the lookup. The default methods combine routings. {@link #parallel}, {@link #race} and {@link #fallback} treat a routing that fails as one that has no further results.
+ * <p>Results are emitted as they are found, and cancelling the stream ends the lookup. The default
+ * methods combine routings. {@link #parallel}, {@link #race} and {@link #fallback} treat a routing
+ * that fails as one that has no further results.
  *
  * <pre>{@code
  * Routing<PeerId> registry =
@@ -31,21 +34,18 @@ import org.apache.pekko.stream.javadsl.Source;
  */
 @FunctionalInterface
 public interface Routing<K> {
-  /**
- * Returns a source that performs a new lookup each time it is run.
- */
+  /** Returns a source that performs a new lookup each time it is run. */
   Source<Located, NotUsed> find(K key);
 
-  /**
- * Returns a routing that queries both routings concurrently and merges their results.
- */
+  /** Returns a routing that queries both routings concurrently and merges their results. */
   default Routing<K> parallel(Routing<K> other) {
     return key -> findIgnoringFailure(key).merge(other.findIgnoringFailure(key));
   }
 
   /**
- * Returns a routing that queries both routings concurrently, and emits all results of the first that finds anything.
- */
+   * Returns a routing that queries both routings concurrently, and emits all results of the first
+   * that finds anything.
+   */
   default Routing<K> race(Routing<K> other) {
     return key ->
         findIgnoringFailure(key)
@@ -56,23 +56,20 @@ public interface Routing<K> {
             .flatMapConcat(results -> Source.from(results.first()).concat(results.second()));
   }
 
-  /**
- * Returns a routing that queries {@code other} only if this routing finds nothing.
- */
+  /** Returns a routing that queries {@code other} only if this routing finds nothing. */
   default Routing<K> fallback(Routing<K> other) {
     return key -> findIgnoringFailure(key).orElse(lazy(() -> other.findIgnoringFailure(key)));
   }
 
-  /**
- * Returns a routing that ends the lookup after {@code limit} results.
- */
+  /** Returns a routing that ends the lookup after {@code limit} results. */
   default Routing<K> first(int limit) {
     return key -> find(key).take(limit);
   }
 
   /**
- * Returns a routing that keeps only addresses of the given scopes, and omits peers that have none.
- */
+   * Returns a routing that keeps only addresses of the given scopes, and omits peers that have
+   * none.
+   */
   default Routing<K> scoped(AddressScope... scopes) {
     Set<AddressScope> allowed = Set.of(scopes);
     return key ->
@@ -89,11 +86,11 @@ public interface Routing<K> {
   }
 
   /**
- * Returns a routing that caches the results of each lookup. Empty results are not cached.
- *
- * @param ttl how long results stay valid
- * @param limit the maximum number of cached keys; the least recently used is evicted first
- */
+   * Returns a routing that caches the results of each lookup. Empty results are not cached.
+   *
+   * @param ttl how long results stay valid
+   * @param limit the maximum number of cached keys; the least recently used is evicted first
+   */
   default Routing<K> cached(Duration ttl, int limit) {
     record CacheEntry(List<Located> found, long expiryNanos) {}
 
@@ -125,7 +122,8 @@ public interface Routing<K> {
                         if (!found.isEmpty()) {
                           cache.put(
                               key,
-                              new CacheEntry(List.copyOf(found), System.nanoTime() + ttl.toNanos()));
+                              new CacheEntry(
+                                  List.copyOf(found), System.nanoTime() + ttl.toNanos()));
                         }
                         return Optional.empty();
                       });
@@ -136,9 +134,7 @@ public interface Routing<K> {
     return find(key).onErrorComplete();
   }
 
-  /**
- * Defers the creation of a source until there is demand.
- */
+  /** Defers the creation of a source until there is demand. */
   private static Source<Located, NotUsed> lazy(Creator<Source<Located, NotUsed>> source) {
     return Source.lazySource(source).mapMaterializedValue(results -> NotUsed.getInstance());
   }

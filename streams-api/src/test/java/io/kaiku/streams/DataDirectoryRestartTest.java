@@ -142,7 +142,7 @@ class DataDirectoryRestartTest {
     return Peer.builder()
         .system(system)
         .listen("127.0.0.1:0")
-        .dht(true)
+        .dhtServer()
         .openNamespaces(List.of("text"))
         .dataFolder(folder.resolve(name));
   }

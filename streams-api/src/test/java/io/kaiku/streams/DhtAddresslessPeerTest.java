@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class DhtAddresslessPeerTest {
   @Test
   void aServerDoesNotListAConnectedPeerWithoutAddresses() {
-    try (Peer server = Peer.builder().listen("127.0.0.1:0").dht(true).startBlocking();
+    try (Peer server = Peer.builder().listen("127.0.0.1:0").dhtServer().startBlocking();
         Peer hidden = client(server);
         Peer seeker = client(server)) {
       Poll.done(hidden.seeded());
@@ -25,7 +25,7 @@ class DhtAddresslessPeerTest {
   private static Peer client(Peer server) {
     return Peer.builder()
         .config("kaiku.node.listen = []")
-        .dht(false)
+        .dhtClient()
         .seeds(server.addresses().getFirst().toString())
         .startBlocking();
   }

@@ -176,7 +176,7 @@ class DhtApiTest {
             + " [text] }";
     String first = SERVERS.getFirst().addresses().getFirst().toString();
     try (Peer inBoth =
-            Peer.builder().system(system).config(more).dht(true).seeds(first).startBlocking();
+            Peer.builder().system(system).config(more).dhtServer().seeds(first).startBlocking();
         Peer inOne =
             Peer.builder().system(system).config(more).listen("127.0.0.1:0").startBlocking()) {
       Bytes key = Bytes.utf8("/text/lan");
@@ -201,7 +201,7 @@ class DhtApiTest {
                 Peer.builder()
                     .system(system)
                     .config("kaiku.dht.more.lan {}")
-                    .dht(true)
+                    .dhtServer()
                     .startBlocking())
         .hasMessageContaining("needs a kaiku.dht.protocol of its own");
   }

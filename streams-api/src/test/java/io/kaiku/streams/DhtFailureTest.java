@@ -33,9 +33,9 @@ class DhtFailureTest {
   /** The server validates the namespace {@code server}, and the client {@code client}. */
   @BeforeAll
   static void start() {
-    server = peer("server", "client").dht(true).startBlocking();
+    server = peer("server", "client").dhtServer().startBlocking();
     String seed = server.addresses().getFirst().toString();
-    client = peer("client", "server").dht(false).seeds(seed).startBlocking();
+    client = peer("client", "server").dhtClient().seeds(seed).startBlocking();
   }
 
   private static PeerBuilder peer(String validated, String open) {
@@ -67,7 +67,7 @@ class DhtFailureTest {
   void aValueThatMakesTheValidatorOfALookupThrowIsIgnored() {
     Bytes key = Bytes.utf8("/client/count");
     String seed = server.addresses().getFirst().toString();
-    try (Peer writer = peer("server", "client").dht(false).seeds(seed).startBlocking()) {
+    try (Peer writer = peer("server", "client").dhtClient().seeds(seed).startBlocking()) {
       Poll.until(
           "the value is stored", () -> Poll.done(writer.dht().put(key, Bytes.utf8("x"))) == 1);
     }

@@ -7,7 +7,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -137,11 +136,7 @@ class PrivateBusTest {
 
   private static void exchange(Peer from, Peer to) {
     Topic there = to.topic("orders");
-    var heard =
-        there
-            .source(Buffer.of(Overflow.BACKPRESSURE))
-            .map(Object::toString)
-            .runWith(Sink.head(), system);
+    var heard = there.source(Buffer.spilling()).map(Object::toString).runWith(Sink.head(), system);
     Poll.done(from.connect(to.addresses().getFirst()));
     Poll.done(from.topic("orders").ready(1, Duration.ofSeconds(20)));
     Poll.done(from.topic("orders").publish(Bytes.utf8("sold")));

@@ -99,7 +99,7 @@ public final class EventTopic<T> {
 
   /** Subscribes with a buffer of the configured size and {@link Overflow#BACKPRESSURE}. */
   public Subscription subscribe(EventHandler<T> handler) {
-    return subscribe(Buffer.of(Overflow.BACKPRESSURE), handler);
+    return subscribe(Buffer.spilling(), handler);
   }
 
   /** Subscribes a handler. */

@@ -6,9 +6,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.Supplier;
 
 /**
- * A Kryo input that rejects an event whose arrays, strings and collections declare more elements than the event has bytes. Each element takes at least one byte, and Kryo allocates the declared number before it reads the first, so a few bytes could otherwise exhaust the heap.
+ * A Kryo input that rejects an event whose arrays, strings and collections declare more elements
+ * than the event has bytes. Each element takes at least one byte, and Kryo allocates the declared
+ * number before it reads the first, so a few bytes could otherwise exhaust the heap.
  *
- * <p>Kryo reads every element count with {@link #readVarInt} or {@link #readVarIntFlag}. It also uses them for numbers that are not counts: plain integers, which {@link #readInt} exempts, and the IDs of classes and enum constants, which the caller must read inside {@link #uncounted}.
+ * <p>Kryo reads every element count with {@link #readVarInt} or {@link #readVarIntFlag}. It also
+ * uses them for numbers that are not counts: plain integers, which {@link #readInt} exempts, and
+ * the IDs of classes and enum constants, which the caller must read inside {@link #uncounted}.
  */
 final class BoundedKryoInput extends Input {
   private static final int SLACK = 1024;
@@ -21,9 +25,7 @@ final class BoundedKryoInput extends Input {
     this.budget = (long) event.size() + SLACK;
   }
 
-  /**
- * Runs a read whose varints are not element counts, without charging them to the budget.
- */
+  /** Runs a read whose varints are not element counts, without charging them to the budget. */
   <R> R uncounted(Supplier<R> read) {
     boolean outer = uncounted;
     uncounted = true;

@@ -10,9 +10,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Converts the events of a topic to and from bytes.
  *
- * <p>The encoded bytes are the payload of the gossipsub message, with no envelope, so peers written in other languages can read and write the same topic. All members of a topic must use compatible codecs.
+ * <p>The encoded bytes are the payload of the gossipsub message, with no envelope, so peers written
+ * in other languages can read and write the same topic. All members of a topic must use compatible
+ * codecs.
  *
- * <p>Implementations must be thread-safe: {@link #encode} runs on the publishing thread, and {@link #decode} on the virtual thread of each subscriber.
+ * <p>Implementations must be thread-safe: {@link #encode} runs on the publishing thread, and {@link
+ * #decode} on the virtual thread of each subscriber.
  *
  * <pre>{@code
  * record Order(String id, long cents) {}
@@ -23,83 +26,79 @@ import org.jspecify.annotations.Nullable;
  * @param <T> the event type
  */
 public interface Codec<T> {
-  /**
- * Returns the MIME type of the encoded bytes, for tools that display events.
- */
+  /** Returns the MIME type of the encoded bytes, for tools that display events. */
   String contentType();
 
   /**
- * Encodes an event.
- *
- * @throws CodecException if the event cannot be encoded
- */
+   * Encodes an event.
+   *
+   * @throws CodecException if the event cannot be encoded
+   */
   Bytes encode(T event);
 
   /**
- * Decodes an event. The bytes are untrusted, because any member of the topic may have sent them.
- *
- * @throws CodecException if the bytes are not a valid event; implementations should throw no other exception, whatever the input
- */
+   * Decodes an event. The bytes are untrusted, because any member of the topic may have sent them.
+   *
+   * @throws CodecException if the bytes are not a valid event; implementations should throw no
+   *     other exception, whatever the input
+   */
   T decode(Bytes bytes);
 
-  /**
- * Returns a codec that passes bytes through unchanged.
- */
+  /** Returns a codec that passes bytes through unchanged. */
   static Codec<Bytes> bytes() {
     return PlainCodec.BYTES;
   }
 
-  /**
- * Returns a codec for UTF-8 text. It rejects bytes that are not valid UTF-8.
- */
+  /** Returns a codec for UTF-8 text. It rejects bytes that are not valid UTF-8. */
   static Codec<String> utf8() {
     return PlainCodec.UTF8;
   }
 
   /**
- * Returns a JSON codec that uses Jackson, with Jackson's default limits on nesting depth and on the length of numbers and strings.
- *
- * <ul>
- * <li>Records, enums, {@code Optional} and sealed types need no annotations.
- * <li>Dates, times and durations are written in ISO 8601.
- * <li>Unknown properties are ignored, so publishers can add properties before subscribers are upgraded.
- * <li>The property {@code "@type"} identifies a subtype by its simple class name, unless {@code JsonTypeInfo}, {@code JsonSubTypes} or {@code JsonTypeName} specify otherwise. A class named in the data is never loaded.
- * </ul>
- *
- * @throws IllegalArgumentException if two subtypes of a sealed type have the same name in JSON
- */
+   * Returns a JSON codec that uses Jackson, with Jackson's default limits on nesting depth and on
+   * the length of numbers and strings.
+   *
+   * <ul>
+   *   <li>Records, enums, {@code Optional} and sealed types need no annotations.
+   *   <li>Dates, times and durations are written in ISO 8601.
+   *   <li>Unknown properties are ignored, so publishers can add properties before subscribers are
+   *       upgraded.
+   *   <li>The property {@code "@type"} identifies a subtype by its simple class name, unless {@code
+   *       JsonTypeInfo}, {@code JsonSubTypes} or {@code JsonTypeName} specify otherwise. A class
+   *       named in the data is never loaded.
+   * </ul>
+   *
+   * @throws IllegalArgumentException if two subtypes of a sealed type have the same name in JSON
+   */
   static <T> Codec<T> json(Class<T> type) {
     return json(type, JsonCodec.MAPPER);
   }
 
   /**
- * Returns the codec of {@link #json(Class)} for a generic type, such as {@code new TypeReference<List<Order>>() {}}.
- */
+   * Returns the codec of {@link #json(Class)} for a generic type, such as {@code new
+   * TypeReference<List<Order>>() {}}.
+   */
   static <T> Codec<T> json(TypeReference<T> type) {
     return json(type, JsonCodec.MAPPER);
   }
 
-  /**
- * Returns a JSON codec that uses the given Jackson 2 mapper.
- */
+  /** Returns a JSON codec that uses the given Jackson 2 mapper. */
   static <T> Codec<T> json(Class<T> type, ObjectMapper mapper) {
     return JsonCodec.of(mapper, mapper.constructType(type));
   }
 
-  /**
- * Returns a JSON codec for a generic type that uses the given Jackson 2 mapper.
- */
+  /** Returns a JSON codec for a generic type that uses the given Jackson 2 mapper. */
   static <T> Codec<T> json(TypeReference<T> type, ObjectMapper mapper) {
     return JsonCodec.of(mapper, mapper.constructType(type));
   }
 
   /**
- * Returns a JSON codec that uses any other library. For example, with Jackson 3:
- *
- * <pre>{@code
- * Codec.json(Order.class, mapper::writeValueAsBytes, mapper::readValue)
- * }</pre>
- */
+   * Returns a JSON codec that uses any other library. For example, with Jackson 3:
+   *
+   * <pre>{@code
+   * Codec.json(Order.class, mapper::writeValueAsBytes, mapper::readValue)
+   * }</pre>
+   */
   static <T> Codec<T> json(
       Class<T> type,
       Function<? super T, byte[]> writer,
@@ -109,10 +108,12 @@ public interface Codec<T> {
   }
 
   /**
- * Returns a builder for a {@link KryoCodec}. Use Kryo only between services that trust each other.
- *
- * @throws IllegalStateException if the optional dependency {@code com.esotericsoftware:kryo} is missing
- */
+   * Returns a builder for a {@link KryoCodec}. Use Kryo only between services that trust each
+   * other.
+   *
+   * @throws IllegalStateException if the optional dependency {@code com.esotericsoftware:kryo} is
+   *     missing
+   */
   static <T> KryoCodec.Builder<T> kryo(Class<T> type) {
     return new KryoCodec.Builder<>(type);
   }

@@ -1,5 +1,4 @@
 package io.kaiku.streams.codec;
-import org.springframework.beans.factory.annotation.Value;
 
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.JsonTypeName;
@@ -26,19 +25,19 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A JSON codec that delegates to a mapper and wraps its failures in {@link CodecException}.
- */
+/** A JSON codec that delegates to a mapper and wraps its failures in {@link CodecException}. */
 final class JsonCodec<T> implements Codec<T> {
 
   /**
- * The default mapper. It rejects class names in the data even if {@code T} is annotated to use them, so it instantiates only {@code T}, its properties and their declared subtypes.
- */
+   * The default mapper. It rejects class names in the data even if {@code T} is annotated to use
+   * them, so it instantiates only {@code T}, its properties and their declared subtypes.
+   */
   static final ObjectMapper MAPPER =
       JsonMapper.builder()
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-          .annotationIntrospector(new SealedTypes()) // Must precede the modules, which extend the introspector.
+          .annotationIntrospector(
+              new SealedTypes()) // Must precede the modules, which extend the introspector.
           .addModules(new JavaTimeModule(), new Jdk8Module(), new ParameterNamesModule())
           .addModules(ObjectMapper.findModules(ApplicationLoader.get()))
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
@@ -47,16 +46,12 @@ final class JsonCodec<T> implements Codec<T> {
           .polymorphicTypeValidator(BasicPolymorphicTypeValidator.builder().build())
           .build();
 
-  /**
- * Serialises an event, and propagates the mapper's exceptions.
- */
+  /** Serialises an event, and propagates the mapper's exceptions. */
   interface Writer<T> {
     byte[] write(T event) throws IOException;
   }
 
-  /**
- * Deserialises an event, and propagates the mapper's exceptions. Returns null for JSON null.
- */
+  /** Deserialises an event, and propagates the mapper's exceptions. Returns null for JSON null. */
   interface Reader<T> {
     @Nullable T read(Bytes bytes) throws IOException;
   }
@@ -108,8 +103,9 @@ final class JsonCodec<T> implements Codec<T> {
   }
 
   /**
- * Treats sealed types as if they were annotated to identify their subtypes by simple name in the property {@code @type}. Explicit annotations take precedence.
- */
+   * Treats sealed types as if they were annotated to identify their subtypes by simple name in the
+   * property {@code @type}. Explicit annotations take precedence.
+   */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
   private static final class SealedTypes extends JacksonAnnotationIntrospector {
     private static final long serialVersionUID = 1;
@@ -121,7 +117,9 @@ final class JsonCodec<T> implements Codec<T> {
     public JsonTypeInfo.@Nullable Value findPolymorphicTypeInfo(
         MapperConfig<?> config, Annotated annotated) {
       JsonTypeInfo.Value annotatedValue = super.findPolymorphicTypeInfo(config, annotated);
-      return annotatedValue == null && annotated instanceof AnnotatedClass && isSealed(annotated.getRawType())
+      return annotatedValue == null
+              && annotated instanceof AnnotatedClass
+              && isSealed(annotated.getRawType())
           ? BY_NAME
           : annotatedValue;
     }
@@ -157,9 +155,7 @@ final class JsonCodec<T> implements Codec<T> {
       }
     }
 
-    /**
- * Excludes enums, which the JVM reports as sealed if their constants have bodies.
- */
+    /** Excludes enums, which the JVM reports as sealed if their constants have bodies. */
     private static boolean isSealed(Class<?> type) {
       return type.isSealed() && !type.isEnum();
     }

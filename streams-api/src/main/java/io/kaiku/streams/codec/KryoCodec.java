@@ -16,20 +16,21 @@ import java.util.Set;
 /**
  * A codec that uses Kryo, for services that trust each other.
  *
- * <p>Only registered classes are instantiated. Their IDs follow the order of registration, so every service must register the same classes in the same order:
+ * <p>Only registered classes are instantiated. Their IDs follow the order of registration, so every
+ * service must register the same classes in the same order:
  *
  * <pre>{@code
  * Codec<Order> codec = Codec.kryo(Order.class).register(Order.class, ArrayList.class).build();
  * }</pre>
  *
- * <p>The codec rejects object graphs with cycles or more than {@value #MAX_DEPTH} levels, events larger than {@link Builder#maxBytes}, and events whose arrays, strings and collections together declare more elements than the event has bytes. It is thread-safe.
+ * <p>The codec rejects object graphs with cycles or more than {@value #MAX_DEPTH} levels, events
+ * larger than {@link Builder#maxBytes}, and events whose arrays, strings and collections together
+ * declare more elements than the event has bytes. It is thread-safe.
  *
  * @param <T> the event type
  */
 public final class KryoCodec<T> implements Codec<T> {
-  /**
- * The maximum nesting depth of an event.
- */
+  /** The maximum nesting depth of an event. */
   public static final int MAX_DEPTH = 64;
 
   private static final int INITIAL_BUFFER_BYTES = 256;
@@ -38,8 +39,9 @@ public final class KryoCodec<T> implements Codec<T> {
   private final int maxBytes;
 
   /**
- * An instance that has thrown is not returned to the pool, because it would retain its stack of generic types for ever.
- */
+   * An instance that has thrown is not returned to the pool, because it would retain its stack of
+   * generic types for ever.
+   */
   private final Pool<Kryo> pool;
 
   private KryoCodec(Builder<T> builder) {
@@ -56,10 +58,10 @@ public final class KryoCodec<T> implements Codec<T> {
   }
 
   /**
- * A builder for a {@link KryoCodec}, created by {@link Codec#kryo}. Not thread-safe.
- *
- * @param <T> the event type
- */
+   * A builder for a {@link KryoCodec}, created by {@link Codec#kryo}. Not thread-safe.
+   *
+   * @param <T> the event type
+   */
   public static final class Builder<T> {
     private final Class<T> type;
     private final Set<Class<?>> registered = new LinkedHashSet<>();
@@ -77,19 +79,17 @@ public final class KryoCodec<T> implements Codec<T> {
       }
     }
 
-    /**
- * Registers classes in the given order. The event class itself must be registered too.
- */
+    /** Registers classes in the given order. The event class itself must be registered too. */
     public Builder<T> register(Class<?>... classes) {
       registered.addAll(List.of(classes));
       return this;
     }
 
     /**
- * Sets the maximum size of an encoded event. The default is 1 MiB.
- *
- * @throws IllegalArgumentException if {@code bytes} is not positive
- */
+     * Sets the maximum size of an encoded event. The default is 1 MiB.
+     *
+     * @throws IllegalArgumentException if {@code bytes} is not positive
+     */
     public Builder<T> maxBytes(int bytes) {
       if (bytes < 1) {
         throw new IllegalArgumentException("maxBytes must be at least 1, not " + bytes);
@@ -98,11 +98,11 @@ public final class KryoCodec<T> implements Codec<T> {
       return this;
     }
 
-/**
- * Creates the codec.
- *
- * @throws IllegalArgumentException if the event class is not registered
- */
+    /**
+     * Creates the codec.
+     *
+     * @throws IllegalArgumentException if the event class is not registered
+     */
     public KryoCodec<T> build() {
       if (!registered.contains(type)) {
         throw new IllegalArgumentException(

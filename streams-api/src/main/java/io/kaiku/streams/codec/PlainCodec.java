@@ -4,15 +4,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.function.Function;
 
-/**
- * The codecs for raw bytes and UTF-8 text.
- */
+/** The codecs for raw bytes and UTF-8 text. */
 record PlainCodec<T>(String contentType, Function<T, Bytes> encoder, Function<Bytes, T> decoder)
     implements Codec<T> {
   static final Codec<Bytes> BYTES =
       new PlainCodec<>("application/octet-stream", bytes -> bytes, bytes -> bytes);
   static final Codec<String> UTF8 =
-      new PlainCodec<>("text/plain; charset=utf-8", Bytes::utf8, PlainCodec::text);
+      new PlainCodec<>("text/plain; charset=utf-8", Bytes::utf8, PlainCodec::decodeUtf8);
 
   @Override
   public Bytes encode(T event) {

@@ -11,7 +11,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The substream that defines the lifetime of a datagram flow (libp2p specs, pull request 680, "Datagrams"). Its first frame names the application protocol. If the connection has no native datagrams, the following frames carry them, and are dropped when the send buffer is full.
+ * The substream that defines the lifetime of a datagram flow (libp2p specs, pull request 680,
+ * "Datagrams"). Its first frame names the application protocol. If the connection has no native
+ * datagrams, the following frames carry them, and are dropped when the send buffer is full.
  */
 final class ControlStream {
   static final int MAX_FRAME_BYTES = 64 * 1024;
@@ -29,25 +31,22 @@ final class ControlStream {
     return substream;
   }
 
-  /**
- * Sends a frame. Returns false if it was dropped.
- */
+  /** Sends a frame. Returns false if it was dropped. */
   boolean send(Bytes frame) {
     return outgoing.offer(Varint.delimited(frame)) == 0;
   }
 
-  /**
- * Closes the write side after the buffered frames.
- */
+  /** Closes the write side after the buffered frames. */
   void finish() {
-    outgoing.end(null);
+    outgoing.complete(null);
   }
 
   /**
- * Starts reading, or replaces the callbacks. After the first call, it may only be called from one of these callbacks.
- *
- * @param onEnd called after the last frame, with the failure or null
- */
+   * Starts reading, or replaces the callbacks. After the first call, it may only be called from one
+   * of these callbacks.
+   *
+   * @param onEnd called after the last frame, with the failure or null
+   */
   void read(Consumer<Bytes> onFrame, Consumer<@Nullable Throwable> onEnd) {
     if (reader == null) {
       reader = new FrameSubscriber(onFrame, onEnd);
@@ -58,9 +57,7 @@ final class ControlStream {
     }
   }
 
-  /**
- * Requests without limit, because datagrams exert no back-pressure.
- */
+  /** Requests without limit, because datagrams exert no back-pressure. */
   private final class FrameSubscriber implements Flow.Subscriber<Bytes> {
     private final FrameDecoder decoder = new FrameDecoder(MAX_FRAME_BYTES);
     private Consumer<Bytes> onFrame;

@@ -13,9 +13,7 @@ import org.jspecify.annotations.Nullable;
 final class DatagramBuffer implements Flow.Publisher<Bytes> {
   private static final int MAX_BYTES = 512 * 1024;
 
-  /**
- * The bytes charged for each datagram in addition to its payload.
- */
+  /** The bytes charged for each datagram in addition to its payload. */
   private static final int OVERHEAD_BYTES = 256;
 
   private final Serial serial = new Serial(Runnable::run, this::deliver);
@@ -31,11 +29,11 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
   private @Nullable Throwable failure;
 
   /**
- * Creates an empty buffer.
- *
- * @param dropsOldest whether a full buffer drops its oldest datagrams instead of the new one
- * @param onCancel runs when the subscriber cancels
- */
+   * Creates an empty buffer.
+   *
+   * @param dropsOldest whether a full buffer drops its oldest datagrams instead of the new one
+   * @param onCancel runs when the subscriber cancels
+   */
   DatagramBuffer(boolean dropsOldest, Runnable onCancel) {
     this.dropsOldest = dropsOldest;
     this.onCancel = onCancel;
@@ -45,9 +43,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
     dropsOldest = value;
   }
 
-  /**
- * Adds a datagram, and returns the number of datagrams dropped, which may include this one.
- */
+  /** Adds a datagram, and returns the number of datagrams dropped, which may include this one. */
   int offer(Bytes datagram) {
     int dropped = 0;
     synchronized (this) {
@@ -69,9 +65,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
     return dropped;
   }
 
-  /**
- * Signals completion, or the failure, after the buffered datagrams.
- */
+  /** Signals completion, or the failure, after the buffered datagrams. */
   void complete(@Nullable Throwable cause) {
     synchronized (this) {
       if (!ending) {
@@ -96,7 +90,8 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
       }
       serial.wake();
     } else {
-      subscriber.onError(new IllegalStateException("the source of a datagram flow can be run only once"));
+      subscriber.onError(
+          new IllegalStateException("the source of a datagram flow can be run only once"));
     }
   }
 

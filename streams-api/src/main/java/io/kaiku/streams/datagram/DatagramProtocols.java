@@ -15,13 +15,9 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The datagram handlers and the open datagram flows of one peer. Thread-safe.
- */
+/** The datagram handlers and the open datagram flows of one peer. Thread-safe. */
 public final class DatagramProtocols {
-  /**
- * The protocol ID of the control substream that opens a flow.
- */
+  /** The protocol ID of the control substream that opens a flow. */
   public static final String CONTROL = "/dg/1";
 
   private static final Logger LOG = LoggerFactory.getLogger(DatagramProtocols.class);
@@ -32,19 +28,18 @@ public final class DatagramProtocols {
   private final Counters counters;
   private Registration controlHandler = () -> {};
 
-  /**
- * Creates an instance without handlers.
- */
+  /** Creates an instance without handlers. */
   public DatagramProtocols(Swarm swarm, Counters counters) {
     this.swarm = swarm;
     this.counters = counters;
   }
 
   /**
- * Registers a handler until the returned registration is closed. Closing it does not affect open flows.
- *
- * @throws IllegalStateException if the protocol already has a handler
- */
+   * Registers a handler until the returned registration is closed. Closing it does not affect open
+   * flows.
+   *
+   * @throws IllegalStateException if the protocol already has a handler
+   */
   public synchronized Registration serve(String protocol, Consumer<PeerDatagrams> handler) {
     if (handlers.isEmpty()) {
       controlHandler = swarm.handle(List.of(CONTROL), this::accept);
@@ -61,25 +56,19 @@ public final class DatagramProtocols {
     }
   }
 
-  /**
- * Starts a flow on an outbound control substream.
- */
+  /** Starts a flow on an outbound control substream. */
   public PeerDatagrams open(Substream opened, String protocol) {
     ControlStream control = new ControlStream(opened);
     control.send(Bytes.utf8(protocol));
     return newFlow(control, protocol);
   }
 
-  /**
- * Resets all flows with {@code SHUTDOWN}.
- */
+  /** Resets all flows with {@code SHUTDOWN}. */
   public void stop() {
     flows.forEach(flow -> flow.reset(ErrorCode.SHUTDOWN));
   }
 
-  /**
- * Reads the protocol name from an inbound control substream.
- */
+  /** Reads the protocol name from an inbound control substream. */
   private void accept(Substream substream) {
     ControlStream control = new ControlStream(substream);
     control.read(frame -> dispatch(control, frame.utf8()), failure -> control.finish());
@@ -99,7 +88,7 @@ public final class DatagramProtocols {
       return;
     }
     PeerDatagrams datagrams = newFlow(control, protocol);
-    ApiFutures.aside(
+    ApiFutures.runCallback(
         () -> {
           try {
             handler.accept(datagrams);

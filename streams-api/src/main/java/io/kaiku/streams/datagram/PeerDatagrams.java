@@ -26,9 +26,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A flow of unreliable datagrams to and from one remote peer, for data that is useful only while it is fresh.
+ * A flow of unreliable datagrams to and from one remote peer, for data that is useful only while it
+ * is fresh.
  *
- * <p>Datagrams may be lost or reordered. There is no back-pressure: a datagram that does not fit into a buffer is dropped and {@linkplain #counts counted}. Over QUIC they are sent as QUIC datagrams; other transports carry them in a substream.
+ * <p>Datagrams may be lost or reordered. There is no back-pressure: a datagram that does not fit
+ * into a buffer is dropped and {@linkplain #counts counted}. Over QUIC they are sent as QUIC
+ * datagrams; other transports carry them in a substream.
  *
  * <pre>{@code
  * // Receiver
@@ -45,18 +48,18 @@ public final class PeerDatagrams implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerDatagrams.class);
 
   /**
- * Delays the end of the control substream, which the QUIC codec might otherwise send before earlier datagrams.
- */
+   * Delays the end of the control substream, which the QUIC codec might otherwise send before
+   * earlier datagrams.
+   */
   private static final long FINISH_DELAY_MS = 50;
 
   /**
- * The time that datagrams in flight have to arrive after a close, before the control substream is reset.
- */
+   * The time that datagrams in flight have to arrive after a close, before the control substream is
+   * reset.
+   */
   private static final long LINGER_MS = 2_000;
 
-  /**
- * The number of datagrams that a source prefetches.
- */
+  /** The number of datagrams that a source prefetches. */
   private static final int READ_AHEAD = 2;
 
   private final ControlStream control;
@@ -71,28 +74,22 @@ public final class PeerDatagrams implements AutoCloseable {
   private final LogThrottle dropLog = new LogThrottle();
   private final CompletableFuture<Done> closed = new CompletableFuture<>();
 
-  /**
- * Selects the datagrams to drop when the reader is too slow.
- */
+  /** Selects the datagrams to drop when the reader is too slow. */
   public enum Excess {
-    /**
- * Drops the oldest buffered datagrams, so that the reader receives the newest.
- */
+    /** Drops the oldest buffered datagrams, so that the reader receives the newest. */
     DROP_OLDEST,
-    /**
- * Drops arriving datagrams until the buffer has room.
- */
+    /** Drops arriving datagrams until the buffer has room. */
     DROP_NEWEST
   }
 
   /**
- * The local counters of a flow. Datagrams lost in the network are not counted.
- *
- * @param sent the datagrams passed to the transport
- * @param unsent the datagrams dropped because the send buffer was full or the flow was closed
- * @param received the datagrams that arrived
- * @param unread the received datagrams that were dropped because the reader was too slow
- */
+   * The local counters of a flow. Datagrams lost in the network are not counted.
+   *
+   * @param sent the datagrams passed to the transport
+   * @param unsent the datagrams dropped because the send buffer was full or the flow was closed
+   * @param received the datagrams that arrived
+   * @param unread the received datagrams that were dropped because the reader was too slow
+   */
   public record Counts(long sent, long unsent, long received, long unread) {}
 
   PeerDatagrams(ControlStream control, String protocol, Counters counters) {
@@ -105,32 +102,28 @@ public final class PeerDatagrams implements AutoCloseable {
     var unused = control.substream().closed().thenAccept(end -> close());
   }
 
-  /**
- * Returns the authenticated ID of the remote peer.
- */
+  /** Returns the authenticated ID of the remote peer. */
   public PeerId peer() {
     return control.substream().connection().remotePeer();
   }
 
-  /**
- * Returns the application protocol of the flow.
- */
+  /** Returns the application protocol of the flow. */
   public String protocol() {
     return protocol;
   }
 
   /**
- * Returns the maximum size of a datagram in bytes: about 1,100 over QUIC, and 64 KiB otherwise.
- */
+   * Returns the maximum size of a datagram in bytes: about 1,100 over QUIC, and 64 KiB otherwise.
+   */
   public int largest() {
     return nativeDatagrams.map(Datagrams::largest).orElse(ControlStream.MAX_FRAME_BYTES);
   }
 
   /**
- * Sends a datagram, or drops it if the send buffer is full or the flow is closed.
- *
- * @throws KaikuException.DatagramTooLarge if it is larger than {@link #largest()}
- */
+   * Sends a datagram, or drops it if the send buffer is full or the flow is closed.
+   *
+   * @throws KaikuException.DatagramTooLarge if it is larger than {@link #largest()}
+   */
   public void send(ByteString datagram) {
     int maxBytes = largest();
     if (datagram.size() > maxBytes) {
@@ -148,10 +141,11 @@ public final class PeerDatagrams implements AutoCloseable {
   }
 
   /**
- * Returns a sink that sends each element as a datagram, without back-pressure.
- *
- * <p>Completing the sink completes the remote peer's source. The sink cancels when the flow is closed. An element larger than {@link #largest()} fails the sink and closes the flow.
- */
+   * Returns a sink that sends each element as a datagram, without back-pressure.
+   *
+   * <p>Completing the sink completes the remote peer's source. The sink cancels when the flow is
+   * closed. An element larger than {@link #largest()} fails the sink and closes the flow.
+   */
   public Sink<ByteString, CompletionStage<Done>> sink() {
     Source<ByteString, NotUsed> end =
         Source.completionStage(closed).map(done -> ByteString.emptyByteString()).drop(1);
@@ -170,20 +164,19 @@ public final class PeerDatagrams implements AutoCloseable {
                     }));
   }
 
-  /**
- * Returns {@link #source(Excess)} with {@link Excess#DROP_OLDEST}.
- */
+  /** Returns {@link #source(Excess)} with {@link Excess#DROP_OLDEST}. */
   public Source<ByteString, NotUsed> source() {
     return source(Excess.DROP_OLDEST);
   }
 
   /**
- * Returns the received datagrams as a source, which can be run only once.
- *
- * <p>Up to 512 KiB are buffered for a slow reader. The source completes when the remote peer has finished sending. Cancelling it closes the flow.
- *
- * @param excess selects the datagrams to drop when the buffer is full
- */
+   * Returns the received datagrams as a source, which can be run only once.
+   *
+   * <p>Up to 512 KiB are buffered for a slow reader. The source completes when the remote peer has
+   * finished sending. Cancelling it closes the flow.
+   *
+   * @param excess selects the datagrams to drop when the buffer is full
+   */
   public Source<ByteString, NotUsed> source(Excess excess) {
     return Source.fromGraph(new PublisherSource<>(incoming, READ_AHEAD, ByteStrings::of))
         .mapMaterializedValue(
@@ -193,31 +186,25 @@ public final class PeerDatagrams implements AutoCloseable {
             });
   }
 
-  /**
- * Returns {@link #sink()} and {@link #source()} as one flow, which can be run only once.
- */
+  /** Returns {@link #sink()} and {@link #source()} as one flow, which can be run only once. */
   public Flow<ByteString, ByteString, NotUsed> flow() {
     return Flow.fromSinkAndSource(sink(), source());
   }
 
-  /**
- * Returns a snapshot of the counters.
- */
+  /** Returns a snapshot of the counters. */
   public Counts counts() {
     long dropped = unsent.sum();
     return new Counts(sent.sum() - dropped, dropped, received.sum(), unread.sum());
   }
 
-  /**
- * Returns a stage that completes when either peer has closed the flow.
- */
+  /** Returns a stage that completes when either peer has closed the flow. */
   public CompletionStage<Done> closed() {
     return ApiFutures.translated(closed, cause -> new KaikuException.Stopped("a datagram flow"));
   }
 
   /**
- * Closes the flow for both peers. Datagrams that were already sent may still arrive. Idempotent.
- */
+   * Closes the flow for both peers. Datagrams that were already sent may still arrive. Idempotent.
+   */
   @Override
   public void close() {
     if (closed.complete(Done.getInstance())) {
@@ -228,12 +215,11 @@ public final class PeerDatagrams implements AutoCloseable {
     }
   }
 
-  /**
- * Closes the sending direction.
- */
+  /** Closes the sending direction. */
   private void finish() {
     if (nativeDatagrams.isPresent()) {
-      CompletableFuture.delayedExecutor(FINISH_DELAY_MS, TimeUnit.MILLISECONDS).execute(control::finish);
+      CompletableFuture.delayedExecutor(FINISH_DELAY_MS, TimeUnit.MILLISECONDS)
+          .execute(control::finish);
     } else {
       control.finish();
     }
@@ -265,9 +251,7 @@ public final class PeerDatagrams implements AutoCloseable {
     }
   }
 
-  /**
- * Logs the first drop at once, and further drops at most once a minute.
- */
+  /** Logs the first drop at once, and further drops at most once a minute. */
   private void warnDropped(String reason) {
     if (dropLog.record(1, System.currentTimeMillis()) > 0) {
       LOG.warn("dropping datagrams of {} with peer {}: {}", protocol, peer(), reason);

@@ -8,9 +8,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Parses user-supplied addresses: multiaddrs, {@code host:port} and DNS SRV names.
- */
+/** Parses user-supplied addresses: multiaddrs, {@code host:port} and DNS SRV names. */
 public final class AddressParser {
 
   private static final Pattern IP4 = Pattern.compile("\\d{1,3}(\\.\\d{1,3}){3}");
@@ -21,11 +19,13 @@ public final class AddressParser {
   private AddressParser() {}
 
   /**
- * Parses a multiaddr, with or without {@code /p2p/…}, or {@code host:port}, which means TCP. An IPv6 host is written in brackets. A name such as {@code _kaiku._tcp.example.org} is resolved through DNS SRV records.
- *
- * @param setting the setting to name in the exception
- * @throws KaikuException.Misconfigured if the text has none of these forms
- */
+   * Parses a multiaddr, with or without {@code /p2p/…}, or {@code host:port}, which means TCP. An
+   * IPv6 host is written in brackets. A name such as {@code _kaiku._tcp.example.org} is resolved
+   * through DNS SRV records.
+   *
+   * @param setting the setting to name in the exception
+   * @throws KaikuException.Misconfigured if the text has none of these forms
+   */
   public static Multiaddr parse(String setting, String text) {
     try {
       return Multiaddr.parse(text.startsWith("/") ? text : fromHostAndPort(text));
@@ -38,8 +38,9 @@ public final class AddressParser {
   }
 
   /**
- * Parses like {@link #parse}, and returns the addresses to dial. For {@code host:port} these are TCP, which is faster and therefore first, and QUIC.
- */
+   * Parses like {@link #parse}, and returns the addresses to dial. For {@code host:port} these are
+   * TCP, which is faster and therefore first, and QUIC.
+   */
   public static List<Multiaddr> dialAddresses(String setting, String text) {
     Multiaddr address = parse(setting, text);
     if (!HOST_PORT.matcher(text).matches()) {

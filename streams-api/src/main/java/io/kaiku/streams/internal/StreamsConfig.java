@@ -42,12 +42,11 @@ public record StreamsConfig(
     Map<String, Profile> topics,
     boolean overlay) {
 
-  /**
- * Validates the values.
- */
+  /** Validates the values. */
   public StreamsConfig {
     require(maxBlockMs >= 0, "publish.max-block", "must not be negative", maxBlockMs);
-    require(dataCentreTimeoutMs >= 0, "publish.labels", "must not be negative", dataCentreTimeoutMs);
+    require(
+        dataCentreTimeoutMs >= 0, "publish.labels", "must not be negative", dataCentreTimeoutMs);
     require(bufferEvents >= 1, "subscription.events", "must be at least 1", bufferEvents);
     require(bufferBytes > 256, "subscription.bytes", "must be more than 256", bufferBytes);
     require(maxSpillBytes >= 0, "subscription.max-held", "must not be negative", maxSpillBytes);
@@ -63,21 +62,18 @@ public record StreamsConfig(
   }
 
   /**
- * The configured overrides for one topic: its access lists, and keys of {@code kaiku.gossipsub.topic}.
- */
+   * The configured overrides for one topic: its access lists, and keys of {@code
+   * kaiku.gossipsub.topic}.
+   */
   public record Profile(TopicAccess access, Config settings) {
-    /**
- * Returns the rules set in code, with these overrides applied.
- */
+    /** Returns the rules set in code, with these overrides applied. */
     public TopicConfig applyTo(TopicConfig rules, GossipsubSettings gossipsub) {
       TopicConfig changed = gossipsub.applyOverrides(rules, settings);
       return access.equals(TopicAccess.OPEN) ? changed : changed.withAccess(access);
     }
   }
 
-  /**
- * Parses the section {@code kaiku.streams}.
- */
+  /** Parses the section {@code kaiku.streams}. */
   public static StreamsConfig parse(Config streams) {
     return new StreamsConfig(
         ms(streams, "publish.max-block"),
@@ -122,8 +118,9 @@ public record StreamsConfig(
   }
 
   /**
- * Returns an eighth of the heap, but at least 4 MiB, so that the spill area cannot exhaust a small heap.
- */
+   * Returns an eighth of the heap, but at least 4 MiB, so that the spill area cannot exhaust a
+   * small heap.
+   */
   private static long spillLimitForHeap() {
     return Math.max(4L << 20, Runtime.getRuntime().maxMemory() / 8);
   }

@@ -1,5 +1,5 @@
 /**
- * Parsing of addresses and settings, which the API packages share.
+ * Parsing, merging and reloading of settings and addresses.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

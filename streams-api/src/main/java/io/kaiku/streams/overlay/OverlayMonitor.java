@@ -83,7 +83,6 @@ public final class OverlayMonitor {
   /**
    * The monitor of a peer, which takes part from now on.
    *
-   * @param labels how the peer is called
    * @param others how many other members there are, about
    * @param enabled whether it takes part at all
    */
@@ -91,14 +90,18 @@ public final class OverlayMonitor {
       PeerHandle peer,
       PubSub pubSub,
       Topics topics,
-      RemotePeer.Labels labels,
+      String name,
+      String dataCentre,
+      String agentVersion,
       IntSupplier others,
       boolean enabled) {
     this.peer = peer;
     this.others = others;
     this.enabled = enabled;
     this.traffic = new EventSampler(peer.tools().clock());
-    this.self = new LocalStatus(peer, pubSub, traffic, labels);
+    this.self =
+        new LocalStatus(
+            peer, pubSub, traffic, new RemotePeer.Labels(name, dataCentre, agentVersion));
     this.topic =
         topics.get(PubSub.OVERLAY_TOPIC, TopicRules.signed().withMaxBytes(MemberStatus.MAX_BYTES));
     if (enabled) {

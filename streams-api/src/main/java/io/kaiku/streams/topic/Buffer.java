@@ -35,6 +35,18 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
     return new Buffer(overflow, 0, 0, true);
   }
 
+  /**
+   * Returns the default buffer, which absorbs bursts by spilling.
+   *
+   * <p>Events that do not fit into the buffer go to a spill area in memory that all subscribers of
+   * the peer share ({@code kaiku.streams.subscription.max-held}). One subscriber can use at most a
+   * quarter of it. When that is full too, the newest events are dropped and reported as missed.
+   * Publishers are never slowed down.
+   */
+  public static Buffer spilling() {
+    return of(Overflow.BACKPRESSURE);
+  }
+
   /** This buffer for at most so many events. */
   public Buffer withEvents(int most) {
     return new Buffer(overflow, most, bytes, own);

@@ -152,6 +152,6 @@ final class TopicRegistry {
         rules == null
             ? pubSub.defaults()
             : pubSub.settings().applyOverrides(rules.config(), rules.settings());
-    pubSub.configure(name, profile == null ? config : profile.over(config, pubSub.settings()));
+    pubSub.configure(name, profile == null ? config : profile.applyTo(config, pubSub.settings()));
   }
 }

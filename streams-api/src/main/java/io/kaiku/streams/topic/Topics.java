@@ -55,12 +55,7 @@ public final class Topics {
     this.peer = peer;
     this.config = config;
     this.registry = new TopicRegistry(pubSub, config.topics());
-    this.held = new MessageBuffer.Held(config.maxHeldBytes());
-  }
-
-  /** See {@link PubSub#expectPeers}. */
-  public void expectPeers(boolean expected) {
-    pubSub.expectPeers(expected);
+    this.held = new MessageBuffer.Held(config.maxSpillBytes());
   }
 
   /**
@@ -171,7 +166,7 @@ public final class Topics {
       TopicMetrics tally,
       Buffer buffer,
       Flow.Subscriber<? super Received> subscriber) {
-    Buffer bounded = buffer.orElse(config.events(), config.bytes());
+    Buffer bounded = buffer.orElse(config.bufferEvents(), config.bufferBytes());
     Subscription subscription = new Subscription(topic.name(), bounded, held, subscriber, VIRTUAL);
     subscription.begin(topic::joinWith);
     unfinished.add(subscription);

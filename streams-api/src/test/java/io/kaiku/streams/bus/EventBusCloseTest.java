@@ -20,7 +20,6 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -234,9 +233,7 @@ class EventBusCloseTest {
     EventBus bus = builder().startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
     var ended =
-        topic
-            .source(Buffer.of(Overflow.BACKPRESSURE))
-            .runForeach(event -> bus.close(), bus.peer().system());
+        topic.source(Buffer.spilling()).runForeach(event -> bus.close(), bus.peer().system());
     Poll.until("it subscribes", () -> topic.raw().peers().joined());
     Poll.done(topic.publish("x"));
     Poll.done(bus.peer().system().getWhenTerminated());

@@ -322,7 +322,7 @@ class EventBusTest {
   void sourcesAndSinksAreStreams() {
     EventTopic<String> there = us.topic("streams", Codec.utf8());
     CompletionStage<List<Delivery<String>>> got =
-        there.source(Buffer.of(Overflow.BACKPRESSURE)).take(100).runWith(Sink.seq(), system);
+        there.source(Buffer.spilling()).take(100).runWith(Sink.seq(), system);
     EventTopic<String> here = eu.topic("streams", Codec.utf8());
 
     Poll.done(Source.range(1, 100).map(String::valueOf).runWith(here.sink(), system));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -43,8 +42,7 @@ class PublishBurstTest {
   @Test
   void arrivesWholeAndInOrder() {
     Collection<String> got = new ConcurrentLinkedQueue<>();
-    to.topic("burst", Codec.utf8())
-        .subscribe(Buffer.of(Overflow.BACKPRESSURE), event -> got.add(event.value()));
+    to.topic("burst", Codec.utf8()).subscribe(Buffer.spilling(), event -> got.add(event.value()));
     EventTopic<String> topic = from.topic("burst", Codec.utf8());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < EVENTS; i++) {

@@ -92,7 +92,7 @@ class SlowSubscriberTest {
     EventTopic<String> read = reader.topic("held", Codec.utf8());
     EventTopic<String> write = writer.topic("held", Codec.utf8());
     OnDemand slow = new OnDemand();
-    Buffer small = Buffer.of(Overflow.BACKPRESSURE).withEvents(5);
+    Buffer small = Buffer.spilling().withEvents(5);
     try (Subscription subscription = read.subscribe(small, slow)) {
       for (int i = 0; i < 60; i++) {
         Poll.done(write.publish(text(i)));

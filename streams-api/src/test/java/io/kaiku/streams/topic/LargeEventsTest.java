@@ -19,7 +19,7 @@ class LargeEventsTest {
 
   private static void assertCarriesALargeEvent(Topic from, Topic to) {
     ManualSubscriber collector = ManualSubscriber.eager();
-    to.subscribe(Buffer.of(Overflow.BACKPRESSURE), collector);
+    to.subscribe(Buffer.spilling(), collector);
     Poll.done(from.ready(1, Duration.ofMinutes(1)));
 
     Poll.done(from.publish(Bytes.wrap(new byte[SIZE])));

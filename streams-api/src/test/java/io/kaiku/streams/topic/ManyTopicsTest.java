@@ -35,9 +35,7 @@ class ManyTopicsTest {
       KamonCounters counted = new KamonCounters(subscriber.id());
       long startNanos = System.nanoTime();
       for (int i = 0; i < MANY; i++) {
-        subscriber
-            .topic(name(i))
-            .subscribe(Buffer.of(Overflow.BACKPRESSURE), new QueueingSubscriber<>(heard));
+        subscriber.topic(name(i)).subscribe(Buffer.spilling(), new QueueingSubscriber<>(heard));
       }
       for (int i = 0; i < MANY; i++) {
         Poll.done(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));

@@ -52,7 +52,7 @@ class RouterTest {
 
   private static ManualSubscriber subscribe(Topic topic) {
     ManualSubscriber heard = ManualSubscriber.eager();
-    topic.subscribe(Buffer.of(Overflow.BACKPRESSURE), heard);
+    topic.subscribe(Buffer.spilling(), heard);
     return heard;
   }
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /** What a peer retains of topics that are no longer in use. */
 class TopicLifecycleTest {
   private static final int MAX_TOPICS = 5;
-  private static final Buffer BUFFER = Buffer.of(Overflow.BACKPRESSURE);
+  private static final Buffer BUFFER = Buffer.spilling();
 
   private final Peer peer =
       Peer.builder()

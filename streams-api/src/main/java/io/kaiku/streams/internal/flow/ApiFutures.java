@@ -7,15 +7,17 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * Adapts the stages of lower layers to the API's contract: they fail with {@link KaikuException}, and their callbacks run on virtual threads.
+ * Adapts the stages of lower layers to the API's contract: they fail with {@link KaikuException},
+ * and their callbacks run on virtual threads.
  */
 public final class ApiFutures {
 
   private ApiFutures() {}
 
   /**
- * Returns a stage with the same result, whose failures are translated to {@link KaikuException}. It completes on a new virtual thread, so callbacks may block or stop the peer.
- */
+   * Returns a stage with the same result, whose failures are translated to {@link KaikuException}.
+   * It completes on a new virtual thread, so callbacks may block or stop the peer.
+   */
   public static <T> CompletionStage<T> translated(
       CompletionStage<T> stage, Function<Throwable, KaikuException> translate) {
     CompletableFuture<T> translated = new CompletableFuture<>();
@@ -66,9 +68,7 @@ public final class ApiFutures {
     var unused = Thread.ofVirtual().name("kaiku-callback").start(task);
   }
 
-  /**
- * Unwraps a {@link CompletionException}.
- */
+  /** Unwraps a {@link CompletionException}. */
   public static Throwable cause(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? failure.getCause()

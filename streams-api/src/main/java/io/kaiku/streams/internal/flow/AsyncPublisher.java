@@ -7,7 +7,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A publisher that signals its subscriber on virtual threads, one signal at a time. A subscriber that blocks slows down only its own upstream.
+ * A publisher that signals its subscriber on virtual threads, one signal at a time. A subscriber
+ * that blocks slows down only its own upstream.
  */
 public final class AsyncPublisher<T> implements Flow.Publisher<T> {
   private static final Logger LOG = LoggerFactory.getLogger(AsyncPublisher.class);
@@ -17,10 +18,10 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
   private final int prefetch;
 
   /**
- * Wraps a publisher.
- *
- * @param prefetch the maximum number of elements to request before the subscriber does
- */
+   * Wraps a publisher.
+   *
+   * @param prefetch the maximum number of elements to request before the subscriber does
+   */
   public AsyncPublisher(Flow.Publisher<? extends T> publisher, int prefetch) {
     this.publisher = publisher;
     this.prefetch = prefetch;
@@ -28,7 +29,8 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
 
   @Override
   public void subscribe(Flow.Subscriber<? super T> subscriber) {
-    AsyncSubscription<T> subscription = new AsyncSubscription<>(Objects.requireNonNull(subscriber, "subscriber"), prefetch);
+    AsyncSubscription<T> subscription =
+        new AsyncSubscription<>(Objects.requireNonNull(subscriber, "subscriber"), prefetch);
     publisher.subscribe(subscription.upstream);
     subscription.serial.wake();
   }
@@ -49,7 +51,10 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
     @Override
     public void request(long n) {
       demand.getAndUpdate(
-          old -> n <= 0 || old == INVALID_DEMAND ? INVALID_DEMAND : old + n < 0 ? Long.MAX_VALUE : old + n);
+          old ->
+              n <= 0 || old == INVALID_DEMAND
+                  ? INVALID_DEMAND
+                  : old + n < 0 ? Long.MAX_VALUE : old + n);
       serial.wake();
     }
 
@@ -70,7 +75,10 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
           more = deliverNext();
         }
       } catch (RuntimeException | Error thrown) {
-        LOG.warn("a subscriber threw, which violates Reactive Streams rule 2.13; cancelling its subscription", thrown);
+        LOG.warn(
+            "a subscriber threw, which violates Reactive Streams rule 2.13; cancelling its"
+                + " subscription",
+            thrown);
         cancel();
       }
     }
@@ -85,7 +93,8 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
       }
       T element = requested == 0 ? null : upstream.poll();
       if (element != null) {
-        demand.getAndUpdate(left -> left == Long.MAX_VALUE || left == INVALID_DEMAND ? left : left - 1);
+        demand.getAndUpdate(
+            left -> left == Long.MAX_VALUE || left == INVALID_DEMAND ? left : left - 1);
         target.onNext(element);
         serial.afterCallback();
         return true;

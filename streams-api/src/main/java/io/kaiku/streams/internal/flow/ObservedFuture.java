@@ -9,17 +9,18 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /**
- * A future that detects ignored failures. If no caller has attached a dependent stage or queried the result one second after a failure, the failure is passed to a fallback, which typically logs it.
+ * A future that detects ignored failures. If no caller has attached a dependent stage or queried
+ * the result one second after a failure, the failure is passed to a fallback, which typically logs
+ * it.
  */
 public final class ObservedFuture<T> extends CompletableFuture<T> {
   private static final Executor AFTER_GRACE_PERIOD = delayedExecutor(1, TimeUnit.SECONDS);
 
   private volatile boolean observed;
 
-  /**
- * Returns a stage with the same outcome that reports an ignored failure to the callback.
- */
-  public static <T> CompletionStage<T> of(CompletionStage<T> stage, Consumer<Throwable> onUnobservedFailure) {
+  /** Returns a stage with the same outcome that reports an ignored failure to the callback. */
+  public static <T> CompletionStage<T> of(
+      CompletionStage<T> stage, Consumer<Throwable> onUnobservedFailure) {
     ObservedFuture<T> future = new ObservedFuture<>();
     var unused =
         stage.whenComplete(
@@ -44,8 +45,8 @@ public final class ObservedFuture<T> extends CompletableFuture<T> {
   }
 
   /**
- * Detects dependent stages, all of which {@link CompletableFuture} creates through this method.
- */
+   * Detects dependent stages, all of which {@link CompletableFuture} creates through this method.
+   */
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
     observed = true;

@@ -15,7 +15,9 @@ import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 
 /**
- * Adapts a {@link Flow.Publisher} to a Pekko source. Pekko's {@code JavaFlowSupport} sends every element through the mailbox of the stream's actor. This stage prefetches into a ring buffer, and wakes the actor only when it is idle, so a burst costs one message.
+ * Adapts a {@link Flow.Publisher} to a Pekko source. Pekko's {@code JavaFlowSupport} sends every
+ * element through the mailbox of the stream's actor. This stage prefetches into a ring buffer, and
+ * wakes the actor only when it is idle, so a burst costs one message.
  *
  * @param <T> the publisher's element type
  * @param <R> the source's element type
@@ -30,21 +32,22 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
   private final SourceShape<R> shape = SourceShape.of(out);
 
   /**
- * Creates a source.
- *
- * @param prefetch the maximum number of elements that are requested but not yet emitted
- * @param map applied to each element, on the stream's thread
- */
+   * Creates a source.
+   *
+   * @param prefetch the maximum number of elements that are requested but not yet emitted
+   * @param map applied to each element, on the stream's thread
+   */
   public PublisherSource(
       Flow.Publisher<? extends T> publisher, int prefetch, Function<? super T, ? extends R> map) {
     this(publisher, prefetch, map, cause -> {});
   }
 
   /**
- * Creates a source that reports downstream failures.
- *
- * @param onDownstreamFailure called when a downstream stage fails, which the publisher sees only as a cancellation
- */
+   * Creates a source that reports downstream failures.
+   *
+   * @param onDownstreamFailure called when a downstream stage fails, which the publisher sees only
+   *     as a cancellation
+   */
   public PublisherSource(
       Flow.Publisher<? extends T> publisher,
       int prefetch,
@@ -72,7 +75,8 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
   private final class Logic extends GraphStageLogic {
     private final AtomicBoolean idle = new AtomicBoolean();
     private final AsyncCallback<NotUsed> wake = createAsyncCallback(unused -> emit());
-    private final ReadAhead<T> upstream = new ReadAhead<>(prefetch, this::onElement, this::onTerminal);
+    private final ReadAhead<T> upstream =
+        new ReadAhead<>(prefetch, this::onElement, this::onTerminal);
 
     Logic() {
       super(shape);
@@ -104,9 +108,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
       upstream.cancel();
     }
 
-    /**
- * Wakes the stage if it is idle. Runs on the publisher's thread.
- */
+    /** Wakes the stage if it is idle. Runs on the publisher's thread. */
     private void onElement() {
       if (idle.compareAndSet(true, false)) {
         wake.invoke(NotUsed.getInstance());
@@ -118,9 +120,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
       wake.invoke(NotUsed.getInstance());
     }
 
-    /**
- * Emits one element if there is demand, or the terminal signal after the last element.
- */
+    /** Emits one element if there is demand, or the terminal signal after the last element. */
     private void emit() {
       if (isClosed(out)) {
         return;
@@ -135,7 +135,8 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
         completeStage();
       } else if (isAvailable(out)) {
         idle.set(true);
-        if ((!upstream.isEmpty() || upstream.terminal() != null) && idle.compareAndSet(true, false)) {
+        if ((!upstream.isEmpty() || upstream.terminal() != null)
+            && idle.compareAndSet(true, false)) {
           emit();
         }
       }

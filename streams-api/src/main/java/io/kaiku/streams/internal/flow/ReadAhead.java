@@ -1,5 +1,4 @@
 package io.kaiku.streams.internal.flow;
-import io.kaiku.streams.topic.Subscription;
 
 import java.util.Objects;
 import java.util.concurrent.Flow;
@@ -7,12 +6,11 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A subscriber that prefetches elements, and passes them from the publisher's thread to one consumer through a lock-free ring buffer.
+ * A subscriber that prefetches elements, and passes them from the publisher's thread to one
+ * consumer through a lock-free ring buffer.
  */
 final class ReadAhead<T> implements Flow.Subscriber<T> {
-  /**
- * The terminal signal for normal completion.
- */
+  /** The terminal signal for normal completion. */
   static final Object COMPLETED = new Object();
 
   private final int prefetch;
@@ -28,12 +26,12 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
   private volatile boolean cancelled;
 
   /**
- * Creates a subscriber.
- *
- * @param prefetch the maximum number of elements that are requested but not yet consumed
- * @param onElement called after each element
- * @param onTerminal called after the terminal signal
- */
+   * Creates a subscriber.
+   *
+   * @param prefetch the maximum number of elements that are requested but not yet consumed
+   * @param onElement called after each element
+   * @param onTerminal called after the terminal signal
+   */
   ReadAhead(int prefetch, Runnable onElement, Runnable onTerminal) {
     this.prefetch = prefetch;
     this.onElement = onElement;
@@ -44,8 +42,9 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
   }
 
   /**
- * Returns {@link #COMPLETED}, the failure, or null if the publisher has not terminated. After termination, {@link #poll} returns the remaining elements.
- */
+   * Returns {@link #COMPLETED}, the failure, or null if the publisher has not terminated. After
+   * termination, {@link #poll} returns the remaining elements.
+   */
   @Nullable Object terminal() {
     return terminal;
   }
@@ -55,8 +54,9 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
   }
 
   /**
- * Removes and returns the next element, or returns null. Requests more once half of the prefetch is consumed.
- */
+   * Removes and returns the next element, or returns null. Requests more once half of the prefetch
+   * is consumed.
+   */
   @Nullable T poll() {
     int slot = readIndex & mask;
     T element = ring.getAcquire(slot);
@@ -103,7 +103,8 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
     int slot = writeIndex & mask;
     if (ring.getAcquire(slot) != null) {
       cancel();
-      terminate(new IllegalStateException("the publisher emitted more elements than were requested"));
+      terminate(
+          new IllegalStateException("the publisher emitted more elements than were requested"));
       return;
     }
     ring.setRelease(slot, element);

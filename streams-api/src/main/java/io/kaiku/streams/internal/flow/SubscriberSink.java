@@ -13,7 +13,9 @@ import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 
 /**
- * Adapts a {@link Flow.Subscriber} to a Pekko sink. It pulls one element for each that the subscriber requests, and delivers it on the stream's thread. The stream's actor is woken only when demand rises from zero, not for every request.
+ * Adapts a {@link Flow.Subscriber} to a Pekko sink. It pulls one element for each that the
+ * subscriber requests, and delivers it on the stream's thread. The stream's actor is woken only
+ * when demand rises from zero, not for every request.
  *
  * @param <T> the sink's element type
  * @param <R> the subscriber's element type
@@ -114,7 +116,8 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
     private void onInvalidDemand(long requested) {
       if (!terminated) {
         terminated = true;
-        var cause = new IllegalArgumentException("rule 3.9: demand must be positive, not " + requested);
+        var cause =
+            new IllegalArgumentException("rule 3.9: demand must be positive, not " + requested);
         subscriber.onError(cause);
         failStage(cause);
       }

@@ -8,7 +8,6 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicMessage;
@@ -203,7 +202,7 @@ public final class HardeningFixture implements AutoCloseable {
   }
 
   private static void subscribe(Topic topic, Queue<Received> into) {
-    topic.subscribe(Buffer.of(Overflow.BACKPRESSURE).withoutOwn(), new QueueingSubscriber<>(into));
+    topic.subscribe(Buffer.spilling().withoutOwn(), new QueueingSubscriber<>(into));
   }
 
   @Override

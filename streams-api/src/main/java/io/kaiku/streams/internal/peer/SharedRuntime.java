@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
 import io.kaiku.kernel.crypto.NativeCrypto;
@@ -14,7 +14,8 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * The reference-counted ActorSystem and Netty event loops on which peers run. Peers that are given the same ActorSystem share one instance; any other peer has its own.
+ * The reference-counted ActorSystem and Netty event loops on which peers run. Peers that are given
+ * the same ActorSystem share one instance; any other peer has its own.
  */
 final class SharedRuntime {
 
@@ -34,8 +35,9 @@ final class SharedRuntime {
   }
 
   /**
- * Returns the runtime of the caller's system, or a new runtime if there is none. The caller must {@link #release} it once.
- */
+   * Returns the runtime of the caller's system, or a new runtime if there is none. The caller must
+   * {@link #release} it once.
+   */
   static SharedRuntime acquire(Optional<ActorSystem<?>> callerSystem, Config config) {
     if (!config.getBoolean("kaiku.node.native-crypto")) {
       NativeCrypto.disable();
@@ -59,7 +61,8 @@ final class SharedRuntime {
         existing.references++;
         return existing;
       }
-      SharedRuntime created = new SharedRuntime(callerSystem.get(), NodeTransports.start(config), false);
+      SharedRuntime created =
+          new SharedRuntime(callerSystem.get(), NodeTransports.start(config), false);
       SHARED.put(callerSystem.get().classicSystem(), created);
       return created;
     }
@@ -79,8 +82,9 @@ final class SharedRuntime {
   }
 
   /**
- * Releases one reference. The last one stops the event loops, and the ActorSystem if this class created it.
- */
+   * Releases one reference. The last one stops the event loops, and the ActorSystem if this class
+   * created it.
+   */
   CompletionStage<Done> release() {
     synchronized (SHARED) {
       references--;

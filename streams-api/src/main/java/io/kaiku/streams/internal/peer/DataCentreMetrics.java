@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.PeerHandle;
@@ -13,12 +13,14 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Exports metrics about remote data centres: how many are connected, the lowest round-trip time to each, and the bytes exchanged with each.
+ * Exports metrics about remote data centres: how many are connected, the lowest round-trip time to
+ * each, and the bytes exchanged with each.
  */
 final class DataCentreMetrics implements AutoCloseable {
   /**
- * The tag is not {@code data_centre}, because in Prometheus that label holds the local data centre.
- */
+   * The tag is not {@code data_centre}, because in Prometheus that label holds the local data
+   * centre.
+   */
   private static final String TAG = "remote_data_centre";
 
   private final PeerHandle peer;
@@ -46,13 +48,15 @@ final class DataCentreMetrics implements AutoCloseable {
   }
 
   /**
- * Samples all connections, and returns the number of data centres with a measured round-trip time. Called once a second.
- */
+   * Samples all connections, and returns the number of data centres with a measured round-trip
+   * time. Called once a second.
+   */
   private long sample() {
     Map<String, Double> minRtt = new TreeMap<>();
     for (PeerState state : peer.swarm().peers()) {
       String dataCentre = resolver.of(state.peer());
-      for (Connection connection : dataCentre.isEmpty() ? List.<Connection>of() : state.connections()) {
+      for (Connection connection :
+          dataCentre.isEmpty() ? List.<Connection>of() : state.connections()) {
         connections.computeIfAbsent(connection, unused -> new ConnectionTraffic(dataCentre));
         long nanos = connection.stats().rttNanos();
         if (nanos >= 0) {
@@ -73,9 +77,7 @@ final class DataCentreMetrics implements AutoCloseable {
     out.remove();
   }
 
-  /**
- * The bytes of one connection that were already counted.
- */
+  /** The bytes of one connection that were already counted. */
   private final class ConnectionTraffic {
     private final String dataCentre;
     private long bytesIn;
@@ -85,9 +87,7 @@ final class DataCentreMetrics implements AutoCloseable {
       this.dataCentre = dataCentre;
     }
 
-    /**
- * Counts the bytes since the last call, and returns whether the connection is closed.
- */
+    /** Counts the bytes since the last call, and returns whether the connection is closed. */
     boolean update(Connection connection) {
       boolean closed = connection.isClosed();
       Connection.Stats stats = connection.stats();

@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
@@ -6,6 +6,7 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
 import io.kaiku.node.NettyCheck;
 import io.kaiku.node.config.ApplicationLoader;
+import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Optional;
 

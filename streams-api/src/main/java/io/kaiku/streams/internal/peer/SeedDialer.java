@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -9,6 +9,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.swarm.dial.DialFailure;
@@ -28,17 +29,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a peer connected to its seeds (bootstrap peers). It dials each seed with exponential back-off, and redials it when the connection closes. If an address has no peer ID, the seed is the peer that authenticates there.
+ * Keeps a peer connected to its seeds (bootstrap peers). It dials each seed with exponential
+ * back-off, and redials it when the connection closes. If an address has no peer ID, the seed is
+ * the peer that authenticates there.
  *
- * <p>Such an address may lead to several peers, through DNS or a load balancer, and those may have formed separate clusters. It is therefore probed again while the seed is connected.
+ * <p>Such an address may lead to several peers, through DNS or a load balancer, and those may have
+ * formed separate clusters. It is therefore probed again while the seed is connected.
  */
-final class SeedDialer {
+public final class SeedDialer {
 
   private static final Logger LOG = LoggerFactory.getLogger(SeedDialer.class);
 
-  /**
- * The maximum number of unknown addresses behind one DNS name that are dialed in one check.
- */
+  /** The maximum number of unknown addresses behind one DNS name that are dialed in one check. */
   private static final int MAX_UNKNOWN_ADDRESSES = 8;
 
   /** The longest interval between two probes of a connected seed, in checks. */
@@ -58,10 +60,9 @@ final class SeedDialer {
     this.config = config;
   }
 
-  /**
- * Starts dialing the seeds, each given as its alternative addresses.
- */
-  static SeedDialer start(PeerHandle peer, StreamsConfig config, List<List<Multiaddr>> seedAddresses) {
+  /** Starts dialing the seeds, each given as its alternative addresses. */
+  static SeedDialer start(
+      PeerHandle peer, StreamsConfig config, List<List<Multiaddr>> seedAddresses) {
     SeedDialer dialer = new SeedDialer(peer, config);
     seedAddresses.forEach(dialAddresses -> dialer.seeds.add(dialer.new Seed(dialAddresses)));
     dialer.seeds.forEach(Seed::dial);
@@ -73,16 +74,15 @@ final class SeedDialer {
   }
 
   /**
- * Returns a stage that completes when the first seed is connected. It fails when every seed has failed once, or there is none.
- */
-  CompletionStage<PeerId> first() {
+   * Returns a stage that completes when the first seed is connected. It fails when every seed has
+   * failed once, or there is none.
+   */
+  public CompletionStage<PeerId> first() {
     return first.copy();
   }
 
-  /**
- * Replaces the seeds: dials the new ones, and stops maintaining the removed ones.
- */
-  synchronized void replace(List<List<Multiaddr>> seedAddresses) {
+  /** Replaces the seeds: dials the new ones, and stops maintaining the removed ones. */
+  public synchronized void replace(List<List<Multiaddr>> seedAddresses) {
     if (stopped) {
       return;
     }
@@ -127,8 +127,9 @@ final class SeedDialer {
     private volatile int failures;
 
     /**
- * Consecutive connections that closed before the next check. They count towards the back-off, because a seed rejects a peer only after the handshake.
- */
+     * Consecutive connections that closed before the next check. They count towards the back-off,
+     * because a seed rejects a peer only after the handshake.
+     */
     private volatile int shortLivedConnections;
 
     private volatile long watchedConnectionId;
@@ -139,9 +140,7 @@ final class SeedDialer {
     private Registration timer = () -> {};
     private Registration protection = () -> {};
 
-    /**
- * Creates a seed from its alternative addresses.
- */
+    /** Creates a seed from its alternative addresses. */
     Seed(List<Multiaddr> dialAddresses) {
       this.dialAddresses = dialAddresses;
       this.address = dialAddresses.getFirst();
@@ -203,8 +202,9 @@ final class SeedDialer {
     }
 
     /**
- * Dials the unknown addresses behind a DNS name, such as that of a Kubernetes headless service. They may belong to another partition of the network.
- */
+     * Dials the unknown addresses behind a DNS name, such as that of a Kubernetes headless service.
+     * They may belong to another partition of the network.
+     */
     private void dialUnknownAddresses() {
       if (DialableAddresses.hasDnsName(address)) {
         var unused =
@@ -219,14 +219,18 @@ final class SeedDialer {
     private List<Multiaddr> unknownAddresses(List<Multiaddr> found, Set<Multiaddr> known) {
       List<Multiaddr> listenAddresses = peer.self().listenAddresses();
       return found.stream()
-          .filter(candidate -> !known.contains(candidate.withoutPeerId()) && !listenAddresses.contains(candidate.withoutPeerId()))
+          .filter(
+              candidate ->
+                  !known.contains(candidate.withoutPeerId())
+                      && !listenAddresses.contains(candidate.withoutPeerId()))
           .limit(MAX_UNKNOWN_ADDRESSES)
           .toList();
     }
 
     /**
- * Redials the seed when this connection closes, and at once retries the seeds that have failed. During a rolling restart, the last connected seed stops just when the others are back.
- */
+     * Redials the seed when this connection closes, and at once retries the seeds that have failed.
+     * During a rolling restart, the last connected seed stops just when the others are back.
+     */
     private void watch(Connection connection) {
       if (watchedConnectionId != connection.id()) {
         watchedConnectionId = connection.id();
@@ -267,7 +271,8 @@ final class SeedDialer {
       failures = 0;
       first.complete(id);
       peer.peerstore()
-          .update((store, nowMs) -> store.add(id, List.of(addressWithoutId), Provenance.SEED, nowMs));
+          .update(
+              (store, nowMs) -> store.add(id, List.of(addressWithoutId), Provenance.SEED, nowMs));
       scheduleDial(config.seedCheckMs());
       watch(connection);
     }
@@ -276,7 +281,8 @@ final class SeedDialer {
     private synchronized void protect(PeerId id, Multiaddr at) {
       PeerId previous = seedId;
       if (previous != null && !previous.equals(id)) {
-        peer.peerstore().update((store, nowMs) -> store.removeSeeds(previous, dialAddresses, nowMs));
+        peer.peerstore()
+            .update((store, nowMs) -> store.removeSeeds(previous, dialAddresses, nowMs));
       }
       reachedAt = at;
       if (!removed && !id.equals(seedId)) {
@@ -287,21 +293,26 @@ final class SeedDialer {
     }
 
     private long backoffMs(int attempts) {
-      return Math.min(config.seedMaxBackoffMs(), config.seedMinBackoffMs() << Math.min(attempts, 20));
+      return Math.min(
+          config.seedMaxBackoffMs(), config.seedMinBackoffMs() << Math.min(attempts, 20));
     }
 
     /**
- * Returns whether the seed is this peer, which is common when all peers share one list of seeds.
- */
+     * Returns whether the seed is this peer, which is common when all peers share one list of
+     * seeds.
+     */
     private boolean isSelf() {
       return address.peerId().filter(peer.id()::equals).isPresent()
           || dialAddresses.stream()
-              .anyMatch(dialAddress -> peer.self().listenAddresses().contains(dialAddress.withoutPeerId()));
+              .anyMatch(
+                  dialAddress ->
+                      peer.self().listenAddresses().contains(dialAddress.withoutPeerId()));
     }
 
     /**
- * Returns whether a dial reached this peer itself. The seed is still retried, because its name may later resolve to another peer.
- */
+     * Returns whether a dial reached this peer itself. The seed is still retried, because its name
+     * may later resolve to another peer.
+     */
     private static boolean isSelf(Throwable failure) {
       return ApiFutures.cause(failure) instanceof SwarmException.DialFailed dial
           && dial.failure().kind() == DialFailure.Kind.SELF;

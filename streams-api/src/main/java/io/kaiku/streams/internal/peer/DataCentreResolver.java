@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import io.kaiku.discovery.pex.actor.PeerDirectory;
 import io.kaiku.discovery.pex.actor.PeerExchangeModule;
@@ -22,9 +22,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Resolves the data centres of peers from the signed metadata that they send through peer exchange. It can wait for the metadata of a newly connected peer that supports that protocol. Thread-safe.
+ * Resolves the data centres of peers from the signed metadata that they send through peer exchange.
+ * It can wait for the metadata of a newly connected peer that supports that protocol. Thread-safe.
  */
-final class DataCentreResolver {
+public final class DataCentreResolver {
 
   private static final int MAX_TIMED_OUT = 1024;
 
@@ -36,9 +37,7 @@ final class DataCentreResolver {
   private final Set<Runnable> pending = ConcurrentHashMap.newKeySet();
   private volatile boolean stopped;
 
-  /**
- * Peers whose metadata did not arrive in time. They are not waited for again.
- */
+  /** Peers whose metadata did not arrive in time. They are not waited for again. */
   private final Map<PeerId, Boolean> timedOut =
       Collections.synchronizedMap(
           new LinkedHashMap<>() {
@@ -55,23 +54,23 @@ final class DataCentreResolver {
     this.timeoutMs = timeoutMs;
   }
 
-  /**
- * Returns the data centre of a peer, or an empty string if it is not known yet.
- */
-  String of(PeerId remote) {
+  /** Returns the data centre of a peer, or an empty string if it is not known yet. */
+  public String of(PeerId remote) {
     return remote.equals(peer.id()) ? localDataCentre : directory.dataCentre(remote);
   }
 
   /**
- * Resolves the data centres of several peers, and omits those that are still unknown after the timeout.
- */
-  CompletionStage<SortedSet<String>> of(Collection<PeerId> peers) {
+   * Resolves the data centres of several peers, and omits those that are still unknown after the
+   * timeout.
+   */
+  public CompletionStage<SortedSet<String>> of(Collection<PeerId> peers) {
     if (isResolved(peers)) {
       return CompletableFuture.completedFuture(knownDataCentres(peers));
     }
     CompletableFuture<SortedSet<String>> result = new CompletableFuture<>();
     // Called by the peer exchange actor or the timer, neither of which may run user callbacks.
-    Runnable complete = () -> ApiFutures.runCallback(() -> result.complete(knownDataCentres(peers)));
+    Runnable complete =
+        () -> ApiFutures.runCallback(() -> result.complete(knownDataCentres(peers)));
     pending.add(complete);
     Runnable check =
         () -> {
@@ -91,8 +90,9 @@ final class DataCentreResolver {
   }
 
   /**
- * Returns the other data centres of the network, each mapped to whether one of its peers is connected.
- */
+   * Returns the other data centres of the network, each mapped to whether one of its peers is
+   * connected.
+   */
   Map<String, Boolean> remoteDataCentres() {
     Map<String, Boolean> peers = new HashMap<>();
     for (PeerMetadata card : directory.allMetadata()) {
@@ -104,9 +104,7 @@ final class DataCentreResolver {
     return peers;
   }
 
-  /**
- * Completes all pending lookups with what is known.
- */
+  /** Completes all pending lookups with what is known. */
   void stop() {
     stopped = true;
     pending.forEach(Runnable::run);
@@ -120,7 +118,8 @@ final class DataCentreResolver {
   }
 
   private boolean isResolved(Collection<PeerId> peers) {
-    return peers.stream().allMatch(id -> directory.metadata(id).isPresent() || !expectsMetadata(id));
+    return peers.stream()
+        .allMatch(id -> directory.metadata(id).isPresent() || !expectsMetadata(id));
   }
 
   private boolean expectsMetadata(PeerId remote) {

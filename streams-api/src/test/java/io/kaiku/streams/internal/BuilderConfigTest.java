@@ -1,10 +1,12 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
 import org.junit.jupiter.api.Test;
 
 class BuilderConfigTest {

@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;

@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValue;

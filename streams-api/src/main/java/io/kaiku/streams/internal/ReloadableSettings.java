@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
@@ -6,6 +6,7 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
 import io.kaiku.node.PeerConfig;
+import io.kaiku.streams.KaikuException;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
@@ -16,9 +17,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The effective settings of a peer: the builder's overrides on top of configuration files that can be reloaded. Thread-safe.
+ * The effective settings of a peer: the builder's overrides on top of configuration files that can
+ * be reloaded. Thread-safe.
  */
-final class ReloadableSettings {
+public final class ReloadableSettings {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReloadableSettings.class);
 
@@ -28,28 +30,26 @@ final class ReloadableSettings {
   private final Config overrides;
   private final Config initial;
 
-  /**
- * The values in effect, by key without the {@code kaiku.} prefix.
- */
+  /** The values in effect, by key without the {@code kaiku.} prefix. */
   private final Map<String, ConfigValue> effective;
 
-  ReloadableSettings(Config overrides) {
+  /** Loads the configuration files, and applies the overrides on top of them. */
+  public ReloadableSettings(Config overrides) {
     this.overrides = overrides;
     this.initial = read();
     this.effective = values(initial);
   }
 
-  /**
- * Returns the whole configuration as it was when the peer started.
- */
-  Config initial() {
+  /** Returns the whole configuration as it was when the peer started. */
+  public Config initial() {
     return initial;
   }
 
   /**
- * Returns the values in effect as JSON, by key. Only keys defined in {@code reference.conf} are included, so that unrelated system properties are not exposed.
- */
-  synchronized SortedMap<String, String> effective() {
+   * Returns the values in effect as JSON, by key. Only keys defined in {@code reference.conf} are
+   * included, so that unrelated system properties are not exposed.
+   */
+  public synchronized SortedMap<String, String> effective() {
     Config known = ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath("kaiku").resolve();
     SortedMap<String, String> all = new TreeMap<>();
     effective.forEach(
@@ -62,12 +62,12 @@ final class ReloadableSettings {
   }
 
   /**
- * Reloads the configuration files.
- *
- * @param apply applies the settings that can change at run time
- * @return the changed keys, each mapped to whether the new value is now in effect
- */
-  synchronized SortedMap<String, Boolean> reload(Consumer<PeerConfig> apply) {
+   * Reloads the configuration files.
+   *
+   * @param apply applies the settings that can change at run time
+   * @return the changed keys, each mapped to whether the new value is now in effect
+   */
+  public synchronized SortedMap<String, Boolean> reload(Consumer<PeerConfig> apply) {
     SortedMap<String, Boolean> changed = new TreeMap<>();
     try {
       ConfigFactory.invalidateCaches();
@@ -103,7 +103,9 @@ final class ReloadableSettings {
 
   private static Map<String, ConfigValue> values(Config all) {
     Map<String, ConfigValue> values = new TreeMap<>();
-    all.getConfig("kaiku").entrySet().forEach(entry -> values.put(entry.getKey(), entry.getValue()));
+    all.getConfig("kaiku")
+        .entrySet()
+        .forEach(entry -> values.put(entry.getKey(), entry.getValue()));
     return values;
   }
 }

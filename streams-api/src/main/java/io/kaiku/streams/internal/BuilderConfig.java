@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -11,7 +11,7 @@ import java.util.TreeSet;
 import org.slf4j.LoggerFactory;
 
 /** The arguments of all {@code config} calls on a builder. Later calls override earlier ones. */
-final class BuilderConfig {
+public final class BuilderConfig {
   private static final String ROOT = "kaiku";
 
   /**
@@ -23,20 +23,18 @@ final class BuilderConfig {
 
   private final List<Layer> layers = new ArrayList<>();
 
-  /**
- * Adds HOCON text. Keys that are not Kaiku's are ignored with a warning.
- */
-  void add(String hocon) {
+  /** Adds HOCON text. Keys that are not Kaiku's are ignored with a warning. */
+  public void add(String hocon) {
     layers.add(new Layer(ConfigFactory.parseString(hocon), false));
   }
 
   /** Adds either an application's whole configuration, or the content of its Kaiku section. */
-  void add(Config config) {
+  public void add(Config config) {
     layers.add(new Layer(config, config.root().containsKey(ROOT)));
   }
 
   /** Returns all layers merged, with the {@code kaiku} prefix added where it was left out. */
-  Config merged() {
+  public Config merged() {
     Config merged = ConfigFactory.empty();
     for (Layer layer : layers) {
       merged = (layer.shared ? layer.config : prefixed(layer.config)).withFallback(merged);
@@ -63,7 +61,7 @@ final class BuilderConfig {
       }
     }
     if (!ignored.isEmpty() && config.isResolved()) {
-      LoggerFactory.getLogger(Peer.class)
+      LoggerFactory.getLogger(BuilderConfig.class)
           .warn(
               "config(...) ignores {}: write Kaiku's settings in full, such as kaiku.node.name",
               ignored);

@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal.peer;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.belief.Odds;
@@ -13,9 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Wraps an application's dial policy. If a call throws, the failure is logged and the default policy handles that call.
+ * Wraps an application's dial policy. If a call throws, the failure is logged and the default
+ * policy handles that call.
  */
-record GuardedDialPolicy(DialPolicy policy, LogThrottle failureLog) implements DialPolicy {
+public record GuardedDialPolicy(DialPolicy policy, LogThrottle failureLog) implements DialPolicy {
   private static final Logger LOG = LoggerFactory.getLogger(GuardedDialPolicy.class);
 
   @Override

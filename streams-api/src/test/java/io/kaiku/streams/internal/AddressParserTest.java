@@ -1,10 +1,11 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.addr.Protocol;
-import io.kaiku.streams.internal.AddressParser;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.flow.Blocking;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -1,9 +1,10 @@
-package io.kaiku.streams;
+package io.kaiku.streams.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.streams.Peer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

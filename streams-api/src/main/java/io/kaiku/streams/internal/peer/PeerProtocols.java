@@ -1,0 +1,161 @@
+package io.kaiku.streams.internal.peer;
+
+import com.typesafe.config.Config;
+import io.kaiku.discovery.mdns.actor.MdnsModule;
+import io.kaiku.discovery.mdns.actor.MdnsSettings;
+import io.kaiku.discovery.pex.actor.PeerExchangeModule;
+import io.kaiku.discovery.pex.actor.PeerExchangeSettings;
+import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
+import io.kaiku.discovery.rendezvous.actor.RendezvousSettings;
+import io.kaiku.gossipsub.actor.GossipsubModule;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.identify.actor.IdentifyModule;
+import io.kaiku.identify.actor.IdentifySettings;
+import io.kaiku.identify.actor.PingModule;
+import io.kaiku.identify.actor.PingSettings;
+import io.kaiku.kademlia.actor.KademliaModule;
+import io.kaiku.kademlia.actor.KademliaSettings;
+import io.kaiku.kademlia.core.Validator;
+import io.kaiku.kademlia.core.Validators;
+import io.kaiku.nat.NatTraversal;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.StreamsConfig;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The protocol modules of one peer.
+ *
+ * @param dhts the enabled DHTs by name; the default one has the empty name
+ * @param custom the modules that the application has added
+ */
+public record PeerProtocols(
+    IdentifyModule identify,
+    PingModule ping,
+    PeerExchangeModule peerExchange,
+    GossipsubModule gossipsub,
+    SortedMap<String, KademliaModule> dhts,
+    Optional<MdnsModule> mdns,
+    Optional<RendezvousModule> rendezvous,
+    NatTraversal nat,
+    List<ProtocolModule<?>> custom) {
+
+  private static final Pattern NAME = Pattern.compile("[a-z][a-z0-9-]*");
+
+  /**
+   * The names of Kaiku's own actors and metric tags. They are reserved even if their module is
+   * disabled, so that enabling it cannot break an application.
+   */
+  private static final Pattern RESERVED =
+      Pattern.compile(
+          "address|autonat|bus|datagrams|dcutr|gossipsub|identify|kademlia(-.*)?|mdns|overlay|peers"
+              + "|peerstore|ping|port-mapping|reachability|relay|rendezvous|reservations|swarm|user");
+
+  /**
+   * Creates the modules that the settings enable.
+   *
+   * @param kaiku the section {@code kaiku} of the configuration
+   * @param dataCentre overrides {@code kaiku.peers.data-centre} unless it is null
+   * @param namespaces the validators of the application's DHT namespaces
+   */
+  public static PeerProtocols create(
+      Config kaiku,
+      PeerConfig node,
+      StreamsConfig streams,
+      @Nullable String dataCentre,
+      Map<String, Validator> namespaces,
+      Collection<ProtocolModule<?>> custom) {
+    PeerExchangeSettings peerExchange = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
+    SortedMap<String, KademliaModule> dhts = new TreeMap<>();
+    KademliaSettings.parse(kaiku.getConfig("dht"))
+        .forEach(
+            (name, dht) ->
+                dhts.put(
+                    name,
+                    new KademliaModule(
+                        name, dht, new Validators(namespaces, dht.openNamespaces()))));
+    MdnsSettings mdns = MdnsSettings.parse(kaiku.getConfig("mdns"));
+    RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
+    GossipsubSettings gossipsub =
+        GossipsubSettings.parse(
+            kaiku.getConfig("gossipsub"),
+            Objects.requireNonNullElse(dataCentre, kaiku.getString("peers.data-centre")),
+            !node.swarm().access().membership().isOpen());
+    // An invalid topic profile must fail the start, not the first use of its topic.
+    for (StreamsConfig.Profile profile : streams.topics().values()) {
+      var unused = profile.applyTo(gossipsub.router().topicDefaults(), gossipsub);
+    }
+    IdentifyModule identify =
+        new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
+    NatTraversal nat = new NatTraversal(kaiku, identify::requestObservedAddress);
+    identify.onObservedAddress(nat::onObservedAddress);
+
+    PeerProtocols protocols =
+        new PeerProtocols(
+            identify,
+            new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
+            new PeerExchangeModule(
+                dataCentre == null ? peerExchange : peerExchange.withDataCentre(dataCentre)),
+            new GossipsubModule(gossipsub),
+            dhts,
+            mdns.enabled() ? Optional.of(new MdnsModule(mdns)) : Optional.empty(),
+            rendezvous.isEnabled()
+                ? Optional.of(new RendezvousModule(rendezvous))
+                : Optional.empty(),
+            nat,
+            List.copyOf(custom));
+    protocols.requireDistinctProtocolIds();
+    return protocols;
+  }
+
+  /** Rejects a name that an application's module cannot have. */
+  public static void checkCustomName(String name) {
+    if (!NAME.matcher(name).matches()) {
+      throw new KaikuException.Misconfigured(
+          "protocol",
+          "\"" + name + "\" is not a valid module name",
+          "use lower-case letters, digits and hyphens, and start with a letter");
+    }
+    if (RESERVED.matcher(name).matches()) {
+      throw new KaikuException.Misconfigured(
+          "protocol", "the module name " + name + " is reserved for Kaiku", "use another name");
+    }
+  }
+
+  /** Returns all modules, in the order in which they start. */
+  List<ProtocolModule<?>> all() {
+    List<ProtocolModule<?>> all = new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub));
+    all.addAll(dhts.values());
+    mdns.ifPresent(all::add);
+    rendezvous.ifPresent(all::add);
+    all.addAll(nat.modules());
+    all.addAll(custom);
+    return all;
+  }
+
+  private void requireDistinctProtocolIds() {
+    Map<String, String> owners = new HashMap<>();
+    for (ProtocolModule<?> module : all()) {
+      for (String id : module.protocols()) {
+        String owner = owners.putIfAbsent(id, module.name());
+        if (owner != null) {
+          throw new KaikuException.Misconfigured(
+              "protocol",
+              "the modules " + owner + " and " + module.name() + " both serve " + id,
+              "use another protocol ID");
+        }
+      }
+    }
+  }
+}

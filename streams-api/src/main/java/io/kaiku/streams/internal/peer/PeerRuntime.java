@@ -1,0 +1,248 @@
+package io.kaiku.streams.internal.peer;
+
+import com.typesafe.config.Config;
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kademlia.actor.KademliaModule;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.PeerSettings;
+import io.kaiku.node.PeerSupervisor;
+import io.kaiku.node.StreamThreads;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.Metrics;
+import io.kaiku.streams.datagram.DatagramProtocols;
+import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.overlay.OverlayMonitor;
+import io.kaiku.streams.topic.Topics;
+import io.kaiku.swarm.dial.DialPolicy;
+import io.kaiku.swarm.peers.PeerLabels;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import org.apache.pekko.Done;
+import org.apache.pekko.actor.ExtendedActorSystem;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.dispatch.MonitorableThreadFactory;
+
+/**
+ * The running parts of a peer. It connects them at the start and stops them in order. Thread-safe.
+ */
+public final class PeerRuntime {
+  /** The time allowed for discovering a seed's peers and their subscriptions. */
+  private static final long DISCOVERY_GRACE_MS = 3_000;
+
+  private final SharedRuntime shared;
+  private final PeerHandle handle;
+  private final PeerProtocols protocols;
+  private final SeedDialer seeds;
+
+  /** Keeps gossipsub's direct peers connected, in the same way as seeds. */
+  private final SeedDialer directPeers;
+
+  private final DataCentreResolver dataCentres;
+  private final Topics topics;
+  private final DatagramProtocols datagrams;
+  private final OverlayMonitor overlay;
+  private final long closeTimeoutMs;
+  private final Map<String, Counters> counters = new ConcurrentHashMap<>();
+
+  /** Each element removes a metric when it is run. */
+  private final List<Runnable> metricRemovers = new CopyOnWriteArrayList<>();
+
+  private final AtomicBoolean stopping = new AtomicBoolean();
+  private final CompletableFuture<Done> stopped = new CompletableFuture<>();
+
+  /**
+   * Everything that is needed to start a peer.
+   *
+   * @param config the whole resolved configuration
+   * @param seeds the seeds, each as its alternative addresses
+   * @param system the caller's ActorSystem, or empty to create one
+   */
+  public record Options(
+      Config config,
+      PeerConfig node,
+      StreamsConfig streams,
+      PeerProtocols protocols,
+      Identity identity,
+      DialPolicy dialPolicy,
+      List<List<Multiaddr>> seeds,
+      Optional<ActorSystem<?>> system) {}
+
+  /**
+   * Starts a peer, and releases its threads again if that fails.
+   *
+   * @param facade wraps the runtime; if it throws, the start has failed
+   */
+  public static <T> CompletionStage<T> start(Options options, Function<PeerRuntime, T> facade) {
+    SharedRuntime shared = SharedRuntime.acquire(options.system, options.config);
+    PeerSettings settings =
+        new PeerSettings(
+            options.identity,
+            options.node,
+            shared.transports(),
+            options.protocols.all(),
+            options.dialPolicy);
+    return PeerSupervisor.start(shared.system(), settings)
+        .thenApply(handle -> facade.apply(new PeerRuntime(shared, handle, options)))
+        .exceptionallyCompose(
+            failure ->
+                shared.release().thenCompose(done -> CompletableFuture.failedStage(failure)));
+  }
+
+  private PeerRuntime(SharedRuntime shared, PeerHandle handle, Options options) {
+    StreamsConfig config = options.streams;
+    this.shared = shared;
+    this.handle = handle;
+    this.protocols = options.protocols;
+    this.closeTimeoutMs = config.closeTimeoutMs();
+    this.seeds = SeedDialer.start(handle, config, options.seeds);
+    this.dataCentres =
+        new DataCentreResolver(handle, protocols.peerExchange(), config.dataCentreTimeoutMs());
+    PubSub pubSub = protocols.gossipsub().pubSub(handle);
+    pubSub.setDataCentres(dataCentres::remoteDataCentres);
+    String peerTag = Metrics.peerTag(handle.id());
+    this.topics = new Topics(pubSub, peerTag, config, counters("bus"));
+    this.datagrams = new DatagramProtocols(handle.swarm(), counters("datagrams"));
+    this.overlay =
+        new OverlayMonitor(
+            handle,
+            pubSub,
+            topics,
+            PeerLabels.NONE.withName(options.config.getString("kaiku.node.name")).name(),
+            protocols.peerExchange().dataCentre(),
+            protocols.identify().agentVersion(),
+            protocols.peerExchange().directory()::size,
+            config.overlay());
+    this.directPeers =
+        SeedDialer.start(
+            handle, config, pubSub.settings().direct().stream().map(List::of).toList());
+
+    metricRemovers.add(topics::hide);
+    metricRemovers.add(new DataCentreMetrics(handle, dataCentres)::close);
+    addGauge(
+        MetricNames.DHT_SERVERS,
+        Map.of("peer", peerTag),
+        () -> protocols.dhts().values().stream().mapToInt(KademliaModule::routingTableSize).sum());
+    awaitPeersBeforePublishing(pubSub);
+  }
+
+  /**
+   * Makes a publish without subscribers wait while the peer joins its network. That ends shortly
+   * after the first seed has connected, or when all seeds have failed.
+   */
+  private void awaitPeersBeforePublishing(PubSub pubSub) {
+    pubSub.expectPeers(true);
+    Runnable joined = () -> pubSub.expectPeers(false);
+    var unused =
+        seeds
+            .first()
+            .whenComplete(
+                (seed, failure) -> {
+                  if (failure == null) {
+                    var unusedTimer = handle.tools().alarms().in(DISCOVERY_GRACE_MS, joined);
+                  } else {
+                    joined.run();
+                  }
+                });
+  }
+
+  public ActorSystem<?> system() {
+    return shared.system();
+  }
+
+  public PeerHandle handle() {
+    return handle;
+  }
+
+  public PeerProtocols protocols() {
+    return protocols;
+  }
+
+  public SeedDialer seeds() {
+    return seeds;
+  }
+
+  public DataCentreResolver dataCentres() {
+    return dataCentres;
+  }
+
+  public Topics topics() {
+    return topics;
+  }
+
+  public DatagramProtocols datagrams() {
+    return datagrams;
+  }
+
+  public OverlayMonitor overlay() {
+    return overlay;
+  }
+
+  /** Returns the event counters of a module, which are removed when the peer stops. */
+  public Counters counters(String module) {
+    return counters.computeIfAbsent(
+        module, name -> Metrics.events(Metrics.peerTag(handle.id()), name));
+  }
+
+  /** Registers a gauge until the peer stops. */
+  public void addGauge(String name, Map<String, String> tags, LongSupplier value) {
+    metricRemovers.add(Metrics.gauge(name, tags, value));
+  }
+
+  /** Drains the topics, then stops the actors, then releases the threads. Idempotent. */
+  public CompletionStage<Done> stop() {
+    if (stopping.compareAndSet(false, true)) {
+      overlay.stop();
+      var unused =
+          topics
+              .drain(Thread.currentThread(), closeTimeoutMs)
+              .thenCompose(
+                  drained -> {
+                    seeds.stop();
+                    directPeers.stop();
+                    datagrams.stop();
+                    return handle.stop();
+                  })
+              .handle((done, failure) -> done)
+              .thenCompose(
+                  done -> {
+                    dataCentres.stop();
+                    return shared.release();
+                  })
+              .whenComplete(
+                  (done, failure) -> {
+                    counters.values().forEach(Counters::remove);
+                    metricRemovers.forEach(Runnable::run);
+                    ApiFutures.runCallback(() -> stopped.complete(Done.getInstance()));
+                  });
+    }
+    return stopped.copy();
+  }
+
+  /** Returns whether stopping waits for this thread, which therefore cannot wait for the stop. */
+  public boolean stopWaitsFor(Thread thread) {
+    if (thread.isVirtual()) {
+      return thread.getName().equals(StreamThreads.NAME);
+    }
+    if (thread.getClass().getSimpleName().equals("FastThreadLocalThread")) {
+      return thread.getName().startsWith("kaiku-"); // One of Kaiku's Netty event loops.
+    }
+    // An ActorSystem installs its own exception handler on every thread that it creates.
+    return shared.ownsSystem()
+        && system().classicSystem() instanceof ExtendedActorSystem classic
+        && classic.threadFactory() instanceof MonitorableThreadFactory threads
+        && threads.exceptionHandler().equals(thread.getUncaughtExceptionHandler());
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.streams.internal;
+
+import org.jspecify.annotations.NullMarked;
