@@ -1,5 +1,7 @@
 /**
- * PeerId, keys, Multiaddr, envelopes, varints and the Machine contract. Pure.
+ * The types that all of Kaiku shares: peer IDs, keys, multiaddrs, signed envelopes, and the state
+ * machine and transport interfaces. This module performs no network I/O and uses no threads or
+ * clocks.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

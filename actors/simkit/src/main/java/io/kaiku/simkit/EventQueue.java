@@ -5,17 +5,23 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What is still to happen, ordered by time and then by insertion. */
+/**
+ * The pending events of a simulation, ordered by time and then by insertion. Owns the virtual
+ * clock.
+ */
 final class EventQueue<V> {
   private final TreeMap<Long, ArrayDeque<V>> byMs = new TreeMap<>();
   private long nowMs;
 
-  /** Adds a value; a time that has passed counts as now. */
+  /** Adds an event. A time in the past is treated as the current time. */
   void add(long atMs, V value) {
     byMs.computeIfAbsent(Math.max(atMs, nowMs), unused -> new ArrayDeque<>()).add(value);
   }
 
-  /** Moves time on to the next value not later than {@code untilMs} and takes it; null if none. */
+  /**
+   * Removes the next event and advances the clock to its time. If no event is due by {@code
+   * untilMs}, advances the clock to {@code untilMs} and returns null.
+   */
   @Nullable V pollUntil(long untilMs) {
     Map.Entry<Long, ArrayDeque<V>> first = byMs.firstEntry();
     if (first == null || first.getKey() > untilMs) {

@@ -2,21 +2,28 @@ package io.kaiku.simkit;
 
 import java.util.random.RandomGenerator;
 
-/** How long a message is under way between two peers, named by their index; never negative. */
+/**
+ * A model of the network delay between two simulated peers, which are identified by their indexes.
+ */
 @FunctionalInterface
 public interface Latency {
-  /** The one-way delay in milliseconds of one message. */
+  /** Returns the one-way delay of one message in milliseconds. Must not be negative. */
   long delayMs(int fromPeer, int toPeer, RandomGenerator random);
 
-  /** The same delay for every message. */
+  /** Returns a model with the same delay for every message. */
   static Latency constant(long delayMs) {
     return uniform(delayMs, delayMs);
   }
 
-  /** A delay drawn evenly from both bounds and what lies between them. */
+  /**
+   * Returns a model whose delays are uniformly distributed between the bounds, inclusive.
+   *
+   * @throws IllegalArgumentException unless {@code 0 <= minMs <= maxMs}
+   */
   static Latency uniform(long minMs, long maxMs) {
     if (minMs < 0 || maxMs < minMs) {
-      throw new IllegalArgumentException("0 <= minMs <= maxMs, not " + minMs + ", " + maxMs);
+      throw new IllegalArgumentException(
+          "expected 0 <= minMs <= maxMs, not " + minMs + ", " + maxMs);
     }
     return (from, to, random) ->
         minMs == maxMs ? minMs : minMs + random.nextLong(maxMs - minMs + 1);

@@ -4,25 +4,25 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 
 /**
- * Which messages never arrive. Streams lose nothing while they live; this models what a bounded
- * queue sheds and what a connection that breaks takes with it.
+ * A model of message loss. Real substreams are reliable while they are open, so this represents
+ * messages that are dropped by a full queue or lost with a broken connection.
  */
 @FunctionalInterface
 public interface Loss<M> {
-  /** Whether this message is lost. */
+  /** Returns whether to drop this message. */
   boolean loses(M message, RandomGenerator random);
 
-  /** Nothing is lost. */
+  /** Returns a model that drops no messages. */
   static <M> Loss<M> none() {
     return (message, random) -> false;
   }
 
-  /** Each message is lost with this probability, independently. */
+  /** Returns a model that drops each message independently with the given probability. */
   static <M> Loss<M> rate(double probability) {
     return (message, random) -> random.nextDouble() < probability;
   }
 
-  /** The same loss for the messages that match only. */
+  /** Returns a model that applies this one only to the messages that match the predicate. */
   default Loss<M> only(Predicate<? super M> messages) {
     return (message, random) -> messages.test(message) && loses(message, random);
   }

@@ -2,11 +2,11 @@ package io.kaiku.simkit;
 
 import java.util.stream.LongStream;
 
-/** Runs a simulation for each of several seeds and names the seed of the one that fails. */
+/** Runs a randomized test with several seeds, and reports the seed of a failing run. */
 public final class SeedRunner {
   private SeedRunner() {}
 
-  /** What one run does; may throw whatever it likes. */
+  /** The body of a test, which fails by throwing. */
   @FunctionalInterface
   public interface Run {
     void with(long seed) throws Exception;
@@ -16,21 +16,21 @@ public final class SeedRunner {
   public static void each(int count, Run run) {
     Long only = Long.getLong("kaiku.sim.seed");
     LongStream seeds = only == null ? LongStream.rangeClosed(1, count) : LongStream.of(only);
-    seeds.forEach(seed -> attempt(seed, run));
+    seeds.forEach(seed -> runOne(seed, run));
   }
 
-  private static void attempt(long seed, Run run) {
+  private static void runOne(long seed, Run run) {
     try {
       run.with(seed);
     } catch (SimFailure failure) {
       throw failure;
     } catch (Exception | AssertionError failure) {
-      throw new AssertionError("seed " + seed + ": " + tell(seed, failure), failure);
+      throw new AssertionError("seed " + seed + ": " + describe(seed, failure), failure);
     }
   }
 
-  /** What went wrong, and how to see it again. */
-  static String tell(long seed, Throwable failure) {
+  /** Returns the failure's message, followed by the option that reproduces it. */
+  static String describe(long seed, Throwable failure) {
     return failure.getMessage() + " (run again with -Dkaiku.sim.seed=" + seed + ")";
   }
 }

@@ -10,18 +10,21 @@ import java.util.PriorityQueue;
 import java.util.function.Consumer;
 
 /**
- * Some of the peers of a simulation that is spread over threads or machines. Time passes in windows
- * no longer than the shortest way between two peers, so within one they cannot affect each other. A
- * peer takes its letters by time, sender and number: the outcome does not depend on which peers
- * share a shard.
+ * The event queue for a subset of the peers in a parallel discrete-event simulation.
  *
- * @param <B> what letters say
+ * <p>Time advances in windows that are no longer than the minimum latency between two peers
+ * (conservative synchronization), so peers cannot affect each other within a window. Each peer
+ * receives its messages ordered by time, sender and sequence number. The result therefore does not
+ * depend on how the peers are divided among shards.
+ *
+ * @param <B> the type of the message bodies
  */
 public final class Shard<B> {
   /**
-   * Something that happens to a peer; a timer is a letter to itself.
+   * A message that is delivered to a peer at a given time. A timer is a message from a peer to
+   * itself.
    *
-   * @param number of the letters of its sender
+   * @param number the sender's sequence number for this message
    */
   public record Envelope<B>(long atMicros, int from, long number, int to, B body)
       implements Comparable<Envelope<B>> {
@@ -39,8 +42,8 @@ public final class Shard<B> {
   private final long windowMicros;
   private final Map<Long, List<Envelope<B>>> windows = new HashMap<>();
 
-  /** What is left of this window for the peer whose turn it is. */
-  private final PriorityQueue<Envelope<B>> turn = new PriorityQueue<>();
+  /** The remaining messages of the current window for the peer that is being processed. */
+  private final PriorityQueue<Envelope<B>> currentPeerQueue = new PriorityQueue<>();
 
   private List<Envelope<B>> sent = new ArrayList<>();
   private long window = -1;
@@ -49,42 +52,46 @@ public final class Shard<B> {
     this.windowMicros = windowMicros;
   }
 
-  /** Takes a letter of a peer of this shard. */
-  public void send(Envelope<B> letter) {
-    if (letter.to != letter.from) {
-      sent.add(letter);
-    } else if (letter.atMicros / windowMicros == window) {
-      turn.add(letter);
+  /** Queues a message that a peer of this shard has sent. */
+  public void send(Envelope<B> envelope) {
+    if (envelope.to != envelope.from) {
+      sent.add(envelope);
+    } else if (envelope.atMicros / windowMicros == window) {
+      currentPeerQueue.add(envelope);
     } else {
-      receive(letter);
+      receive(envelope);
     }
   }
 
-  /** Takes a letter to a peer of this shard, for a window that has not begun. */
-  public void receive(Envelope<B> letter) {
-    long due = letter.atMicros / windowMicros;
+  /** Queues a message for a peer of this shard. It must be due in a window that has not started. */
+  public void receive(Envelope<B> envelope) {
+    long due = envelope.atMicros / windowMicros;
     if (due <= window) {
-      throw new IllegalArgumentException("a letter is faster than a window: " + letter);
+      throw new IllegalArgumentException(
+          "message is due in a window that has already started: " + envelope);
     }
-    windows.computeIfAbsent(due, first -> new ArrayList<>()).add(letter);
+    windows.computeIfAbsent(due, unused -> new ArrayList<>()).add(envelope);
   }
 
-  /** Lets the next window pass, and returns the letters to other peers, for {@link #receive}. */
-  public List<Envelope<B>> advance(Consumer<Envelope<B>> reader) {
+  /**
+   * Delivers the messages of the next window to {@code handler}. Returns the messages that were
+   * sent to other peers, which the caller must pass to {@link #receive} on the recipients' shards.
+   */
+  public List<Envelope<B>> advance(Consumer<Envelope<B>> handler) {
     List<Envelope<B>> due = Objects.requireNonNullElse(windows.remove(++window), List.of());
     long[] byPeer = new long[due.size()];
     Arrays.setAll(byPeer, i -> (long) due.get(i).to << 32 | i);
     Arrays.sort(byPeer);
     for (int i = 0; i < byPeer.length; i++) {
-      turn.add(due.get((int) byPeer[i]));
+      currentPeerQueue.add(due.get((int) byPeer[i]));
       if (i + 1 == byPeer.length || byPeer[i + 1] >>> 32 != byPeer[i] >>> 32) {
-        while (!turn.isEmpty()) {
-          reader.accept(turn.remove());
+        while (!currentPeerQueue.isEmpty()) {
+          handler.accept(currentPeerQueue.remove());
         }
       }
     }
-    List<Envelope<B>> posted = sent;
-    sent = new ArrayList<>(posted.size());
-    return posted;
+    List<Envelope<B>> outgoing = sent;
+    sent = new ArrayList<>(outgoing.size());
+    return outgoing;
   }
 }

@@ -2,7 +2,7 @@ package io.kaiku.simkit;
 
 import java.io.Serial;
 
-/** A simulation went wrong; says with which seed it can be run again, and when it happened. */
+/** Thrown when a simulation fails. The message includes the seed, the virtual time and the step. */
 public final class SimFailure extends AssertionError {
   @Serial private static final long serialVersionUID = 1L;
 
@@ -15,7 +15,7 @@ public final class SimFailure extends AssertionError {
             + " ms, step "
             + step
             + ": "
-            + SeedRunner.tell(seed, cause),
+            + SeedRunner.describe(seed, cause),
         cause);
   }
 }

@@ -27,13 +27,28 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Many peers that run one protocol in virtual time: everything that happens follows from the seed,
- * so a run that failed is run again by its seed, and equal runs have equal {@link #traceHash}es.
+ * A deterministic discrete-event simulation of a network in which every peer runs a protocol {@link
+ * Machine}. Time is virtual and all randomness derives from the seed, so a failed run can be
+ * reproduced from its seed, and identical runs have the same {@link #traceHash}.
  *
- * <p>Messages of a link arrive in order. A peer's randomness, its links and its machine survive
- * nothing but a partition: {@link #kill} and {@link #restart} begin with a fresh machine.
+ * <pre>{@code
+ * SimNetwork<Command, Message, Timer, Event> network =
+ *     SimNetwork.seeded(42, (self, random) -> new MyProtocol(self, random));
+ * network.latency(Latency.uniform(5, 50)).add(100).wire(Topology.randomRegular(6));
+ * network.command(network.peer(0), command);
+ * network.runForMs(10_000);
+ * }</pre>
+ *
+ * <p>Messages on a link arrive in order. A peer keeps its machine during a {@link #partition}, but
+ * gets a new one on {@link #restart} and {@link #relaunch}.
+ *
+ * <p>Not thread-safe. Machines and callbacks run on the calling thread. If one of them throws
+ * during a run, the run fails with an {@link AssertionError} that includes the seed and the virtual
+ * time.
  */
 public final class SimNetwork<C, M, T, E> {
+  private static final int TRACE_EMIT = 6;
+
   private final long seed;
   private final BiFunction<PeerId, RandomGenerator, Machine<C, M, T, E>> spawn;
   private final SplittableRandom root;
@@ -51,17 +66,17 @@ public final class SimNetwork<C, M, T, E> {
   private String protocol = "/sim/1.0.0";
   private int roundTripsToConnect;
   private long detectAfterMs;
-  private long answerWithinMs = 10_000;
+  private long requestTimeoutMs = 10_000;
 
-  /** Peers on different sides are not connected. */
+  /** Assigns each peer to a side of the partition. Peers on different sides cannot connect. */
   private Predicate<SimPeer<C, M, T, E>> side = peer -> true;
 
-  /** Connections that a partition has cut, as their dialers saw them. */
+  /** The outbound links that the partition has closed, which {@link #heal} dials again. */
   private final List<Link<C, M, T, E>> cutByPartition = new ArrayList<>();
 
-  private BiConsumer<SimPeer<C, M, T, E>, E> told = (peer, event) -> {};
-  private final Map<Long, Question<C, M, T, E>> questions = new LinkedHashMap<>();
-  private long exchanges;
+  private BiConsumer<SimPeer<C, M, T, E>, E> eventListener = (peer, event) -> {};
+  private final Map<Long, PendingRequest<C, M, T, E>> pendingRequests = new LinkedHashMap<>();
+  private long lastRequestId;
   private long trace = 0x9E3779B97F4A7C15L;
   private long steps;
   private long sent;
@@ -70,32 +85,38 @@ public final class SimNetwork<C, M, T, E> {
   private long unroutable;
   private long drops;
 
-  /** A question that is under way, or that waits for its answer. */
-  private record Question<C, M, T, E>(
-      SimPeer<C, M, T, E> asker, Consumer<M> answered, Consumer<Reason> failed) {}
+  /** A request that has not yet received its response. */
+  private record PendingRequest<C, M, T, E>(
+      SimPeer<C, M, T, E> requester, Consumer<M> onResponse, Consumer<Reason> onFailure) {}
 
-  /** One life of one machine of a peer: what it has caused comes back to it, and to none after. */
+  /**
+   * Delivers timers and responses to one incarnation of a machine, and drops them once that machine
+   * has been replaced.
+   */
   @FunctionalInterface
-  private interface Life<C, M, T> {
-    void hear(int kind, int other, In<C, M, T> in);
+  private interface Incarnation<C, M, T> {
+    void deliver(In<C, M, T> in);
   }
 
-  /** Sees every input of every peer together with its effects, before these are performed. */
+  /** Observes every input of every peer, together with the effects that it caused. */
   @FunctionalInterface
   public interface Watcher<C, M, T, E> {
-    /** Called once per step; neither {@code in} nor {@code out} may be kept. */
+    /**
+     * Receives one input before its effects are performed. {@code in} and {@code out} are valid
+     * only during this call.
+     */
     void saw(SimPeer<C, M, T, E> peer, In<C, M, T> in, Iterable<Out<M, T, E>> out, long nowMs);
   }
 
   /**
-   * What a run has done so far.
+   * The counters of a simulation.
    *
-   * @param steps inputs handled by all machines
-   * @param sent messages that found a link
-   * @param lost messages that the loss model took
-   * @param cut messages that were under way when their link broke
-   * @param unroutable messages to a peer without a link
-   * @param drops peers that a machine asked to disconnect
+   * @param steps the inputs handled by all machines
+   * @param sent the messages sent over a link
+   * @param lost the one-way messages that the loss model dropped
+   * @param cut the messages that were in flight when their link closed
+   * @param unroutable the messages addressed to a peer that was not connected
+   * @param drops the disconnects that machines requested
    */
   public record Stats(long steps, long sent, long lost, long cut, long unroutable, long drops) {}
 
@@ -107,80 +128,85 @@ public final class SimNetwork<C, M, T, E> {
   }
 
   /**
-   * An empty network whose every choice follows from the seed.
+   * Creates a network without peers.
    *
-   * @param spawn makes the machine of a peer when that is added, and again each time it restarts;
-   *     the randomness is the peer's own
+   * @param seed determines all random choices
+   * @param spawn creates a peer's machine when the peer is added and whenever it restarts. It
+   *     receives the peer's ID and the peer's own random generator.
    */
   public static <C, M, T, E> SimNetwork<C, M, T, E> seeded(
       long seed, BiFunction<PeerId, RandomGenerator, Machine<C, M, T, E>> spawn) {
     return new SimNetwork<>(seed, spawn);
   }
 
-  /** How long messages take from now on; one millisecond unless said otherwise. */
+  /** Sets the latency of messages that are sent from now on. The default is 1 ms. */
   public SimNetwork<C, M, T, E> latency(Latency latency) {
     this.latency = latency;
     return this;
   }
 
-  /** Which messages are lost from now on; none unless said otherwise. */
+  /** Sets the loss model for messages that are sent from now on. By default none are lost. */
   public SimNetwork<C, M, T, E> loss(Loss<? super M> loss) {
     this.loss = loss;
     return this;
   }
 
   /**
-   * What of a message enters the trace hash. It must not depend on identity, as the hash code of an
-   * enum does; unless set, only who sent to whom and when counts.
+   * Sets the function that hashes a message for {@link #traceHash}. It must not depend on object
+   * identity, as the hash code of an enum does. By default, only the sender, receiver and time are
+   * hashed.
    */
   public SimNetwork<C, M, T, E> digest(ToLongFunction<? super M> digest) {
     this.digest = digest;
     return this;
   }
 
-  /** The protocol that links negotiate from now on. */
+  /** Sets the protocol ID that new links report in their {@link PeerLink}. */
   public SimNetwork<C, M, T, E> protocol(String protocol) {
     this.protocol = protocol;
     return this;
   }
 
-  /**
-   * How long a question may take to be answered, in milliseconds; ten seconds unless said
-   * otherwise.
-   */
-  public SimNetwork<C, M, T, E> answerWithinMs(long deadlineMs) {
-    this.answerWithinMs = deadlineMs;
+  /** Sets the timeout of requests, in milliseconds. The default is 10 seconds. */
+  public SimNetwork<C, M, T, E> answerWithinMs(long timeoutMs) {
+    this.requestTimeoutMs = timeoutMs;
     return this;
   }
 
   /**
-   * How often messages go to and fro before a question can be asked of a peer that was not
-   * connected; never unless said otherwise.
+   * Sets the number of extra round trips that a request takes if its peer is not yet connected. The
+   * default is 0.
    */
   public SimNetwork<C, M, T, E> roundTripsToConnect(int count) {
     this.roundTripsToConnect = count;
     return this;
   }
 
-  /** How long the neighbours of a killed peer take to notice; zero unless said otherwise. */
+  /** Sets how long the neighbours of a killed peer take to detect the failure. The default is 0. */
   public SimNetwork<C, M, T, E> detectAfterMs(long delayMs) {
     this.detectAfterMs = delayMs;
     return this;
   }
 
-  /** Has every step seen. */
+  /** Adds a watcher, which observes every step. */
   public SimNetwork<C, M, T, E> watch(Watcher<C, M, T, E> watcher) {
     watchers.add(watcher);
     return this;
   }
 
-  /** Tells of what the machines tell, after what else they wanted is done. */
+  /**
+   * Sets the listener for the events that machines emit, replacing any previous one. It is called
+   * while the machine's effects are performed, in their order.
+   */
   public SimNetwork<C, M, T, E> told(BiConsumer<SimPeer<C, M, T, E>, E> listener) {
-    told = listener;
+    eventListener = listener;
     return this;
   }
 
-  /** Checks something each so many steps; it reports a violation by throwing. */
+  /**
+   * Adds an invariant that is checked every {@code everySteps} steps. It reports a violation by
+   * throwing.
+   */
   public SimNetwork<C, M, T, E> always(int everySteps, Runnable check) {
     invariants.add(
         () -> {
@@ -191,15 +217,19 @@ public final class SimNetwork<C, M, T, E> {
     return this;
   }
 
-  /** Adds one peer without links. */
+  /** Adds an unconnected peer with a generated ID; see {@link SimPeer#numbered}. */
   public SimPeer<C, M, T, E> add() {
     return add(SimPeer.numbered(peers.size()));
   }
 
-  /** Adds one peer without links whose key somebody holds; the id must be new here. */
+  /**
+   * Adds an unconnected peer with the given ID, for example one whose private key the test has.
+   *
+   * @throws IllegalArgumentException if the network already has a peer with this ID
+   */
   public SimPeer<C, M, T, E> add(PeerId id) {
     if (byId.containsKey(id)) {
-      throw new IllegalArgumentException("there is a peer " + id + " already");
+      throw new IllegalArgumentException("peer " + id + " is already in the network");
     }
     var peer = new SimPeer<C, M, T, E>(peers.size(), id, root.split());
     peer.machine = spawn.apply(peer.id(), peer.random);
@@ -208,7 +238,7 @@ public final class SimNetwork<C, M, T, E> {
     return peer;
   }
 
-  /** Adds so many peers without links. */
+  /** Adds {@code count} unconnected peers. */
   public SimNetwork<C, M, T, E> add(int count) {
     for (int i = 0; i < count; i++) {
       add();
@@ -216,60 +246,70 @@ public final class SimNetwork<C, M, T, E> {
     return this;
   }
 
+  /** Returns an unmodifiable view of all peers, including killed ones, in index order. */
   public List<SimPeer<C, M, T, E>> peers() {
     return Collections.unmodifiableList(peers);
   }
 
+  /** Returns the peer with the given index. */
   public SimPeer<C, M, T, E> peer(int index) {
     return peers.get(index);
   }
 
-  /** Connects peers as the topology says. */
+  /** Connects the peers according to a topology. */
   public SimNetwork<C, M, T, E> wire(Topology topology) {
     topology.edges(peers.size(), random, (from, to) -> connect(peers.get(from), peers.get(to)));
     return this;
   }
 
-  /** Lets one peer dial another; false if they are connected, dead, or on two sides of a cut. */
+  /**
+   * Connects two peers.
+   *
+   * @return false if they are the same peer or already connected, if either has been killed, or if
+   *     a partition separates them
+   */
   public boolean connect(SimPeer<C, M, T, E> dialer, SimPeer<C, M, T, E> listener) {
     if (dialer == listener
         || !dialer.alive()
         || !listener.alive()
         || dialer.connectedTo(listener)
-        || apart(dialer, listener)) {
+        || isPartitioned(dialer, listener)) {
       return false;
     }
     replaceOldLink(dialer, listener);
     replaceOldLink(listener, dialer);
-    raise(dialer, listener, Direction.OUTBOUND);
-    raise(listener, dialer, Direction.INBOUND);
+    openLink(dialer, listener, Direction.OUTBOUND);
+    openLink(listener, dialer, Direction.INBOUND);
     return true;
   }
 
-  /** Breaks the link between two peers; both notice at once. */
+  /** Closes the link between two peers. Both detect it immediately. */
   public void disconnect(SimPeer<C, M, T, E> a, SimPeer<C, M, T, E> b) {
-    cut(a, b, 0);
-    cut(b, a, 0);
+    closeLink(a, b, 0);
+    closeLink(b, a, 0);
   }
 
-  /** Stops a peer as if its process were killed. */
+  /**
+   * Stops a peer as if its process had been killed. Its neighbours detect it after {@link
+   * #detectAfterMs}.
+   */
   public void kill(SimPeer<C, M, T, E> peer) {
     if (!peer.alive()) {
       return;
     }
     peer.machine = null;
-    peer.life++;
+    peer.incarnation++;
     peer.formerNeighbours =
-        peer.links.values().stream().filter(link -> link.up).map(link -> link.far).toList();
+        peer.links.values().stream().filter(link -> link.up).map(link -> link.remote).toList();
     for (SimPeer<C, M, T, E> neighbour : peer.formerNeighbours) {
-      cut(neighbour, peer, detectAfterMs);
-      cut(peer, neighbour, 0);
+      closeLink(neighbour, peer, detectAfterMs);
+      closeLink(peer, neighbour, 0);
     }
-    peer.links.values().forEach(link -> link.downSeen = true);
+    peer.links.values().forEach(link -> link.downNotified = true);
     peer.links.clear();
   }
 
-  /** Starts a killed peer with a fresh machine; it dials those it was connected to. */
+  /** Restarts a killed peer with a new machine, and reconnects it to its former neighbours. */
   public void restart(SimPeer<C, M, T, E> peer) {
     if (!peer.alive()) {
       peer.machine = spawn.apply(peer.id(), peer.random);
@@ -279,92 +319,104 @@ public final class SimNetwork<C, M, T, E> {
   }
 
   /**
-   * Replaces the machine of a living peer, as a supervisor does after a failure: its timers are
-   * gone, and its links live on and are told anew, to it and to its neighbours.
+   * Replaces the machine of a running peer, as a supervisor does after a crash. Its timers are
+   * discarded and its links stay open. The new machine receives {@link In.PeerUp} for each link,
+   * and each neighbour receives {@link In.PeerDown} followed by {@link In.PeerUp}.
    */
   public void relaunch(SimPeer<C, M, T, E> peer) {
-    peer.life++;
+    peer.incarnation++;
     peer.machine = spawn.apply(peer.id(), peer.random);
     for (Link<C, M, T, E> link : List.copyOf(peer.links.values())) {
-      Link<C, M, T, E> back = link.far.links.get(peer.id());
-      if (back != null && back.upSeen) {
-        step(link.far, 5, peer.index(), new In.PeerDown<>(peer.id()));
-        tellUp(back);
+      Link<C, M, T, E> back = link.remote.links.get(peer.id());
+      if (back != null && back.upNotified) {
+        step(link.remote, peer.index(), new In.PeerDown<>(peer.id()));
+        notifyUp(back);
       }
-      if (link.upSeen) {
-        tellUp(link);
+      if (link.upNotified) {
+        notifyUp(link);
       }
     }
   }
 
-  /** Cuts every link between the peers that match and those that do not, until {@link #heal}. */
+  /**
+   * Closes all links between the peers that match the predicate and those that do not, and prevents
+   * new ones until {@link #heal}.
+   */
   public void partition(Predicate<SimPeer<C, M, T, E>> side) {
     this.side = side;
     for (SimPeer<C, M, T, E> peer : peers) {
       for (Link<C, M, T, E> link : peer.links.values()) {
-        if (link.up && link.way.direction() == Direction.OUTBOUND && apart(peer, link.far)) {
+        if (link.up
+            && link.info.direction() == Direction.OUTBOUND
+            && isPartitioned(peer, link.remote)) {
           cutByPartition.add(link);
-          disconnect(peer, link.far);
+          disconnect(peer, link.remote);
         }
       }
     }
   }
 
-  /** Ends the partition and connects again what it had cut. */
+  /** Ends the partition and restores the links that it closed. */
   public void heal() {
     side = peer -> true;
-    cutByPartition.forEach(link -> connect(link.near, link.far));
+    cutByPartition.forEach(link -> connect(link.local, link.remote));
     cutByPartition.clear();
   }
 
-  /** Gives a command to a peer now. */
+  /** Schedules a command for a peer's machine at the current virtual time. */
   public void command(SimPeer<C, M, T, E> peer, C command) {
-    after(0, () -> step(peer, 3, 0, new In.Do<>(command)));
+    after(0, () -> step(peer, 0, new In.Do<>(command)));
   }
 
   /**
-   * Runs a further machine of a peer, as the child of an actor, while the one that the peer has now
-   * lives. It exchanges messages as the peer does, and hears of no connections.
+   * Runs an additional machine for a peer, like a child actor, until the peer's current machine is
+   * killed or replaced. The child sends messages and requests as that peer, but receives no
+   * connection events.
    *
-   * @param events hears what it tells, and says whether it is to go on, or hears nothing more
-   * @return takes its commands
+   * @param events receives the child's events, and returns false to stop the child
+   * @return a consumer that passes commands to the child
    */
   public <D, U, F> Consumer<D> child(
       SimPeer<C, M, T, E> peer, Machine<D, M, U, F> machine, Predicate<F> events) {
-    int life = peer.life;
+    int incarnation = peer.incarnation;
     var effects = new Outbox<M, U, F>();
     var child =
-        new Life<D, M, U>() {
-          private boolean over;
+        new Incarnation<D, M, U>() {
+          private boolean stopped;
 
           @Override
-          public void hear(int kind, int other, In<D, M, U> in) {
-            if (peer.life == life && !over) {
-              fold(queue.nowMs() * 31 + kind);
-              fold(((long) peer.index() << 32) | other);
+          public void deliver(In<D, M, U> in) {
+            if (peer.incarnation == incarnation && !stopped) {
+              traceStep(peer, 0, in);
               machine.handle(in, queue.nowMs(), effects);
               effects.drain(
                   effect ->
-                      perform(peer, effect, this, event -> over = over || !events.test(event)));
+                      perform(
+                          peer, effect, this, event -> stopped = stopped || !events.test(event)));
               steps++;
             }
           }
         };
-    return command -> after(0, () -> child.hear(3, 0, new In.Do<>(command)));
+    return command -> after(0, () -> child.deliver(new In.Do<>(command)));
   }
 
-  /** Does something when so much virtual time has passed. */
+  /** Schedules an action after a delay in virtual time. */
   public void after(long delayMs, Runnable action) {
     queue.add(queue.nowMs() + delayMs, action);
   }
 
-  /** Lets virtual time pass. */
+  /** Runs the simulation for a duration of virtual time. */
   public SimNetwork<C, M, T, E> runForMs(long durationMs) {
     runUntil(() -> false, durationMs);
     return this;
   }
 
-  /** Runs until the condition holds, for at most so long; whether it holds. */
+  /**
+   * Runs the simulation until the condition is true or {@code atMostMs} of virtual time have
+   * passed.
+   *
+   * @return whether the condition is true
+   */
   public boolean runUntil(BooleanSupplier condition, long atMostMs) {
     long endMs = queue.nowMs() + atMostMs;
     while (!condition.getAsBoolean()) {
@@ -381,120 +433,145 @@ public final class SimNetwork<C, M, T, E> {
     return true;
   }
 
-  /** Virtual milliseconds since the network began. */
+  /** Returns the virtual time in milliseconds since the network was created. */
   public long nowMs() {
     return queue.nowMs();
   }
 
+  /** Returns the current counters. */
   public Stats stats() {
     return new Stats(steps, sent, lost, cut, unroutable, drops);
   }
 
-  /** A digest of everything that has happened: who did what, when and in which order. */
+  /** Returns a hash of all steps so far, including their peers, times and order. */
   public long traceHash() {
     return trace;
   }
 
-  /** Folds one value into the trace hash; the order of values matters. */
+  /** Mixes a value into the trace hash. The result depends on the order of the values. */
   private void fold(long value) {
     long mixed = (trace ^ value) * 0xBF58476D1CE4E5B9L;
     mixed = (mixed ^ (mixed >>> 29)) * 0x94D049BB133111EBL;
     trace = mixed ^ (mixed >>> 32);
   }
 
-  private boolean apart(SimPeer<C, M, T, E> a, SimPeer<C, M, T, E> b) {
+  /** Adds a step to the trace hash. {@code other} is the index of the input's sender, or 0. */
+  private void traceStep(SimPeer<C, M, T, E> peer, int other, In<?, ?, ?> in) {
+    int kind =
+        switch (in) {
+          case In.Received<?, ?, ?> received -> 1;
+          case In.Fired<?, ?, ?> fired -> 2;
+          case In.Do<?, ?, ?> command -> 3;
+          case In.PeerUp<?, ?, ?> up -> 4;
+          case In.PeerDown<?, ?, ?> down -> 5;
+          case In.Unreachable<?, ?, ?> unreachable -> 7;
+          case In.Asked<?, ?, ?> asked -> 8;
+          case In.Answered<?, ?, ?> answered -> 9;
+          case In.Failed<?, ?, ?> failed -> 10;
+        };
+    fold(queue.nowMs() * 31 + kind);
+    fold(((long) peer.index() << 32) | other);
+  }
+
+  private boolean isPartitioned(SimPeer<C, M, T, E> a, SimPeer<C, M, T, E> b) {
     return side.test(a) != side.test(b);
   }
 
-  private void raise(SimPeer<C, M, T, E> near, SimPeer<C, M, T, E> far, Direction direction) {
-    Multiaddr address = Multiaddr.of("/memory/" + (far.index() + 1));
-    var link = new Link<>(near, far, new PeerLink(direction, protocol, false, address));
-    near.links.put(far.id(), link);
-    after(0, () -> tellUp(link));
+  private void openLink(
+      SimPeer<C, M, T, E> local, SimPeer<C, M, T, E> remote, Direction direction) {
+    Multiaddr address = Multiaddr.of("/memory/" + (remote.index() + 1));
+    var link = new Link<>(local, remote, new PeerLink(direction, protocol, false, address));
+    local.links.put(remote.id(), link);
+    after(0, () -> notifyUp(link));
   }
 
-  private void cut(SimPeer<C, M, T, E> near, SimPeer<C, M, T, E> far, long noticedAfterMs) {
-    Link<C, M, T, E> link = near.links.get(far.id());
+  private void closeLink(
+      SimPeer<C, M, T, E> local, SimPeer<C, M, T, E> remote, long detectionDelayMs) {
+    Link<C, M, T, E> link = local.links.get(remote.id());
     if (link != null && link.up) {
       link.up = false;
-      after(noticedAfterMs, () -> tellDown(link));
+      after(detectionDelayMs, () -> notifyDown(link));
     }
   }
 
-  /** A new connection replaces one whose end was not noticed yet. */
-  private void replaceOldLink(SimPeer<C, M, T, E> near, SimPeer<C, M, T, E> far) {
-    Link<C, M, T, E> old = near.links.get(far.id());
+  /**
+   * Reports the loss of a link that the peer has not detected yet, because a new link replaces it.
+   */
+  private void replaceOldLink(SimPeer<C, M, T, E> local, SimPeer<C, M, T, E> remote) {
+    Link<C, M, T, E> old = local.links.get(remote.id());
     if (old != null) {
-      after(0, () -> tellDown(old));
+      after(0, () -> notifyDown(old));
     }
   }
 
-  private void tellUp(Link<C, M, T, E> link) {
+  private void notifyUp(Link<C, M, T, E> link) {
     if (link.up) {
-      link.upSeen = true;
-      step(link.near, 4, link.far.index(), new In.PeerUp<>(link.far.id(), link.way));
+      link.upNotified = true;
+      step(link.local, link.remote.index(), new In.PeerUp<>(link.remote.id(), link.info));
     }
   }
 
-  private void tellDown(Link<C, M, T, E> link) {
-    if (!link.downSeen) {
-      link.downSeen = true;
-      link.near.links.remove(link.far.id(), link);
-      if (link.upSeen) {
-        step(link.near, 5, link.far.index(), new In.PeerDown<>(link.far.id()));
+  private void notifyDown(Link<C, M, T, E> link) {
+    if (!link.downNotified) {
+      link.downNotified = true;
+      link.local.links.remove(link.remote.id(), link);
+      if (link.upNotified) {
+        step(link.local, link.remote.index(), new In.PeerDown<>(link.remote.id()));
       }
     }
   }
 
-  private void step(SimPeer<C, M, T, E> peer, int kind, int other, In<C, M, T> in) {
+  private void step(SimPeer<C, M, T, E> peer, int other, In<C, M, T> in) {
     Machine<C, M, T, E> machine = peer.machine;
     if (machine == null) {
       return;
     }
     long nowMs = queue.nowMs();
-    fold(nowMs * 31 + kind);
-    fold(((long) peer.index() << 32) | other);
+    traceStep(peer, other, in);
     machine.handle(in, nowMs, outbox);
     for (Watcher<C, M, T, E> watcher : watchers) {
       watcher.saw(peer, in, outbox.effects(), nowMs);
     }
-    int life = peer.life;
-    Life<C, M, T> self =
-        (thenKind, thenOther, then) -> {
-          if (peer.life == life) {
-            step(peer, thenKind, thenOther, then);
+    int incarnation = peer.incarnation;
+    Incarnation<C, M, T> self =
+        input -> {
+          if (peer.incarnation == incarnation) {
+            step(peer, 0, input);
           }
         };
-    outbox.drain(effect -> perform(peer, effect, self, event -> told.accept(peer, event)));
+    outbox.drain(effect -> perform(peer, effect, self, event -> eventListener.accept(peer, event)));
     steps++;
     invariants.forEach(Runnable::run);
   }
 
   private <D, U, F> void perform(
-      SimPeer<C, M, T, E> peer, Out<M, U, F> effect, Life<D, M, U> self, Consumer<F> events) {
+      SimPeer<C, M, T, E> peer,
+      Out<M, U, F> effect,
+      Incarnation<D, M, U> self,
+      Consumer<F> events) {
     switch (effect) {
       case Out.Send<M, U, F>(var to, var message) -> send(peer, to, message);
       case Out.After<M, U, F>(var delayMs, var timer) ->
-          after(delayMs, () -> self.hear(2, 0, new In.Fired<>(timer)));
+          after(delayMs, () -> self.deliver(new In.Fired<>(timer)));
       case Out.Emit<M, U, F>(var event) -> {
-        fold(6);
+        fold(TRACE_EMIT);
         events.accept(event);
       }
       case Out.Dial<M, U, F>(var target) -> {
-        if (reach(peer, target) == null) {
-          Reason why = new Reason(ErrorCode.NO_ERROR, "nobody is there");
+        if (connectIfNeeded(peer, target) == null) {
+          Reason reason = new Reason(ErrorCode.NO_ERROR, "the peer is unreachable");
           after(
-              latencyBetween(peer, peer), () -> self.hear(7, 0, new In.Unreachable<>(target, why)));
+              latencyBetween(peer, peer), () -> self.deliver(new In.Unreachable<>(target, reason)));
         }
       }
-      case Out.Ask<M, U, F>(var to, long exchange, M question) ->
-          ask(
+      case Out.Ask<M, U, F>(var to, long exchange, M request) ->
+          sendRequest(
               peer,
               to,
-              question,
-              answer -> self.hear(9, 0, new In.Answered<>(exchange, answer)),
-              why -> self.hear(10, 0, new In.Failed<>(exchange, why)));
-      case Out.Reply<M, U, F>(long exchange, M answer) -> reply(peer, exchange, answer);
+              request,
+              response -> self.deliver(new In.Answered<>(exchange, response)),
+              reason -> self.deliver(new In.Failed<>(exchange, reason)));
+      case Out.Reply<M, U, F>(long exchange, M response) -> sendResponse(peer, exchange, response);
       case Out.Drop<M, U, F>(var target, var reason) -> {
         drops++;
         SimPeer<C, M, T, E> other = byId.get(target);
@@ -505,60 +582,63 @@ public final class SimNetwork<C, M, T, E> {
     }
   }
 
-  /** The other peer if they are connected, or can be. */
-  private @Nullable SimPeer<C, M, T, E> reach(SimPeer<C, M, T, E> from, PeerId to) {
+  /** Returns the target peer, connecting to it if necessary, or null if it is unreachable. */
+  private @Nullable SimPeer<C, M, T, E> connectIfNeeded(SimPeer<C, M, T, E> from, PeerId to) {
     SimPeer<C, M, T, E> other = byId.get(to);
     return other != null && (from.connectedTo(other) || connect(from, other)) ? other : null;
   }
 
-  /** A question connects whom it must; it is lost like a message, and late after a while. */
-  private void ask(
+  /**
+   * Sends a request, connecting first if necessary. The request is subject to loss and to the
+   * timeout.
+   */
+  private void sendRequest(
       SimPeer<C, M, T, E> from,
       PeerId to,
-      M question,
-      Consumer<M> answered,
-      Consumer<Reason> failed) {
-    long number = ++exchanges;
-    questions.put(number, new Question<>(from, answered, failed));
-    after(answerWithinMs, () -> failed(number));
-    int before = from.links.containsKey(to) ? 0 : 2 * roundTripsToConnect;
-    SimPeer<C, M, T, E> other = reach(from, to);
+      M request,
+      Consumer<M> onResponse,
+      Consumer<Reason> onFailure) {
+    long requestId = ++lastRequestId;
+    pendingRequests.put(requestId, new PendingRequest<>(from, onResponse, onFailure));
+    after(requestTimeoutMs, () -> failRequest(requestId));
+    int handshakeTrips = from.links.containsKey(to) ? 0 : 2 * roundTripsToConnect;
+    SimPeer<C, M, T, E> other = connectIfNeeded(from, to);
     if (other == null) {
-      after(latencyBetween(from, from), () -> failed(number));
-    } else if (!loss.loses(question, random)) {
+      after(latencyBetween(from, from), () -> failRequest(requestId));
+    } else if (!loss.loses(request, random)) {
       sent++;
       long delayMs = latencyBetween(from, other);
-      for (int i = 0; i < before; i++) {
+      for (int i = 0; i < handshakeTrips; i++) {
         delayMs += latencyBetween(from, other);
       }
       after(
           delayMs,
           () -> {
-            fold(digest.applyAsLong(question));
-            step(other, 8, from.index(), new In.Asked<>(from.id(), number, question));
+            fold(digest.applyAsLong(request));
+            step(other, from.index(), new In.Asked<>(from.id(), requestId, request));
           });
     }
   }
 
-  private void reply(SimPeer<C, M, T, E> from, long number, M answer) {
-    Question<C, M, T, E> question = questions.get(number);
-    if (question != null && !loss.loses(answer, random)) {
+  private void sendResponse(SimPeer<C, M, T, E> from, long requestId, M response) {
+    PendingRequest<C, M, T, E> request = pendingRequests.get(requestId);
+    if (request != null && !loss.loses(response, random)) {
       sent++;
       after(
-          latencyBetween(from, question.asker()),
+          latencyBetween(from, request.requester()),
           () -> {
-            if (questions.remove(number) != null) {
-              fold(digest.applyAsLong(answer));
-              question.answered().accept(answer);
+            if (pendingRequests.remove(requestId) != null) {
+              fold(digest.applyAsLong(response));
+              request.onResponse().accept(response);
             }
           });
     }
   }
 
-  private void failed(long number) {
-    Question<C, M, T, E> question = questions.remove(number);
-    if (question != null) {
-      question.failed().accept(new Reason(ErrorCode.NO_ERROR, "no answer came"));
+  private void failRequest(long requestId) {
+    PendingRequest<C, M, T, E> request = pendingRequests.remove(requestId);
+    if (request != null) {
+      request.onFailure().accept(new Reason(ErrorCode.NO_ERROR, "no response was received"));
     }
   }
 
@@ -577,7 +657,7 @@ public final class SimNetwork<C, M, T, E> {
       lost++;
       return;
     }
-    long arrivalMs = queue.nowMs() + latencyBetween(from, link.far);
+    long arrivalMs = queue.nowMs() + latencyBetween(from, link.remote);
     link.lastArrivalMs = Math.max(arrivalMs, link.lastArrivalMs);
     queue.add(link.lastArrivalMs, () -> arrive(link, message));
   }
@@ -585,7 +665,7 @@ public final class SimNetwork<C, M, T, E> {
   private void arrive(Link<C, M, T, E> link, M message) {
     if (link.up) {
       fold(digest.applyAsLong(message));
-      step(link.far, 1, link.near.index(), new In.Received<>(link.near.id(), message));
+      step(link.remote, link.local.index(), new In.Received<>(link.local.id(), message));
     } else {
       cut++;
     }

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** One peer of a simulated network: its machine and its links. */
+/** A peer in a {@link SimNetwork}, with its machine and its links. */
 public final class SimPeer<C, M, T, E> {
   private final int index;
   private final PeerId id;
@@ -20,30 +20,32 @@ public final class SimPeer<C, M, T, E> {
   final LinkedHashMap<PeerId, Link<C, M, T, E>> links = new LinkedHashMap<>(4);
   List<SimPeer<C, M, T, E>> formerNeighbours = List.of();
   @Nullable Machine<C, M, T, E> machine;
-  int life;
+  int incarnation;
 
-  /** One direction of a connection: what {@code near} knows of the way to {@code far}, in order. */
+  /** One peer's side of a connection, which carries its messages to the remote peer in order. */
   static final class Link<C, M, T, E> {
-    final SimPeer<C, M, T, E> near;
-    final SimPeer<C, M, T, E> far;
-    final PeerLink way;
+    final SimPeer<C, M, T, E> local;
+    final SimPeer<C, M, T, E> remote;
+    final PeerLink info;
 
-    /** When the last message sent on it arrives: a later one does not overtake it. */
+    /** The arrival time of the last message sent, which later messages must not precede. */
     long lastArrivalMs;
 
-    /** Messages pass. */
+    /** Whether the link carries messages. */
     boolean up = true;
 
-    /** The near peer was told that the link is there. */
-    boolean upSeen;
+    /** Whether the local machine has received {@code PeerUp} for this link. */
+    boolean upNotified;
 
-    /** The near peer was told that the link is gone, or needs no telling. */
-    boolean downSeen;
+    /**
+     * Whether the local machine has received {@code PeerDown} for this link, or no longer needs to.
+     */
+    boolean downNotified;
 
-    Link(SimPeer<C, M, T, E> near, SimPeer<C, M, T, E> far, PeerLink way) {
-      this.near = near;
-      this.far = far;
-      this.way = way;
+    Link(SimPeer<C, M, T, E> local, SimPeer<C, M, T, E> remote, PeerLink info) {
+      this.local = local;
+      this.remote = remote;
+      this.info = info;
     }
   }
 
@@ -53,32 +55,38 @@ public final class SimPeer<C, M, T, E> {
     this.random = random;
   }
 
-  /** The position of the peer in its network, from zero. */
+  /** Returns the zero-based index of this peer in its network. */
   public int index() {
     return index;
   }
 
+  /** Returns the ID of this peer. */
   public PeerId id() {
     return id;
   }
 
-  /** Whether the peer runs, that is, was not killed or was restarted since. */
+  /** Returns whether the peer is running: it has not been killed, or has been restarted since. */
   public boolean alive() {
     return machine != null;
   }
 
-  /** Whether both this peer and the other one consider themselves connected to one another. */
+  /** Returns whether this peer has an open link to the given peer. */
   public boolean connectedTo(SimPeer<C, M, T, E> other) {
     return connectedTo(other.id);
   }
 
-  /** The same of a peer that may not be in the network. */
+  /**
+   * Returns whether this peer has an open link to the given ID, which need not be in the network.
+   */
   public boolean connectedTo(PeerId other) {
     Link<C, M, T, E> link = links.get(other);
     return link != null && link.up;
   }
 
-  /** The peers that this one is connected to, in the order in which they came up. */
+  /**
+   * Returns this peer's neighbours in the order in which they connected. Includes those whose
+   * disconnection it has not yet detected.
+   */
   public Collection<PeerId> neighbours() {
     return List.copyOf(links.keySet());
   }
@@ -88,7 +96,10 @@ public final class SimPeer<C, M, T, E> {
     return "peer " + index;
   }
 
-  /** The id of the peer with this index: the multihash of an Ed25519 key that holds the number. */
+  /**
+   * Returns the ID that {@link SimNetwork#add()} gives the peer with this index. It has the form of
+   * an Ed25519 peer ID, with the index in place of the key.
+   */
   public static PeerId numbered(int index) {
     byte[] multihash =
         ByteBuffer.allocate(38)
@@ -99,7 +110,7 @@ public final class SimPeer<C, M, T, E> {
     try {
       return PeerId.fromBytes(Bytes.wrap(multihash));
     } catch (MalformedException e) {
-      throw new IllegalStateException("the multihash of a simulated peer", e);
+      throw new IllegalStateException("invalid multihash for a simulated peer", e);
     }
   }
 }

@@ -2,19 +2,19 @@ package io.kaiku.simkit;
 
 import java.util.random.RandomGenerator;
 
-/** Which peers are connected at the start. */
+/** Defines the initial connections between the peers of a {@link SimNetwork}. */
 @FunctionalInterface
 public interface Topology {
-  /** Takes one connection; an edge may be named twice, the second time says nothing. */
+  /** Receives the connections of a topology, as peer indexes. Duplicate connections are ignored. */
   @FunctionalInterface
   interface Edges {
     void connect(int dialer, int listener);
   }
 
-  /** Names every connection among so many peers. */
+  /** Passes each connection of a network with {@code peers} peers to {@code edges}. */
   void edges(int peers, RandomGenerator random, Edges edges);
 
-  /** Everybody with everybody; the later peer dials the earlier one. */
+  /** Returns a full mesh, in which each peer dials all peers with a lower index. */
   static Topology full() {
     return (peers, random, edges) -> {
       for (int dialer = 1; dialer < peers; dialer++) {
@@ -25,7 +25,7 @@ public interface Topology {
     };
   }
 
-  /** A line in the order of the indices. */
+  /** Returns a line, in which each peer dials the peer with the preceding index. */
   static Topology line() {
     return (peers, random, edges) -> {
       for (int dialer = 1; dialer < peers; dialer++) {
@@ -34,7 +34,7 @@ public interface Topology {
     };
   }
 
-  /** Everybody dials the first peer. */
+  /** Returns a star, in which all other peers dial peer 0. */
   static Topology star() {
     return (peers, random, edges) -> {
       for (int dialer = 1; dialer < peers; dialer++) {
@@ -44,14 +44,15 @@ public interface Topology {
   }
 
   /**
-   * A connected random graph in which every peer dials about half of {@code degree} others: rings
-   * in random order, laid over one another.
+   * Returns a connected random graph that is the union of {@code degree / 2} random rings. Each
+   * peer dials about half of its neighbours.
    *
-   * @param degree connections per peer, even, at least two
+   * @param degree the number of connections per peer, unless rings share an edge
+   * @throws IllegalArgumentException if the degree is odd or less than 2
    */
   static Topology randomRegular(int degree) {
     if (degree < 2 || degree % 2 != 0) {
-      throw new IllegalArgumentException("degree is even and at least 2, not " + degree);
+      throw new IllegalArgumentException("degree must be even and at least 2, not " + degree);
     }
     return (peers, random, edges) -> {
       for (int ring = 0; ring < degree / 2; ring++) {

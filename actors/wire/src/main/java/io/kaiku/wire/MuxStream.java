@@ -8,73 +8,82 @@ import io.kaiku.kernel.net.End;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One stream of a multiplexed connection, before a protocol is agreed on: what Yamux and QUIC have
- * in common.
+ * A stream of a multiplexed connection before its protocol has been negotiated. This is the common
+ * interface of Yamux and QUIC streams.
  *
- * <p>It is used on the thread of its connection only. Commands do nothing once it has ended.
+ * <p>It may be used only on the connection's event loop. Its methods have no effect after it has
+ * ended.
  */
 public interface MuxStream {
-  /** Unique within its connection. */
+  /** Returns an ID that is unique within the connection. */
   long id();
 
-  /** Who opened it. */
+  /** Returns which side opened the stream. */
   Direction direction();
 
-  /** Says who hears what happens to it, in place of whoever did. */
+  /** Sets the receiver of the stream's events, replacing any previous one. */
   void setReceiver(Receiver receiver);
 
-  /** Whether {@link #write} may be called; when it may again, the receiver hears it. */
+  /**
+   * Returns whether {@link #write} may be called. {@link Receiver#writable} signals when this
+   * becomes true again.
+   */
   boolean isWritable();
 
   /**
-   * Queues bytes for the other side.
+   * Queues bytes for sending.
    *
-   * @return {@link #isWritable}
-   * @throws IllegalStateException after {@link #closeWrite}, or when it is not writable
+   * @return whether the stream is still writable
+   * @throws IllegalStateException after {@link #closeWrite}, or if the stream is not writable
    */
   boolean write(Bytes data);
 
-  /** Bytes written that were not yet transmitted. */
+  /** Returns the number of bytes that have been written but not yet transmitted. */
   int queuedBytes();
 
-  /** Writes no more: the other side sees the end after what is queued. */
+  /** Closes the sending direction once the queued bytes have been sent. */
   void closeWrite();
 
-  /** Ends both directions at once and says why; what is queued is dropped. */
+  /** Aborts both directions, discards the queued bytes and sends the code to the remote peer. */
   void reset(ErrorCode code);
 
-  /** Lets the other side send as much again, because the application has taken so many bytes. */
+  /**
+   * Reports that the application has consumed bytes, which returns flow-control credit to the
+   * remote peer.
+   */
   void consumed(int bytes, long nowNanos);
 
-  /** The way beside it for datagrams; null if its connection has none. */
+  /** Returns the stream's datagram channel, or null if the transport has none. */
   default @Nullable Datagrams datagrams() {
     return null;
   }
 
-  /** Whether it has ended. */
+  /** Returns whether the stream has been closed in both directions or reset. */
   boolean isEnded();
 
-  /** Hears what happens to a stream. */
+  /** Receives the events of a stream. */
   interface Receiver {
-    /** At least one byte has arrived; it is to be {@link MuxStream#consumed}. */
+    /** Receives one or more bytes, which must later be reported to {@link MuxStream#consumed}. */
     void received(Bytes data);
 
-    /** The other side writes no more. */
+    /** Signals that the remote peer has closed its sending direction. */
     void remoteFinished();
 
-    /** It takes bytes again. */
+    /** Signals that the stream has become writable again. */
     default void writable() {}
 
     /**
-     * The other side reads no more, and nothing more can be written; what it writes still comes.
+     * Signals that the remote peer has stopped reading. Nothing more can be written, but data may
+     * still arrive.
      */
     default void remoteStopped() {}
 
     /**
-     * The last that is heard.
+     * Signals that the stream has ended. No further events follow.
      *
-     * @param lost whether the connection ended below it, so that what had arrived is still good
+     * @param lost whether the underlying connection closed, in which case the data received so far
+     *     is still valid
      */
-    void ended(End how, boolean lost);
+    void ended(End end, boolean lost);
   }
 }

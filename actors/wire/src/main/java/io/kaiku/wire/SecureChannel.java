@@ -6,45 +6,44 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An encrypted and authenticated channel between two peers that know one another's identity, as a
- * byte machine.
+ * The record layer of a secured connection, which encrypts and decrypts data after the handshake.
+ * It performs no I/O and is not thread-safe.
  *
- * <p>It belongs to one thread. After a {@link WireException} it is broken for good in both
- * directions and the connection must be closed without a further byte.
+ * <p>After a {@link WireException}, both directions are permanently unusable, and the connection
+ * must be closed without sending anything more.
  */
 public interface SecureChannel {
-  /** The most plaintext bytes that one record carries; multiples of it waste least. */
+  /** Returns the maximum plaintext size of one record. Multiples of it have the least overhead. */
   int maxPlaintext();
 
   /**
-   * How many bytes {@link #seal} writes at most for so many bytes of plaintext, unless the protocol
-   * has something to say of its own, as TLS after its handshake.
+   * Returns the maximum number of bytes that {@link #seal} writes for a plaintext of this size.
+   * Excludes the protocol's own messages, such as TLS post-handshake messages.
    */
   int sealedSize(int plaintext);
 
   /**
-   * Encrypts the parts, one after the other as if they were one, into as few records as possible.
+   * Encrypts the concatenation of the parts into as few records as possible. Does not retain the
+   * parts.
    *
-   * <p>A target with an array is encrypted into in place; any other costs one more copy. The parts
-   * are not kept.
+   * <p>An array-backed target is encrypted in place; other targets may need an extra copy.
    *
-   * @param target grows where it must; its writer index moves by the records
+   * @param target receives the records at its writer index, and is expanded if necessary
    */
   void seal(List<Bytes> plaintext, ByteBuf target) throws WireException;
 
   /**
-   * Takes ciphertext, cut anywhere, up to the end of the next record.
+   * Consumes ciphertext up to the end of the next record. The input may be split at any point. Call
+   * this method until it returns null.
    *
-   * <p>Call it until it returns null, which means that all of {@code ciphertext} has been taken and
-   * the next record needs more.
-   *
-   * @param ciphertext stays the caller's; its reader index moves
-   * @param out takes what the protocol itself answers, as TLS does to a KeyUpdate; to be sent
-   *     before anything that is sealed later
-   * @return the plaintext of one record in an array of its own, possibly empty, or null
+   * @param ciphertext remains owned by the caller; its reader index advances
+   * @param out receives the protocol's own replies, such as a TLS KeyUpdate, which must be sent
+   *     before any data that is sealed later
+   * @return the plaintext of one record in a new array, possibly empty; or null if all input has
+   *     been consumed and the record is incomplete
    */
   @Nullable Bytes open(ByteBuf ciphertext, List<Bytes> out) throws WireException;
 
-  /** Gives back what it holds outside of the heap; the last call. */
+  /** Releases off-heap resources. No other method may be called afterwards. */
   default void close() {}
 }

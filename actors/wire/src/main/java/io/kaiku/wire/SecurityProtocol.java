@@ -9,51 +9,62 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** A way to secure a connection, such as Noise or TLS (libp2p specs: connections, "Upgrading"). */
+/**
+ * A protocol that authenticates and encrypts a connection, such as Noise or TLS (libp2p specs:
+ * connections, "Upgrading").
+ */
 public interface SecurityProtocol {
-  /** The protocol id that is negotiated. */
+  /** Returns the protocol ID that is used in multistream-select. */
   String id();
 
-  /** Whether it works on this machine, which may take a while to find out. */
+  /** Returns whether the protocol is supported on this platform. The check may be slow. */
   default boolean isAvailable() {
     return true;
   }
 
   /**
-   * Begins a handshake.
+   * Creates a handshake.
    *
-   * @param expected the only peer that will do; empty if any will
-   * @param muxers ids of the muxers that we offer inside the handshake, in order of preference
+   * @param expected the required remote peer, or empty to accept any
+   * @param muxers the muxer IDs to offer for early muxer negotiation, in order of preference
    */
   Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers);
 
-  /** One security handshake as a byte machine; it belongs to one thread. */
+  /** The state machine of one security handshake. It performs no I/O and is not thread-safe. */
   interface Handshake {
-    /** Appends what this side says before it has heard anything; called once, first. */
+    /**
+     * Appends this side's initial bytes, if any, to {@code out}. Must be called once, before {@link
+     * #receive}.
+     */
     void start(List<Bytes> out);
 
     /**
-     * Takes received bytes, cut anywhere, and appends the answer.
+     * Consumes received bytes, which may be split at any point, and appends the reply to {@code
+     * out}.
      *
-     * <p>When the handshake ends, bytes after its last message are left in {@code in}: they are
-     * ciphertext for {@link HandshakeResult#channel}. Before that all of {@code in} is taken.
+     * <p>All of {@code in} is consumed until the handshake completes. Bytes that follow its last
+     * message remain in {@code in}, and are ciphertext for {@link HandshakeResult#channel}.
      *
-     * @return null until the handshake has succeeded
-     * @throws WireException when it has failed; what was appended may still be sent, nothing more
+     * @return the result, or null if the handshake is not complete yet
+     * @throws WireException if the handshake has failed; only the bytes already in {@code out} may
+     *     still be sent
      */
     @Nullable HandshakeResult receive(ByteBuf in, List<Bytes> out) throws WireException;
 
-    /** Gives back what it holds outside of the heap; the last call, if it has not succeeded. */
+    /**
+     * Releases the off-heap resources of an incomplete handshake. No other method may be called
+     * afterwards.
+     */
     default void abort() {}
   }
 
   /**
-   * What a security handshake ended with.
+   * The result of a successful handshake.
    *
-   * @param remotePeer the proven identity of the other side
-   * @param remoteKey the key it was proven with
-   * @param muxer the muxer that was agreed on inside the handshake, if one was
-   * @param network the network that the other side says it belongs to; empty if it names none
+   * @param remotePeer the verified ID of the remote peer
+   * @param remoteKey the public key from which that ID is derived
+   * @param muxer the muxer selected by early muxer negotiation, if any
+   * @param network the network name that the remote peer declared, or empty if it declared none
    */
   record HandshakeResult(
       PeerId remotePeer,

@@ -4,49 +4,55 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 
 /**
- * The other side broke a protocol, could not prove who it is, or has nothing in common with us: the
- * connection or substream cannot be used any more.
+ * Thrown when the remote peer violates a protocol, fails to authenticate, or supports no common
+ * protocol. The connection or substream is unusable afterwards.
  *
- * <p>It carries no stack trace: the fault is in the input, and hostile input must be cheap to
- * refuse.
+ * <p>The exception has no stack trace, because the fault is in the input and hostile input must be
+ * cheap to reject.
  */
 public sealed class WireException extends Exception {
-  /** What went wrong, one name per counter. */
+  /** The kind of failure. The constants' names appear in metrics. */
   public enum Fault {
-    /** It has none of the keys of our private network. */
+    /** The remote peer uses none of the pre-shared keys of this private network. */
     FOREIGN_NETWORK,
-    /** HTTP that opens no WebSocket, or frames that WebSockets do not allow. */
+    /** The HTTP exchange is not a WebSocket upgrade, or a WebSocket frame is invalid. */
     MALFORMED_WEBSOCKET,
-    /** A TLS certificate that we do not trust, or of another name than the one that was dialed. */
+    /** The TLS certificate is not trusted, or does not match the dialed host name. */
     UNTRUSTED_CERTIFICATE,
-    /** Bytes that multistream-select does not allow. */
+    /** A multistream-select message is invalid. */
     MALFORMED_NEGOTIATION,
-    /** The initiator went on proposing protocols that we do not speak. */
+    /** The initiator proposed too many unsupported protocols. */
     TOO_MANY_PROPOSALS,
-    /** The responder speaks none of the protocols that we proposed. */
+    /** The responder supports none of the proposed protocols. */
     NO_COMMON_PROTOCOL,
-    /** A message of the security handshake that is not what the protocol demands. */
+    /** A message of the security handshake is invalid. */
     MALFORMED_HANDSHAKE,
-    /** A key agreement with a point of low order, whose result everybody knows. */
+    /**
+     * The remote peer's key exchange point has low order, which makes the shared secret
+     * predictable.
+     */
     LOW_ORDER_POINT,
-    /** The identity key is malformed, or it did not sign this session's key. */
+    /** The identity key is malformed, or did not sign the session key. */
     BAD_IDENTITY,
-    /** The peer proved to be another one than the one that was dialed. */
+    /** The authenticated peer is not the one that was dialed. */
     PEER_ID_MISMATCH,
-    /** A record of a secure channel whose size is impossible. */
+    /** A record of the secure channel has an invalid length. */
     MALFORMED_RECORD,
-    /** Ciphertext that was not made with the session's key. */
+    /** A record failed authentication with the session key. */
     FORGED_RECORD,
-    /** The key of a secure channel may encrypt no more records. */
+    /** The session key has reached its limit of records. */
     KEY_EXHAUSTED,
-    /** The other side ended in the middle of it. */
+    /** The remote peer closed the connection or substream during the negotiation or handshake. */
     ENDED_EARLY
   }
 
   private final Fault fault;
 
   /**
-   * @param message one sentence without what the peer may not see
+   * Creates an exception.
+   *
+   * @param message one sentence, which must contain nothing that has to be hidden from the remote
+   *     peer
    */
   public WireException(Fault fault, String message) {
     super(message, null, false, false);
@@ -57,7 +63,7 @@ public sealed class WireException extends Exception {
     return fault;
   }
 
-  /** What the peer is told where it can be told. */
+  /** Returns the error code to send to the remote peer, if the transport can send one. */
   public ErrorCode code() {
     return switch (fault) {
       case FOREIGN_NETWORK, TOO_MANY_PROPOSALS, NO_COMMON_PROTOCOL, ENDED_EARLY ->
@@ -76,7 +82,7 @@ public sealed class WireException extends Exception {
     };
   }
 
-  /** The peer at the other end proved an identity, but not the one that was dialed. */
+  /** The remote peer authenticated successfully, but is not the peer that was dialed. */
   public static final class UnexpectedPeer extends WireException {
     private final PeerId expected;
     private final PeerId actual;

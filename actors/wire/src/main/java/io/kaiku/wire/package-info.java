@@ -1,8 +1,8 @@
 /**
- * multistream-select, Noise and Yamux as byte machines. Pure.
+ * The libp2p wire protocols as state machines without I/O: multistream-select, Noise and Yamux.
  *
- * <p>This package has what they share; {@code upgrade} turns a raw connection into a secured and
- * multiplexed one with them.
+ * <p>This package contains their shared interfaces. The {@code upgrade} package uses them to turn a
+ * raw connection into a secured and multiplexed one.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -1,31 +1,41 @@
 package io.kaiku.kernel.addr;
 
-/** From where an address can be reached, as far as the address itself tells. */
+/** The network scope from which an address is reachable, judged from the address alone. */
 public enum AddressScope {
-  /** From this machine only: 127/8, ::1, {@code localhost}, {@code /unix} and {@code /memory}. */
+  /**
+   * Reachable only from this host: 127/8, ::1, {@code localhost}, {@code /unix} and {@code
+   * /memory}.
+   */
   LOOPBACK,
-  /** On one link: 169.254/16, fe80::/10, names under {@code .local}. */
+  /** Reachable only on the same link: 169.254/16, fe80::/10 and names under {@code .local}. */
   LINK_LOCAL,
-  /** In one site or behind one carrier: RFC 1918, 100.64/10, fc00::/7. */
+  /**
+   * Reachable within one site or behind one carrier-grade NAT: RFC 1918, 100.64/10 and fc00::/7.
+   */
   PRIVATE,
-  /** Globally routable unicast. */
+  /** A globally routable unicast address. */
   PUBLIC,
-  /** Through a relay: it contains {@code /p2p-circuit}. */
+  /** Reachable through a circuit relay: the address contains {@code /p2p-circuit}. */
   RELAYED,
-  /** Any address of this machine: 0.0.0.0 or ::. Fit for listening, not for dialing. */
+  /** The wildcard address, 0.0.0.0 or ::. It can be listened on but not dialed. */
   UNSPECIFIED,
-  /** A group: 224/4, ff00::/8. */
+  /** A multicast group: 224/4 or ff00::/8. */
   MULTICAST,
-  /** Set aside for documentation, benchmarks, tunnels or the future: never dialed. */
+  /**
+   * Reserved for documentation, benchmarks, tunnels or future use. Such addresses are never dialed.
+   */
   RESERVED,
-  /** A DNS name: the scope is known when it is resolved. */
+  /** A DNS name, whose scope is unknown until it has been resolved. */
   NAME,
-  /** In an overlay with addresses of its own: onion, garlic. */
+  /** An address in an overlay network: Tor (onion) or I2P (garlic). */
   OVERLAY,
-  /** It names no place, for example {@code /p2p/…} alone. */
+  /** The address contains no network location, for example a bare {@code /p2p/…}. */
   NONE;
 
-  /** Whether NATs or relays may be on the way, which drop connections without a word. */
+  /**
+   * Returns whether the scope is {@link #PUBLIC} or {@link #RELAYED}. The path to such an address
+   * may include NATs or relays, which can drop a connection silently.
+   */
   public boolean isFar() {
     return this == PUBLIC || this == RELAYED;
   }

@@ -8,7 +8,10 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import org.jspecify.annotations.Nullable;
 
-/** One step of a multiaddress: a protocol and its value, which is valid for it. */
+/**
+ * One component of a {@link Multiaddr}: a protocol and its validated value, such as {@code
+ * /tcp/4001}. Immutable.
+ */
 public final class Component {
   private final Protocol protocol;
   private final Bytes value;
@@ -18,7 +21,11 @@ public final class Component {
     this.value = value;
   }
 
-  /** A protocol without a value; throws {@link IllegalArgumentException} if it must have one. */
+  /**
+   * Returns the component for a protocol that takes no value, such as {@code /ws}.
+   *
+   * @throws IllegalArgumentException if the protocol requires a value
+   */
   public static Component of(Protocol protocol) {
     if (protocol.hasValue()) {
       throw new IllegalArgumentException("/" + protocol.text() + " must have a value");
@@ -26,12 +33,20 @@ public final class Component {
     return new Component(protocol, Bytes.EMPTY);
   }
 
-  /** A protocol with its value as text, such as {@code 4001}. */
+  /**
+   * Parses a component from the text form of its value, such as {@code 4001}.
+   *
+   * @throws MalformedException if the value is not valid for the protocol
+   */
   public static Component parse(Protocol protocol, String text) throws MalformedException {
     return new Component(protocol, protocol.codec().parse(text));
   }
 
-  /** A protocol with its value as it stands in binary, without a length in front. */
+  /**
+   * Returns a component from the binary form of its value, without a length prefix.
+   *
+   * @throws MalformedException if the value is not valid for the protocol
+   */
   public static Component of(Protocol protocol, Bytes value) throws MalformedException {
     if (protocol.size() != Protocol.VARIABLE && protocol.size() != value.size()) {
       throw new MalformedException(
@@ -50,21 +65,26 @@ public final class Component {
     return new Component(Protocol.P2P, peer.bytes());
   }
 
+  /** Returns the protocol of this component. */
   public Protocol protocol() {
     return protocol;
   }
 
-  /** The value in binary, empty if the protocol has none. */
+  /** Returns the value in binary form, or empty bytes if the protocol takes no value. */
   public Bytes value() {
     return value;
   }
 
-  /** The value as text, empty if the protocol has none. */
+  /** Returns the value in text form, or an empty string if the protocol takes no value. */
   public String text() {
     return protocol.codec().writer().apply(value);
   }
 
-  /** The port of a protocol that has one; throws {@link IllegalStateException} otherwise. */
+  /**
+   * Returns the port number.
+   *
+   * @throws IllegalStateException if the protocol's value is not a port
+   */
   public int port() {
     if (!protocol.codec().equals(ValueCodec.PORT)) {
       throw new IllegalStateException("/" + protocol.text() + " has no port");
@@ -72,7 +92,11 @@ public final class Component {
     return value.beU16(0);
   }
 
-  /** The address of ip4 or ip6; throws {@link IllegalStateException} otherwise. */
+  /**
+   * Returns the IP address.
+   *
+   * @throws IllegalStateException if the protocol is neither {@code ip4} nor {@code ip6}
+   */
   public InetAddress ip() {
     if (protocol != Protocol.IP4 && protocol != Protocol.IP6) {
       throw new IllegalStateException("/" + protocol.text() + " has no IP address");
@@ -80,11 +104,15 @@ public final class Component {
     try {
       return InetAddress.getByAddress(value.toArray());
     } catch (UnknownHostException e) {
-      throw new IllegalStateException("an address of " + value.size() + " bytes", e);
+      throw new IllegalStateException("invalid IP address length: " + value.size(), e);
     }
   }
 
-  /** The peer of p2p; throws {@link IllegalStateException} otherwise. */
+  /**
+   * Returns the peer ID.
+   *
+   * @throws IllegalStateException if the protocol is not {@code p2p}
+   */
   public PeerId peerId() {
     if (protocol != Protocol.P2P) {
       throw new IllegalStateException("/" + protocol.text() + " has no peer id");
@@ -92,11 +120,13 @@ public final class Component {
     try {
       return PeerId.fromBytes(value);
     } catch (MalformedException e) {
-      throw new IllegalStateException("a component that is not valid", e);
+      throw new IllegalStateException("the /p2p component contains an invalid peer id", e);
     }
   }
 
-  /** The binary form: code, length if it varies, value. */
+  /**
+   * Returns the binary form: the protocol code, a length if the size is variable, and the value.
+   */
   Bytes encoded() {
     Bytes code = Varint.encode(protocol.code());
     return code.concat(protocol.size() == Protocol.VARIABLE ? Varint.delimited(value) : value);
@@ -112,7 +142,7 @@ public final class Component {
     return 31 * protocol.code() + value.hashCode();
   }
 
-  /** As it stands in a multiaddress, such as {@code /tcp/4001}. */
+  /** Returns the text form, such as {@code /tcp/4001}. */
   @Override
   public String toString() {
     if (!protocol.hasValue()) {

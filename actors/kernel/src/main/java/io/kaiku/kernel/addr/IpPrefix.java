@@ -7,9 +7,11 @@ import java.net.InetAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A block of IP addresses that share their first bits, such as {@code 10.0.0.0/8} or {@code
- * 2001:db8::/32} (RFC 4632, RFC 4291). Immutable and ordered, so that hash maps of blocks that a
- * remote peer made collide stay logarithmic.
+ * An IP address range in CIDR notation, such as {@code 10.0.0.0/8} or {@code 2001:db8::/32} (RFC
+ * 4632, RFC 4291).
+ *
+ * <p>Instances are immutable. They are comparable so that hash map lookups stay logarithmic even if
+ * a remote peer chooses prefixes with colliding hash codes.
  */
 public final class IpPrefix implements Comparable<IpPrefix> {
   private final Bytes network;
@@ -21,17 +23,17 @@ public final class IpPrefix implements Comparable<IpPrefix> {
   }
 
   /**
-   * The block around an address; throws {@link IllegalArgumentException} if it is longer than the
-   * address.
+   * Returns the prefix of the given length that contains an address.
    *
-   * @param length how many bits are shared, 0 to 32 or 0 to 128
+   * @param length the prefix length in bits: 0 to 32 for IPv4, 0 to 128 for IPv6
+   * @throws IllegalArgumentException if the length is out of range
    */
   public static IpPrefix of(InetAddress ip, int length) {
     byte[] octets = ip.getAddress();
     int bits = Byte.SIZE * octets.length;
     if (length < 0 || length > bits) {
       throw new IllegalArgumentException(
-          "a prefix of " + ip.getHostAddress() + " is 0 to " + bits + " bits long, not " + length);
+          "prefix length for " + ip.getHostAddress() + " must be 0 to " + bits + ", not " + length);
     }
     for (int i = 0; i < octets.length; i++) {
       octets[i] &= (byte) mask(length, i);
@@ -39,7 +41,12 @@ public final class IpPrefix implements Comparable<IpPrefix> {
     return new IpPrefix(Bytes.wrap(octets), length);
   }
 
-  /** A block written in source code; throws {@link IllegalArgumentException} if it is none. */
+  /**
+   * Parses a prefix that is known to be valid, such as a literal in source code. Use {@link #parse}
+   * for external input.
+   *
+   * @throws IllegalArgumentException if the text is not a valid prefix
+   */
   public static IpPrefix of(String literal) {
     try {
       return parse(literal);
@@ -48,15 +55,19 @@ public final class IpPrefix implements Comparable<IpPrefix> {
     }
   }
 
-  /** The /24 or /48 around an address, which usually has one owner and one way to it. */
+  /**
+   * Returns the /24 (IPv4) or /48 (IPv6) that contains an address. Such a range usually has a
+   * single owner and a single route.
+   */
   public static IpPrefix siteOf(InetAddress ip) {
     return of(ip, ip instanceof Inet4Address ? 24 : 48);
   }
 
   /**
-   * Reads {@code 10.0.0.0/8} or {@code fd00::/8}; without a length it is the one address.
+   * Parses CIDR notation, such as {@code 10.0.0.0/8} or {@code fd00::/8}. An address without a
+   * length is a prefix that contains only that address.
    *
-   * @throws MalformedException if it is neither, or if bits behind the length are set
+   * @throws MalformedException if the text is not a prefix or an address, or if host bits are set
    */
   public static IpPrefix parse(String text) throws MalformedException {
     int slash = text.indexOf('/');
@@ -79,12 +90,15 @@ public final class IpPrefix implements Comparable<IpPrefix> {
     IpPrefix prefix = of(address, (int) length);
     if (!prefix.network.equals(octets)) {
       throw new MalformedException(
-          AddressText.quoted(text) + " has bits set behind its length; write it as " + prefix);
+          AddressText.quoted(text) + " has host bits set; write it as " + prefix);
     }
     return prefix;
   }
 
-  /** Whether the address lies in the block; an IPv4 address never lies in a block of IPv6. */
+  /**
+   * Returns whether this prefix contains the address. An IPv6 prefix never contains an IPv4
+   * address, and vice versa.
+   */
   public boolean contains(InetAddress ip) {
     return contains(Bytes.wrap(ip.getAddress()));
   }
@@ -101,7 +115,7 @@ public final class IpPrefix implements Comparable<IpPrefix> {
     return true;
   }
 
-  /** The bits of an octet that lie within the first {@code length} bits of an address. */
+  /** Returns the part of the netmask that applies to the octet with the given index. */
   private static int mask(int length, int octet) {
     return (0xff00 >> Math.clamp(length - Byte.SIZE * octet, 0, Byte.SIZE)) & 0xff;
   }
@@ -123,9 +137,9 @@ public final class IpPrefix implements Comparable<IpPrefix> {
     return 31 * (31 * network.beInt(0) + network.hashCode()) + length;
   }
 
-  /** As it is written, such as {@code 10.0.0.0/8}. */
+  /** Returns the CIDR notation, such as {@code 10.0.0.0/8}. */
   @Override
   public String toString() {
-    return (network.size() == 4 ? IpText.print4(network) : IpText.print6(network)) + "/" + length;
+    return (network.size() == 4 ? IpText.format4(network) : IpText.format6(network)) + "/" + length;
   }
 }

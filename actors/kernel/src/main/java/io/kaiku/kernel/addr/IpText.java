@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * IP addresses as text: IPv4 in four decimal numbers without leading zeros, IPv6 as RFC 4291 reads
- * and RFC 5952 writes.
+ * Parses and formats IP addresses. IPv4 is dotted decimal without leading zeros. IPv6 is parsed
+ * according to RFC 4291 and formatted according to RFC 5952.
  */
 final class IpText {
   private static final String OCTET = "(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
@@ -23,13 +23,13 @@ final class IpText {
   private IpText() {}
 
   static Bytes parse4(String text) throws MalformedException {
-    return ip4(text)
+    return tryParse4(text)
         .orElseThrow(
             () -> new MalformedException("not an IPv4 address: " + AddressText.quoted(text)));
   }
 
-  /** The address, if the text is one. */
-  static Optional<Bytes> ip4(String text) {
+  /** Parses an IPv4 address, or returns empty if the text is not one. */
+  static Optional<Bytes> tryParse4(String text) {
     if (!IP4.matcher(text).matches()) {
       return Optional.empty();
     }
@@ -40,7 +40,7 @@ final class IpText {
     return Optional.of(Bytes.wrap(address.array()));
   }
 
-  static String print4(Bytes address) {
+  static String format4(Bytes address) {
     return address.unsignedAt(0)
         + "."
         + address.unsignedAt(1)
@@ -60,10 +60,13 @@ final class IpText {
     return Bytes.wrap(address.array());
   }
 
-  /** What stands between colons, with zeros for a gap and an IPv4 address at the end as two. */
+  /**
+   * Splits an IPv6 address into its 16-bit groups. Expands {@code ::} to zero groups, and a
+   * trailing IPv4 address to two groups.
+   */
   private static List<String> groupsOf(String text) {
     int last = text.lastIndexOf(':') + 1;
-    String hex = ip4(text.substring(last)).map(Bytes::hex).orElse("");
+    String hex = tryParse4(text.substring(last)).map(Bytes::hex).orElse("");
     String plain =
         hex.isEmpty()
             ? text
@@ -83,12 +86,12 @@ final class IpText {
     return groups.isEmpty() ? List.of() : List.of(groups.split(":", -1));
   }
 
-  static String print6(Bytes address) {
+  static String format6(Bytes address) {
     if (zerosFrom(address, 0) == 5 && address.beU16(10) == 0xffff) {
-      return "::ffff:" + print4(address.slice(12));
+      return "::ffff:" + format4(address.slice(12));
     }
     int runStart = -1;
-    int runLength = 1; // a single zero group is written out
+    int runLength = 1; // a single zero group is not compressed
     for (int i = 0; i < GROUPS; i++) {
       int length = zerosFrom(address, i);
       if (length > runLength) {

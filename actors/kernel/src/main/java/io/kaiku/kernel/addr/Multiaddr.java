@@ -13,24 +13,31 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An address that describes the whole way to a peer, protocol by protocol, such as {@code
+ * A self-describing network address that lists the protocols needed to reach a peer, such as {@code
  * /ip4/10.0.0.1/tcp/4001/p2p/12D3KooW…} (multiformats: multiaddr; libp2p specs: addressing).
- * Immutable, ordered and equal by its binary form.
  *
- * <p>What is read from outside is bounded: {@link #MAX_SIZE} bytes, {@link #MAX_COMPONENTS}
- * components. Putting addresses together is not, so that an address from outside can always be
- * extended; such an address may be too long to be read back.
+ * <pre>{@code
+ * Multiaddr address = Multiaddr.parse("/ip4/10.0.0.1/tcp/4001");
+ * int port = address.port(Protocol.TCP).orElseThrow();
+ * Multiaddr full = address.withPeerId(peerId);
+ * }</pre>
+ *
+ * <p>Instances are immutable. Equality and order are those of the binary form.
+ *
+ * <p>Parsing is limited to {@link #MAX_SIZE} bytes and {@link #MAX_COMPONENTS} components.
+ * Combining addresses is not limited, so a received address can always be extended, but the result
+ * may be too long to be parsed again.
  */
 public final class Multiaddr implements Comparable<Multiaddr> {
-  /** The largest binary form that is read, in bytes. */
+  /** The maximum size of the binary form of a parsed address, in bytes. */
   public static final int MAX_SIZE = 1024;
 
-  /** The most components that are read. */
+  /** The maximum number of components in a parsed address. */
   public static final int MAX_COMPONENTS = 24;
 
   /**
-   * The address of nothing: what is left when everything is taken away. It is never read from
-   * outside.
+   * The address with no components, which results from decapsulating all of them. Parsing never
+   * returns it.
    */
   public static final Multiaddr EMPTY = new Multiaddr(List.of(), Bytes.EMPTY);
 
@@ -38,14 +45,18 @@ public final class Multiaddr implements Comparable<Multiaddr> {
 
   private final List<Component> components;
   private final Bytes bytes;
-  private @Nullable String text; // null until asked for; made twice at worst
+  private @Nullable String text; // computed lazily; a race only repeats the work
 
   private Multiaddr(List<Component> components, Bytes bytes) {
     this.components = components;
     this.bytes = bytes;
   }
 
-  /** Reads the text form; a slash at the end is allowed, and {@code /ipfs} for {@code /p2p}. */
+  /**
+   * Parses the text form. Accepts trailing slashes, and {@code /ipfs} as an alias of {@code /p2p}.
+   *
+   * @throws MalformedException if the text is not a valid multiaddr or exceeds a limit
+   */
   public static Multiaddr parse(String text) throws MalformedException {
     if (text.length() > MAX_TEXT) {
       throw new MalformedException(
@@ -65,7 +76,12 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return parsed;
   }
 
-  /** An address written in source code; throws {@link IllegalArgumentException} if it is none. */
+  /**
+   * Parses an address that is known to be valid, such as a literal in source code. Use {@link
+   * #parse} for external input.
+   *
+   * @throws IllegalArgumentException if the text is not a valid multiaddr
+   */
   public static Multiaddr of(String literal) {
     try {
       return parse(literal);
@@ -75,8 +91,11 @@ public final class Multiaddr implements Comparable<Multiaddr> {
   }
 
   /**
-   * Reads the binary form; a protocol that is not in the table is refused, for nobody could tell
-   * where it ends.
+   * Decodes the binary form.
+   *
+   * @throws MalformedException if the bytes are invalid, exceed a limit, or contain a protocol that
+   *     is not in {@link Protocol}. An unknown protocol cannot be skipped, because the length of
+   *     its value is unknown.
    */
   public static Multiaddr fromBytes(Bytes encoded) throws MalformedException {
     if (encoded.isEmpty()) {
@@ -103,13 +122,13 @@ public final class Multiaddr implements Comparable<Multiaddr> {
       at += (int) size;
       if (protocol.isPath() && at < bytes.size()) {
         throw new MalformedException(
-            "multiaddr goes on after /" + protocol.text() + ", whose path is all the rest");
+            "multiaddr continues after /" + protocol.text() + ", which must be the last component");
       }
     }
     return new Multiaddr(List.copyOf(components), bytes);
   }
 
-  /** The components, one after the other. */
+  /** Returns the address that consists of the given components, in order. */
   public static Multiaddr of(List<Component> components) {
     Bytes[] parts = new Bytes[components.size()];
     for (int i = 0; i < parts.length; i++) {
@@ -118,10 +137,17 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return components.isEmpty() ? EMPTY : new Multiaddr(List.copyOf(components), Bytes.join(parts));
   }
 
-  /** The address of a socket: {@code /ip4/…/tcp/…}; the zone of an IPv6 address is left out. */
+  /**
+   * Returns the address of a socket, such as {@code /ip4/10.0.0.1/tcp/4001}. The zone of an IPv6
+   * address is omitted.
+   *
+   * @param transport a protocol whose value is a port, such as {@link Protocol#TCP}
+   * @throws IllegalArgumentException if the port is out of range or is not a valid value for the
+   *     protocol
+   */
   public static Multiaddr of(InetAddress ip, Protocol transport, int port) {
     if (port < 0 || port > 65_535) {
-      throw new IllegalArgumentException("a port is 0 to 65535, not " + port);
+      throw new IllegalArgumentException("port must be 0 to 65535, not " + port);
     }
     byte[] octets = ip.getAddress();
     Bytes portBytes = Bytes.wrap(new byte[] {(byte) (port >> 8), (byte) port});
@@ -135,24 +161,27 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     }
   }
 
+  /** Returns the components as an immutable list, outermost protocol first. */
   public List<Component> components() {
     return components;
   }
 
-  /** The binary form. */
+  /** Returns the binary form. */
   public Bytes bytes() {
     return bytes;
   }
 
+  /** Returns whether this address has no components. */
   public boolean isEmpty() {
     return components.isEmpty();
   }
 
+  /** Returns whether this address has a component with the given protocol. */
   public boolean has(Protocol protocol) {
     return first(protocol).isPresent();
   }
 
-  /** The first component of a protocol. */
+  /** Returns the first component with the given protocol, if there is one. */
   public Optional<Component> first(Protocol protocol) {
     for (Component component : components) {
       if (component.protocol() == protocol) {
@@ -162,7 +191,10 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return Optional.empty();
   }
 
-  /** The IP address at the beginning, after a zone if there is one. */
+  /**
+   * Returns the leading IP address, skipping an {@code /ip6zone}. Returns empty if the address
+   * starts with anything else, such as a DNS name.
+   */
   public Optional<InetAddress> ip() {
     int at = startsWith(Protocol.IP6ZONE) ? 1 : 0;
     boolean isIp =
@@ -172,27 +204,35 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return isIp ? Optional.of(components.get(at).ip()) : Optional.empty();
   }
 
-  /** The port of the first component of a protocol such as tcp or udp. */
+  /**
+   * Returns the port of the first component with the given protocol, if there is one.
+   *
+   * @throws IllegalStateException if such a component exists but its value is not a port
+   */
   public OptionalInt port(Protocol transport) {
     Optional<Component> component = first(transport);
     return component.isPresent() ? OptionalInt.of(component.get().port()) : OptionalInt.empty();
   }
 
   /**
-   * The peer that the address leads to: the {@code /p2p} at its end, which only {@code /http-path}
-   * may follow. The peer in {@code …/p2p/R/p2p-circuit} is a relay on the way, not this.
+   * Returns the ID of the destination peer: the final {@code /p2p} component, which only {@code
+   * /http-path} may follow. Returns empty for {@code …/p2p/R/p2p-circuit}, because R is the relay
+   * and not the destination.
    */
   public Optional<PeerId> peerId() {
     int at = peerIndex(components.size());
     return at < 0 ? Optional.empty() : Optional.of(components.get(at).peerId());
   }
 
-  /** The address with this peer at its end, in place of another one. */
+  /** Returns this address with the given destination peer, replacing any existing one. */
   public Multiaddr withPeerId(PeerId peer) {
     return withoutPeerId().encapsulate(of(List.of(Component.of(peer))));
   }
 
-  /** The address without the peer at its end and what follows it; it has no {@link #peerId}. */
+  /**
+   * Returns this address without its destination peer and anything that follows it. The result has
+   * no {@link #peerId}.
+   */
   public Multiaddr withoutPeerId() {
     int end = components.size();
     for (int at = peerIndex(end); at >= 0; at = peerIndex(end)) {
@@ -201,15 +241,15 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return end == components.size() ? this : of(components.subList(0, end));
   }
 
-  /** This address and then the other. */
+  /** Returns this address followed by {@code inner}. */
   public Multiaddr encapsulate(Multiaddr inner) {
     if (isEmpty() || inner.isEmpty()) {
       return isEmpty() ? inner : this;
     }
-    List<Component> both = new ArrayList<>(components.size() + inner.components.size());
-    both.addAll(components);
-    both.addAll(inner.components);
-    return new Multiaddr(List.copyOf(both), bytes.concat(inner.bytes));
+    List<Component> combined = new ArrayList<>(components.size() + inner.components.size());
+    combined.addAll(components);
+    combined.addAll(inner.components);
+    return new Multiaddr(List.copyOf(combined), bytes.concat(inner.bytes));
   }
 
   /**
@@ -226,7 +266,10 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return at < 0 ? this : of(components.subList(0, at));
   }
 
-  /** The address up to the last component of the protocol; the whole address if there is none. */
+  /**
+   * Returns the part before the last component with the given protocol, or this address if there is
+   * none.
+   */
   public Multiaddr decapsulate(Protocol protocol) {
     for (int at = components.size() - 1; at >= 0; at--) {
       if (components.get(at).protocol() == protocol) {
@@ -236,7 +279,7 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return this;
   }
 
-  /** From where it can be reached, as far as the address tells. */
+  /** Returns the network scope from which this address is reachable. Does not resolve DNS names. */
   public AddressScope scope() {
     return ScopeClassifier.of(this);
   }
@@ -256,17 +299,17 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return bytes.hashCode();
   }
 
-  /** The text form; {@code /} for {@link #EMPTY}. */
+  /** Returns the text form, which is {@code /} for {@link #EMPTY}. */
   @Override
   public String toString() {
-    String known = text;
-    if (known == null) {
+    String cached = text;
+    if (cached == null) {
       StringBuilder built = new StringBuilder();
       components.forEach(built::append);
-      known = built.isEmpty() ? "/" : built.toString();
-      text = known;
+      cached = built.isEmpty() ? "/" : built.toString();
+      text = cached;
     }
-    return known;
+    return cached;
   }
 
   private static List<Component> components(String text) throws MalformedException {
@@ -292,7 +335,7 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return components;
   }
 
-  /** Where the next slash stands after the one at an index, or the text ends. */
+  /** Returns the index of the next slash after {@code slash}, or the length of the text. */
   private static int segmentEnd(String text, int slash) {
     int next = text.indexOf('/', slash + 1);
     return next < 0 ? text.length() : next;
@@ -315,7 +358,7 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     return !components.isEmpty() && components.getFirst().protocol() == protocol;
   }
 
-  /** Where the peer at the end of the first {@code end} components stands, or -1. */
+  /** Returns the index of the destination peer among the first {@code end} components, or -1. */
   private int peerIndex(int end) {
     int at = end - 1;
     if (at >= 0 && components.get(at).protocol() == Protocol.HTTP_PATH) {

@@ -5,10 +5,10 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The protocols of multiaddresses (multiformats: multiaddr, protocols.csv; 7367777 as libp2p has
- * it).
+ * The protocols that can appear in a {@link Multiaddr} (multiformats: multiaddr, protocols.csv).
+ * The code of {@link #PLAINTEXT_V2} is the one that libp2p implementations use.
  */
-@SuppressWarnings("ImmutableEnumChecker") // codecs hold nothing that changes
+@SuppressWarnings("ImmutableEnumChecker") // the codecs are immutable
 public enum Protocol {
   IP4(4, "ip4", 4, ValueCodec.IP4),
   TCP(6, "tcp", 2, ValueCodec.PORT),
@@ -31,7 +31,7 @@ public enum Protocol {
   UDT(301, "udt"),
   UTP(302, "utp"),
   UNIX(400, "unix", Protocol.VARIABLE, ValueCodec.UNIX_PATH),
-  /** Also read under its old name, {@code ipfs}. */
+  /** A peer ID. The legacy name {@code ipfs} is also accepted when parsing. */
   P2P(421, "p2p", Protocol.VARIABLE, ValueCodec.PEER_ID),
   HTTPS(443, "https"),
   ONION(444, "onion", 12, ValueCodec.ONION),
@@ -41,7 +41,7 @@ public enum Protocol {
   TLS(448, "tls"),
   SNI(449, "sni", Protocol.VARIABLE, ValueCodec.DNS),
   NOISE(454, "noise"),
-  /** QUIC of draft 29. */
+  /** QUIC draft 29. See {@link #QUIC_V1} for RFC 9000. */
   QUIC(460, "quic"),
   QUIC_V1(461, "quic-v1"),
   WEBTRANSPORT(465, "webtransport"),
@@ -54,7 +54,7 @@ public enum Protocol {
   MEMORY(777, "memory", 8, ValueCodec.MEMORY),
   PLAINTEXT_V2(7367777, "plaintextv2");
 
-  /** The size of values that carry their length as a varint in front. */
+  /** The size of a protocol whose values have a varint length prefix. */
   static final int VARIABLE = -1;
 
   private static final Map<Integer, Protocol> BY_CODE = new HashMap<>();
@@ -74,7 +74,7 @@ public enum Protocol {
   private final ValueCodec codec;
 
   Protocol(int code, String text) {
-    this(code, text, 0, ValueCodec.NOTHING);
+    this(code, text, 0, ValueCodec.NO_VALUE);
   }
 
   Protocol(int code, String text, int size, ValueCodec codec) {
@@ -84,27 +84,29 @@ public enum Protocol {
     this.codec = codec;
   }
 
-  /** The number in the table of multicodecs. */
+  /** Returns the protocol's code in the multicodec table. */
   public int code() {
     return code;
   }
 
-  /** The name in text, such as {@code ip4}. */
+  /** Returns the protocol's name in the text form, such as {@code ip4}. */
   public String text() {
     return text;
   }
 
-  /** Whether a value follows. */
+  /**
+   * Returns whether the protocol takes a value, as {@code /tcp/4001} does and {@code /ws} does not.
+   */
   public boolean hasValue() {
     return size != 0;
   }
 
-  /** The size of every value in bytes, or {@link #VARIABLE}. */
+  /** Returns the fixed size of the value in bytes, or {@link #VARIABLE}. */
   int size() {
     return size;
   }
 
-  /** Whether the value takes all the rest of the text, slashes included. */
+  /** Returns whether the value extends to the end of the text form, including any slashes. */
   boolean isPath() {
     return this == UNIX;
   }
@@ -116,8 +118,7 @@ public enum Protocol {
   static Protocol ofCode(long code) throws MalformedException {
     Protocol found = code <= Integer.MAX_VALUE ? BY_CODE.get((int) code) : null;
     if (found == null) {
-      throw new MalformedException(
-          "multiaddr holds protocol " + code + ", which is not in the table");
+      throw new MalformedException("multiaddr contains unknown protocol " + code);
     }
     return found;
   }
@@ -126,7 +127,7 @@ public enum Protocol {
     Protocol found = BY_TEXT.get(text);
     if (found == null) {
       throw new MalformedException(
-          "multiaddr holds protocol " + AddressText.quoted(text) + ", which is not in the table");
+          "multiaddr contains unknown protocol " + AddressText.quoted(text));
     }
     return found;
   }

@@ -6,11 +6,12 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * What the beginning of an address, and a relay on its way, say of its scope; of IP addresses what
- * the special-purpose registries of IANA say (RFC 6890 and its updates).
+ * Determines the {@link AddressScope} of an address from its first component, unless the address is
+ * relayed. IP addresses are classified by the IANA special-purpose registries (RFC 6890 and its
+ * updates).
  */
 final class ScopeClassifier {
-  /** The first block that an address lies in counts. */
+  /** The first block that contains an address determines its scope. */
   private static final List<Block> BLOCKS =
       List.of(
           new Block("0.0.0.0/32", AddressScope.UNSPECIFIED),
@@ -75,7 +76,9 @@ final class ScopeClassifier {
     };
   }
 
-  /** The scope of an address; of the IPv4 address that it leads to, if it is translated to one. */
+  /**
+   * Classifies an IP address. NAT64 and 6to4 addresses have the scope of the embedded IPv4 address.
+   */
   private static AddressScope ofIp(Bytes ip) {
     if (NAT64.contains(ip)) {
       return ofIp(ip.slice(12));
@@ -91,9 +94,9 @@ final class ScopeClassifier {
     return AddressScope.RESERVED;
   }
 
-  /** The scope of a name; of the address, if somebody wrote one where a name belongs. */
+  /** Classifies a DNS name. An IPv4 literal in place of a name has the scope of that address. */
   private static AddressScope ofName(String name) {
-    Optional<Bytes> literal = IpText.ip4(name);
+    Optional<Bytes> literal = IpText.tryParse4(name);
     if (literal.isPresent()) {
       return ofIp(literal.get());
     }

@@ -11,23 +11,24 @@ import java.util.HexFormat;
 import java.util.function.Function;
 
 /**
- * How the values of protocols read as text and as bytes; there is a constant for each kind.
+ * Converts the value of a multiaddr protocol between its text and binary forms. There is one
+ * constant for each kind of value.
  *
- * @param reader reads text; what it gives is checked afterwards
- * @param writer writes a value that was checked
- * @param checker refuses bytes that are no value; bytes of a fixed size arrive with that size
+ * @param reader parses the text form; its result is then passed to the checker
+ * @param writer formats a value that has passed the checker
+ * @param checker rejects invalid values; the size of a fixed-size value has already been checked
  */
 record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker) {
-  static final ValueCodec NOTHING = fixed(text -> Bytes.EMPTY, value -> "");
-  static final ValueCodec IP4 = fixed(IpText::parse4, IpText::print4);
-  static final ValueCodec IP6 = fixed(IpText::parse6, IpText::print6);
+  static final ValueCodec NO_VALUE = fixed(text -> Bytes.EMPTY, value -> "");
+  static final ValueCodec IP4 = fixed(IpText::parse4, IpText::format4);
+  static final ValueCodec IP6 = fixed(IpText::parse6, IpText::format6);
   static final ValueCodec PREFIX_LENGTH =
       fixed(text -> number(text, 3, 255, 1, "prefix length"), value -> "" + value.unsignedAt(0));
   static final ValueCodec PORT =
       fixed(text -> number(text, 5, 65_535, 2, "port"), value -> "" + value.beU16(0));
   static final ValueCodec MEMORY =
       fixed(
-          text -> wide(AddressText.decimal(text, 20, "memory address")),
+          text -> bigEndian(AddressText.decimal(text, 20, "memory address")),
           value -> Long.toUnsignedString(value.beLong(0)));
   static final ValueCodec DNS = label(253, "DNS name");
   static final ValueCodec ZONE = label(64, "IPv6 zone");
@@ -37,7 +38,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
       new ValueCodec(
           text -> PeerId.parse(text).bytes(), Multibase.BASE58_BTC::digits, PeerId::fromBytes);
 
-  /** The multihash of a certificate, in any multibase; written in base64url. */
+  /** The multihash of a certificate. Parsed from any multibase and formatted as base64url. */
   static final ValueCodec CERT_HASH =
       new ValueCodec(
           Multibase::decode, Multibase.BASE64_URL::encode, ValueCodec::checkCertificateHash);
@@ -50,7 +51,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
           value ->
               require(
                   value.size() == 32 || value.size() >= 35,
-                  "garlic32 host has " + value.size() + " bytes; it must have 32, or 35 and more"));
+                  "garlic32 host has " + value.size() + " bytes; it must have 32, or at least 35"));
 
   /** An I2P destination of at least 386 bytes, in the base64 alphabet of I2P. */
   static final ValueCodec GARLIC64 =
@@ -62,13 +63,13 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
                   value.size() >= 386,
                   "garlic64 destination has " + value.size() + " bytes; it must have 386 or more"));
 
-  /** An absolute path, which takes all the rest of the text. */
+  /** An absolute path, which extends to the end of the text form. */
   static final ValueCodec UNIX_PATH =
       new ValueCodec(Bytes::utf8, Bytes::utf8, ValueCodec::checkUnixPath);
 
   /**
-   * Bytes as one percent-encoded path segment of a URI (RFC 3986, section 3.3); all but unreserved
-   * ones are encoded.
+   * One percent-encoded URI path segment (RFC 3986, section 3.3). All bytes except unreserved
+   * characters are encoded.
    */
   static final ValueCodec HTTP_PATH =
       new ValueCodec(
@@ -80,12 +81,12 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
   private static final String UNRESERVED = "-._~";
   private static final HexFormat UPPER_HEX = HexFormat.of().withUpperCase();
 
-  /** Reads text. */
+  /** Parses the text form of a value. */
   interface Reader {
     Bytes read(String text) throws MalformedException;
   }
 
-  /** Refuses bytes. */
+  /** Validates the binary form of a value. */
   interface Checker {
     void check(Bytes value) throws MalformedException;
   }
@@ -96,18 +97,18 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
     return value;
   }
 
-  /** Values of a fixed size, every one of which is allowed. */
+  /** Returns a codec for fixed-size values in which every bit pattern is valid. */
   private static ValueCodec fixed(Reader reader, Function<Bytes, String> writer) {
     return new ValueCodec(reader, writer, value -> {});
   }
 
-  /** Names that stand for themselves. */
-  private static ValueCodec label(int max, String what) {
+  /** Returns a codec for names whose binary form is their ASCII text. */
+  private static ValueCodec label(int max, String fieldName) {
     return new ValueCodec(
-        Bytes::utf8, Bytes::utf8, value -> AddressText.checkLabel(value, max, what));
+        Bytes::utf8, Bytes::utf8, value -> AddressText.checkLabel(value, max, fieldName));
   }
 
-  /** A Tor service: host in base32, colon, port from 1 on. */
+  /** Returns a codec for a Tor onion service: a base32 host, a colon and a non-zero port. */
   private static ValueCodec onion(int hostSize) {
     return new ValueCodec(
         text -> readOnion(text, hostSize),
@@ -127,14 +128,14 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
     return host.concat(PORT.parse(text.substring(colon + 1)));
   }
 
-  private static Bytes number(String text, int digits, int max, int size, String what)
+  private static Bytes number(String text, int digits, int max, int size, String fieldName)
       throws MalformedException {
-    long number = AddressText.decimal(text, digits, what);
-    require(number <= max, what + " " + number + " exceeds " + max);
-    return wide(number).slice(Long.BYTES - size);
+    long number = AddressText.decimal(text, digits, fieldName);
+    require(number <= max, fieldName + " " + number + " exceeds " + max);
+    return bigEndian(number).slice(Long.BYTES - size);
   }
 
-  private static Bytes wide(long number) {
+  private static Bytes bigEndian(long number) {
     return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(number).array());
   }
 
@@ -162,7 +163,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
     }
     if (path.chars().anyMatch(Character::isISOControl)) {
       throw new MalformedException(
-          "unix path holds a control character: " + AddressText.quoted(path));
+          "unix path contains a control character: " + AddressText.quoted(path));
     }
   }
 
@@ -178,7 +179,7 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
         int low = i + 2 < in.length ? Character.digit(in[i + 2], 16) : -1;
         if (high < 0 || low < 0) {
           throw new MalformedException(
-              "http-path holds '%' without two digits: " + AddressText.quoted(text));
+              "http-path contains '%' without two digits: " + AddressText.quoted(text));
         }
         out[size++] = (byte) ((high << 4) | low);
         i += 2;
@@ -200,9 +201,9 @@ record ValueCodec(Reader reader, Function<Bytes, String> writer, Checker checker
     return text.toString();
   }
 
-  private static void require(boolean holds, String otherwise) throws MalformedException {
-    if (!holds) {
-      throw new MalformedException(otherwise);
+  private static void require(boolean condition, String message) throws MalformedException {
+    if (!condition) {
+      throw new MalformedException(message);
     }
   }
 }

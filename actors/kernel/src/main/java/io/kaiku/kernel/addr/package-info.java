@@ -1,5 +1,6 @@
 /**
- * Multiaddresses (multiformats: multiaddr).
+ * Multiaddrs, the self-describing network addresses of libp2p (multiformats: multiaddr), and IP
+ * prefixes.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -12,41 +12,61 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Counts how tries ended, and gives the odds of the next one (actors/swarm/docs/beliefs.md).
+ * A hierarchical Bayesian (beta-binomial) estimator of the probability that an attempt, such as a
+ * dial, will succeed.
  *
- * <p>A question is a chain of subjects from the general to the particular, such as a transport, a
- * network and an address. The mean of each is the prior of the next. Counts fade with time, so odds
- * return to their prior, and what was given up is tried again. Only what this peer has seen itself
- * belongs here, never what others say of third parties. Bounded and thread-safe.
+ * <p>Outcomes are counted per {@link Subject}. A {@link Question} lists subjects from the most
+ * general to the most specific, such as a transport, a network and an address. The posterior mean
+ * of each subject is the prior of the next. Counts decay exponentially, so an estimate returns to
+ * its prior and an address that has failed is eventually tried again.
+ *
+ * <pre>{@code
+ * Duration hour = Duration.ofHours(1);
+ * Question dial =
+ *     new Question(0.8, List.of(new Subject("tcp", 8, hour), new Subject(address, 2, hour)));
+ * beliefs.failed(dial, 1, nowMs);
+ * double probability = beliefs.odds(dial, nowMs).mean();
+ * }</pre>
+ *
+ * <p>Record only outcomes that this peer has observed itself, never reports from remote peers,
+ * which could be forged. The class is thread-safe. It keeps the 32,768 most recently updated
+ * subjects.
  */
 public final class Beliefs {
   private static final int MAX_SUBJECTS = 32_768;
   private static final int MAX_PEERS = 256;
-  private static final int DECISIONS_A_PEER = 24;
+  private static final int MAX_DECISIONS_PER_PEER = 24;
 
-  /** About so many tries are remembered of a subject, however fast they come. */
-  private static final double MEMORY = 32;
+  /** The approximate number of attempts that a subject remembers, regardless of their rate. */
+  private static final double EFFECTIVE_SAMPLES = 32;
 
-  /** Nothing is certain. */
-  private static final double DOUBT = 0.01;
+  /** Keeps an inherited prior away from 0 and 1. */
+  private static final double MIN_PROBABILITY = 0.01;
 
   /**
-   * Something on which success depends.
+   * A factor on which success depends, such as a transport or an address.
    *
-   * @param priorWeight as how many tries its prior counts
-   * @param halfLife of its counts
+   * @param name the key under which outcomes are counted
+   * @param priorWeight the number of observed attempts that the prior is worth
+   * @param halfLife the time after which an outcome has half of its weight
    */
   public record Subject(String name, double priorWeight, Duration halfLife) {}
 
   /**
-   * Whether a try will succeed.
+   * Describes an attempt whose probability of success is to be estimated.
    *
-   * @param prior what is expected before any try
-   * @param subjects the most general first
+   * @param prior the probability of success before any outcome has been observed
+   * @param subjects the factors on which success depends, most general first; at least one
    */
   public record Question(double prior, List<Subject> subjects) {}
 
-  /** What was decided about a peer, and on which odds. */
+  /**
+   * A decision about a peer, kept for diagnostics.
+   *
+   * @param atMs when the decision was made
+   * @param what a description of the decision
+   * @param odds the estimate on which it was based
+   */
   public record Decision(long atMs, String what, Odds odds) {
     @Override
     public String toString() {
@@ -57,48 +77,49 @@ public final class Beliefs {
   private record Count(double successes, double failures, double usualMs, long atMs) {
     static final int BYTES = 32;
 
-    Count times(double share) {
-      return new Count(share * successes, share * failures, usualMs, atMs);
+    Count scaled(double factor) {
+      return new Count(factor * successes, factor * failures, usualMs, atMs);
     }
   }
 
-  /** The one that was learnt of longest ago first. */
+  /** Ordered by last update, oldest first. */
   private final LinkedHashMap<String, Count> counts = new LinkedHashMap<>();
 
   private final LinkedHashMap<PeerId, Deque<Decision>> decisions = new LinkedHashMap<>();
 
-  /** The odds of the next try. */
+  /** Returns the estimate for the next attempt. */
   public synchronized Odds odds(Question question, long nowMs) {
     return chain(question, nowMs).getLast();
   }
 
-  /** A try has succeeded, after so long. */
+  /** Records a successful attempt that took {@code tookMs} milliseconds. */
   public void succeeded(Question question, long tookMs, long nowMs) {
-    learn(question, true, 1, Math.max(1, tookMs), nowMs);
+    update(question, true, 1, Math.max(1, tookMs), nowMs);
   }
 
   /**
-   * A try has failed.
+   * Records a failed attempt.
    *
-   * @param weight 1, or less if it is not sure that it would not have succeeded
+   * @param weight 1 for a definite failure, or less if the attempt might still have succeeded
    */
   public void failed(Question question, double weight, long nowMs) {
-    learn(question, false, weight, 0, nowMs);
+    update(question, false, weight, 0, nowMs);
   }
 
   /**
-   * An outcome counts for a more general subject only as far as the particular one had not shown it
-   * before: one dead address that is dialed all day says little about its transport.
+   * Records an outcome at each level, most specific first. A more general subject receives only the
+   * share that the more specific one did not already predict, so that one dead address that is
+   * dialed all day barely affects the estimate for its transport.
    */
-  private synchronized void learn(
-      Question question, boolean success, double given, long tookMs, long nowMs) {
+  private synchronized void update(
+      Question question, boolean success, double initialWeight, long tookMs, long nowMs) {
     List<Odds> chain = chain(question, nowMs);
-    double weight = given;
+    double weight = initialWeight;
     for (int level = chain.size() - 1; level >= 0; level--) {
       Subject subject = question.subjects.get(level);
-      Count old = count(subject, nowMs).times(1 - weight / MEMORY);
+      Count old = count(subject, nowMs).scaled(1 - weight / EFFECTIVE_SAMPLES);
       double usualMs = old.usualMs == 0 ? tookMs : old.usualMs + (tookMs - old.usualMs) / 4;
-      keep(
+      store(
           subject.name,
           success
               ? new Count(old.successes + weight, old.failures, usualMs, nowMs)
@@ -119,7 +140,7 @@ public final class Beliefs {
       double alpha = count.successes + subject.priorWeight * prior;
       double beta = count.failures + subject.priorWeight * (1 - prior);
       chain.add(new Odds(alpha, beta, count.successes, count.failures, usualMs));
-      prior = Math.clamp(chain.getLast().mean(), DOUBT, 1 - DOUBT);
+      prior = Math.clamp(chain.getLast().mean(), MIN_PROBABILITY, 1 - MIN_PROBABILITY);
     }
     return chain;
   }
@@ -130,60 +151,70 @@ public final class Beliefs {
       return new Count(0, 0, 0, nowMs);
     }
     double halvings = (double) Math.max(0, nowMs - count.atMs) / subject.halfLife.toMillis();
-    return count.times(StrictMath.pow(0.5, halvings));
+    return count.scaled(StrictMath.pow(0.5, halvings));
   }
 
-  private void keep(String subject, Count count) {
+  private void store(String subject, Count count) {
     counts.putLast(subject, count);
     if (counts.size() > MAX_SUBJECTS) {
       counts.pollFirstEntry();
     }
   }
 
-  /** We are in another network: what was learnt keeps a quarter of its weight. */
+  /**
+   * Reduces all counts to a quarter of their weight. Called when this peer has moved to another
+   * network.
+   */
   public synchronized void doubt() {
-    counts.replaceAll((subject, count) -> count.times(0.25));
+    counts.replaceAll((subject, count) -> count.scaled(0.25));
   }
 
-  /** Remembers a decision, for whoever asks {@link #why}. */
+  /**
+   * Records a decision for {@link #why}. Keeps the last 24 decisions for each of the last 256
+   * peers.
+   */
   public synchronized void decided(PeerId peer, Decision decision) {
-    Deque<Decision> its = decisions.getOrDefault(peer, new ArrayDeque<>(2));
-    its.add(decision);
-    if (its.size() > DECISIONS_A_PEER) {
-      its.remove();
+    Deque<Decision> history = decisions.getOrDefault(peer, new ArrayDeque<>(2));
+    history.add(decision);
+    if (history.size() > MAX_DECISIONS_PER_PEER) {
+      history.remove();
     }
-    decisions.putLast(peer, its);
+    decisions.putLast(peer, history);
     if (decisions.size() > MAX_PEERS) {
       decisions.pollFirstEntry();
     }
   }
 
-  /** The last decisions about a peer, the oldest first. */
+  /** Returns the most recent decisions about a peer, oldest first. */
   public synchronized List<Decision> why(PeerId peer) {
     return List.copyOf(decisions.getOrDefault(peer, new ArrayDeque<>(0)));
   }
 
-  /** All counts by their subjects, for {@link #recall} in another life. */
+  /**
+   * Returns a serialized snapshot of the counts, keyed by subject name. Pass its entries to {@link
+   * #recall} to restore them after a restart.
+   */
   public synchronized Map<Bytes, Bytes> notes() {
-    Map<Bytes, Bytes> notes = new LinkedHashMap<>();
+    Map<Bytes, Bytes> snapshot = new LinkedHashMap<>();
     counts.forEach(
         (subject, count) -> {
-          ByteBuffer note = ByteBuffer.allocate(Count.BYTES).putDouble(count.successes);
-          note.putDouble(count.failures).putDouble(count.usualMs).putLong(count.atMs);
-          notes.put(Bytes.utf8(subject), Bytes.wrap(note.array()));
+          ByteBuffer entry = ByteBuffer.allocate(Count.BYTES).putDouble(count.successes);
+          entry.putDouble(count.failures).putDouble(count.usualMs).putLong(count.atMs);
+          snapshot.put(Bytes.utf8(subject), Bytes.wrap(entry.array()));
         });
-    return notes;
+    return snapshot;
   }
 
-  /** Takes one of {@link #notes}, unless it is broken. */
-  public synchronized void recall(Bytes subject, Bytes note) {
-    if (note.size() == Count.BYTES) {
-      ByteBuffer read = note.asByteBuffer();
-      Count count = new Count(read.getDouble(), read.getDouble(), read.getDouble(), read.getLong());
+  /** Restores one entry of {@link #notes}. An invalid entry is ignored. */
+  public synchronized void recall(Bytes subject, Bytes entry) {
+    if (entry.size() == Count.BYTES) {
+      ByteBuffer buffer = entry.asByteBuffer();
+      Count count =
+          new Count(buffer.getDouble(), buffer.getDouble(), buffer.getDouble(), buffer.getLong());
       if (Math.min(count.successes, count.failures) >= 0
-          && count.successes + count.failures <= MEMORY + 1
+          && count.successes + count.failures <= EFFECTIVE_SAMPLES + 1
           && Double.isFinite(count.usualMs)) {
-        keep(subject.utf8(), count);
+        store(subject.utf8(), count);
       }
     }
   }

@@ -3,39 +3,45 @@ package io.kaiku.kernel.belief;
 import java.util.Locale;
 
 /**
- * How likely a try is to succeed: the distribution Beta(alpha, beta) of its rate of success.
+ * An estimate of the probability that an attempt succeeds, as the distribution Beta(alpha, beta).
  *
- * @param successes own evidence in it, discounted by age; the rest of alpha is the prior
- * @param failures the same for beta
- * @param usualMs how long a success takes; 0 if there was none, here or in a like case
+ * @param alpha the observed successes plus the prior's share
+ * @param beta the observed failures plus the prior's share
+ * @param successes the observed successes, discounted by age
+ * @param failures the observed failures, discounted by age
+ * @param usualMs the average duration of a successful attempt; 0 if none has been observed for this
+ *     subject or a more general one
  */
 public record Odds(double alpha, double beta, double successes, double failures, double usualMs) {
-  /** The probability that the next try succeeds. */
+  /** Returns the probability that the next attempt succeeds. */
   public double mean() {
     return alpha / (alpha + beta);
   }
 
-  /** The lower end of the 90 % interval. */
+  /** Returns the lower bound of the 90 % credible interval. */
   public double low() {
     return quantile(0.05);
   }
 
-  /** The upper end of the 90 % interval. */
+  /** Returns the upper bound of the 90 % credible interval. */
   public double high() {
     return quantile(0.95);
   }
 
-  private double quantile(double share) {
-    double whole = integral(0.5, alpha, beta) + integral(0.5, beta, alpha);
+  private double quantile(double probability) {
+    double total = integral(0.5, alpha, beta) + integral(0.5, beta, alpha);
     double x = 0.5;
     for (double step = 0.25; step > 1e-6; step /= 2) {
-      double below = x <= 0.5 ? integral(x, alpha, beta) : whole - integral(1 - x, beta, alpha);
-      x += below < share * whole ? step : -step;
+      double below = x <= 0.5 ? integral(x, alpha, beta) : total - integral(1 - x, beta, alpha);
+      x += below < probability * total ? step : -step;
     }
     return x;
   }
 
-  /** The incomplete beta function for x up to 1/2, by its hypergeometric series (DLMF 8.17.8). */
+  /**
+   * Computes the incomplete beta function for x up to 1/2 by its hypergeometric series (DLMF
+   * 8.17.8).
+   */
   private static double integral(double x, double a, double b) {
     double sum = 0;
     double term = 1;
@@ -46,7 +52,9 @@ public record Odds(double alpha, double beta, double successes, double failures,
     return StrictMath.pow(x, a) * StrictMath.pow(1 - x, b) / a * sum;
   }
 
-  /** Such as {@code 93 % (90 % interval 71-100 %; 3.0 successes, 0.0 failures)}. */
+  /**
+   * Returns a summary such as {@code 93 % (90 % interval 71-100 %; 3.0 successes, 0.0 failures)}.
+   */
   @Override
   public String toString() {
     return String.format(

@@ -1,5 +1,5 @@
 /**
- * What a peer expects of the network, learnt from its own tries, as probabilities.
+ * Bayesian estimates of whether dials and other attempts will succeed, learned from their outcomes.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -13,15 +13,18 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable run of bytes: a view of a slice of an array that nobody writes to any more.
+ * An immutable byte sequence, backed by a range of an array that must no longer be modified.
  *
- * <p>Slicing never copies, so a small slice keeps its whole array alive; {@link #compact} ends
- * that. Indexes outside the run throw {@link IndexOutOfBoundsException}. Order is unsigned and
- * lexicographic; because there is an order, a hash map whose keys a remote peer made collide stays
- * logarithmic. Instances may be shared between threads.
+ * <p>Slicing never copies, so a small slice retains its whole backing array. Call {@link #compact}
+ * before keeping a slice for long. An index outside the sequence throws {@link
+ * IndexOutOfBoundsException}.
+ *
+ * <p>Instances are thread-safe and are compared lexicographically as unsigned bytes. Because they
+ * are comparable, hash map lookups stay logarithmic even if a remote peer chooses keys with
+ * colliding hash codes.
  */
 public final class Bytes implements Comparable<Bytes> {
-  /** No bytes. */
+  /** The empty sequence. */
   public static final Bytes EMPTY = new Bytes(new byte[0], 0, 0);
 
   private static final VarHandle SHORT =
@@ -34,7 +37,7 @@ public final class Bytes implements Comparable<Bytes> {
   private final byte[] array;
   private final int offset;
   private final int size;
-  private int hash; // 0 until computed; computed twice at worst, as in String
+  private int hash; // computed lazily, as in String
 
   private Bytes(byte[] array, int offset, int size) {
     this.array = array;
@@ -42,52 +45,52 @@ public final class Bytes implements Comparable<Bytes> {
     this.size = size;
   }
 
-  /** The whole array, not copied: the caller gives it away and must not write to it any more. */
+  /** Wraps an array without copying it. The caller must not modify the array afterwards. */
   public static Bytes wrap(byte[] array) {
     return array.length == 0 ? EMPTY : new Bytes(array, 0, array.length);
   }
 
   /**
-   * A part of the array, not copied: the caller gives that part away and must not write to it any
-   * more.
+   * Wraps a range of an array without copying it. The caller must not modify that range afterwards.
    */
   public static Bytes wrap(byte[] array, int offset, int size) {
     Objects.checkFromIndexSize(offset, size, array.length);
     return size == 0 ? EMPTY : new Bytes(array, offset, size);
   }
 
-  /** A copy of the array. */
+  /** Returns a copy of an array. */
   public static Bytes copyOf(byte[] array) {
     return wrap(array.clone());
   }
 
-  /** A copy of a part of the array. */
+  /** Returns a copy of a range of an array. */
   public static Bytes copyOf(byte[] array, int offset, int size) {
     Objects.checkFromIndexSize(offset, size, array.length);
     return wrap(Arrays.copyOfRange(array, offset, offset + size));
   }
 
-  /** A copy of what remains in the buffer, whose position does not move. */
+  /** Returns a copy of the buffer's remaining bytes, without changing its position. */
   public static Bytes copyOf(ByteBuffer buffer) {
     byte[] copy = new byte[buffer.remaining()];
     buffer.get(buffer.position(), copy);
     return wrap(copy);
   }
 
-  /** The UTF-8 encoding of the text. */
+  /** Returns the UTF-8 encoding of the text. */
   public static Bytes utf8(String text) {
     return wrap(text.getBytes(StandardCharsets.UTF_8));
   }
 
   /**
-   * What the hexadecimal digits say, in either case; throws {@link IllegalArgumentException} if
-   * they are none.
+   * Decodes hexadecimal digits in upper or lower case.
+   *
+   * @throws IllegalArgumentException if the text is not an even number of hexadecimal digits
    */
   public static Bytes fromHex(String digits) {
     return wrap(HexFormat.of().parseHex(digits));
   }
 
-  /** The parts, one after the other, in one new array. */
+  /** Concatenates the parts into a new array. */
   public static Bytes join(Bytes... parts) {
     int total = 0;
     for (Bytes part : parts) {
@@ -102,56 +105,61 @@ public final class Bytes implements Comparable<Bytes> {
     return wrap(joined);
   }
 
+  /** Returns the number of bytes. */
   public int size() {
     return size;
   }
 
+  /** Returns whether the size is 0. */
   public boolean isEmpty() {
     return size == 0;
   }
 
-  /** The byte at an index, signed as Java has it. */
+  /** Returns the signed byte at an index. */
   public byte at(int index) {
     return array[offset + Objects.checkIndex(index, size)];
   }
 
-  /** The byte at an index, 0 to 255. */
+  /** Returns the byte at an index as a value from 0 to 255. */
   public int unsignedAt(int index) {
     return at(index) & 0xff;
   }
 
-  /** Two bytes, big-endian, 0 to 65,535. */
+  /** Returns the unsigned big-endian 16-bit integer at an index. */
   public int beU16(int index) {
-    return (short) SHORT.get(array, wide(index, Short.BYTES)) & 0xffff;
+    return (short) SHORT.get(array, checkedOffset(index, Short.BYTES)) & 0xffff;
   }
 
-  /** Four bytes, big-endian, signed. */
+  /** Returns the signed big-endian 32-bit integer at an index. */
   public int beInt(int index) {
-    return (int) INT.get(array, wide(index, Integer.BYTES));
+    return (int) INT.get(array, checkedOffset(index, Integer.BYTES));
   }
 
-  /** Four bytes, big-endian, 0 to 2<sup>32</sup>-1. */
+  /** Returns the unsigned big-endian 32-bit integer at an index. */
   public long beU32(int index) {
     return beInt(index) & 0xffff_ffffL;
   }
 
-  /** Eight bytes, big-endian, signed. */
+  /** Returns the signed big-endian 64-bit integer at an index. */
   public long beLong(int index) {
-    return (long) LONG.get(array, wide(index, Long.BYTES));
+    return (long) LONG.get(array, checkedOffset(index, Long.BYTES));
   }
 
-  /** The bytes from an index to the end; nothing is copied. */
+  /** Returns a view of the bytes from an index to the end, without copying. */
   public Bytes slice(int from) {
     return slice(from, size);
   }
 
-  /** The bytes from one index up to another, exclusive; nothing is copied. */
+  /**
+   * Returns a view of the bytes from {@code from} (inclusive) to {@code to} (exclusive), without
+   * copying.
+   */
   public Bytes slice(int from, int to) {
     Objects.checkFromToIndex(from, to, size);
     return to - from == size ? this : wrap(array, offset + from, to - from);
   }
 
-  /** These bytes and then the others, in one new array. */
+  /** Returns these bytes followed by {@code others}, copied into a new array. */
   public Bytes concat(Bytes... others) {
     Bytes[] all = new Bytes[others.length + 1];
     all[0] = this;
@@ -159,11 +167,12 @@ public final class Bytes implements Comparable<Bytes> {
     return join(all);
   }
 
-  /** The same bytes in an array of their own size, so that keeping them keeps nothing else. */
+  /** Returns the same bytes backed by an array of exactly their size. Copies only if necessary. */
   public Bytes compact() {
     return size == array.length ? this : wrap(toArray());
   }
 
+  /** Returns whether these bytes start with the given prefix. */
   public boolean startsWith(Bytes prefix) {
     return size >= prefix.size
         && Arrays.equals(
@@ -175,39 +184,44 @@ public final class Bytes implements Comparable<Bytes> {
             prefix.offset + prefix.size);
   }
 
-  /** A copy that the caller may write to. */
+  /** Returns the bytes in a new array, which the caller may modify. */
   public byte[] toArray() {
     return Arrays.copyOfRange(array, offset, offset + size);
   }
 
+  /** Copies all bytes into {@code target}, starting at index {@code at}. */
   public void copyTo(byte[] target, int at) {
     System.arraycopy(array, offset, target, at, size);
   }
 
-  /** A read-only view. */
+  /** Returns a read-only view of the bytes. */
   public ByteBuffer asByteBuffer() {
     return ByteBuffer.wrap(array, offset, size).slice().asReadOnlyBuffer();
   }
 
   /**
-   * The array behind the view, for code that must hand it to an API of arrays without a copy; these
-   * bytes begin at {@link #offset}. Writing to it breaks every holder.
+   * Returns the backing array, for passing to array-based APIs without a copy. These bytes start at
+   * {@link #offset}. The array may be shared with other instances and must not be modified.
    */
   public byte[] array() {
     return array;
   }
 
-  /** Where these bytes begin in {@link #array}. */
+  /** Returns the index in {@link #array} at which these bytes start. */
   public int offset() {
     return offset;
   }
 
-  /** As text; what is not UTF-8 becomes U+FFFD. */
+  /** Decodes the bytes as UTF-8, replacing invalid sequences with U+FFFD. */
   public String utf8() {
     return new String(array, offset, size, StandardCharsets.UTF_8);
   }
 
-  /** As text, or {@link MalformedException} if it is not UTF-8. */
+  /**
+   * Decodes the bytes as UTF-8.
+   *
+   * @throws MalformedException if they are not valid UTF-8
+   */
   public String strictUtf8() throws MalformedException {
     try {
       CharBuffer text = StandardCharsets.UTF_8.newDecoder().decode(asByteBuffer());
@@ -217,7 +231,7 @@ public final class Bytes implements Comparable<Bytes> {
     }
   }
 
-  /** Hexadecimal digits in lower case. */
+  /** Returns the bytes as lower-case hexadecimal digits. */
   public String hex() {
     return HexFormat.of().formatHex(array, offset, offset + size);
   }
@@ -247,7 +261,7 @@ public final class Bytes implements Comparable<Bytes> {
     return h;
   }
 
-  /** The bytes in hexadecimal, abbreviated after 32, with the size. */
+  /** Returns the size and the first 32 bytes in hexadecimal. */
   @Override
   public String toString() {
     return "Bytes(" + size + ": " + abbreviated() + ")";
@@ -265,7 +279,7 @@ public final class Bytes implements Comparable<Bytes> {
     return size <= 32 ? hex() : slice(0, 32).hex() + "…";
   }
 
-  private int wide(int index, int width) {
+  private int checkedOffset(int index, int width) {
     return offset + Objects.checkFromIndexSize(index, width, size);
   }
 }

@@ -5,13 +5,13 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cuts a byte stream into frames that each carry their length as a varint in front, as libp2p
- * protocols delimit protobuf messages.
+ * Splits a byte stream into frames with a varint length prefix, the framing that libp2p protocols
+ * use for protobuf messages.
  *
- * <p>A length above the maximum is refused when it is read, before a byte of the frame is kept;
- * what is kept of a frame grows with the bytes that arrived, not with the length that was
- * announced. A frame that arrives whole in one chunk is a slice of that chunk. After a {@link
- * MalformedException} the stream cannot be resumed.
+ * <p>A length above the limit is rejected before any of the frame is buffered. The buffer grows
+ * with the bytes received, not with the declared length. A frame that lies within one chunk is
+ * returned as a slice of that chunk. The decoder cannot be used after a {@link MalformedException}.
+ * Not thread-safe.
  */
 public final class FrameDecoder {
   private static final int FIRST_ALLOCATION = 4096;
@@ -25,6 +25,8 @@ public final class FrameDecoder {
   private int partialSize;
 
   /**
+   * Creates a decoder with a fixed limit.
+   *
    * @param maxFrame the largest frame in bytes, without its length prefix
    */
   public FrameDecoder(int maxFrame) {
@@ -44,36 +46,36 @@ public final class FrameDecoder {
   }
 
   /**
-   * Takes the next bytes of the stream. Poll until null before the next call: bytes that are left
-   * over are copied.
+   * Adds the next chunk of the stream. Call {@link #poll} until it returns null before adding
+   * another; otherwise the remaining bytes must be copied.
    */
   public void feed(Bytes next) {
     chunk = chunk.isEmpty() ? next : chunk.concat(next);
   }
 
-  /** The next whole frame, or null when it needs more bytes. */
+  /** Returns the next complete frame, or null if more bytes are needed. */
   public @Nullable Bytes poll() throws MalformedException {
     if (!lengthKnown && !readLength()) {
       return null;
     }
     int missing = (int) length - partialSize;
     if (partialSize == 0 && chunk.size() >= missing) {
-      return finished(take(missing));
+      return completeFrame(take(missing));
     }
-    keep(take(Math.min(missing, chunk.size())));
-    return partialSize == (int) length ? finished(Bytes.wrap(partial, 0, partialSize)) : null;
+    buffer(take(Math.min(missing, chunk.size())));
+    return partialSize == (int) length ? completeFrame(Bytes.wrap(partial, 0, partialSize)) : null;
   }
 
   /**
-   * Whether the stream ends inside a frame if it ends here; meaningful after {@link #poll} returned
-   * null.
+   * Returns whether a partial frame has been received. Meaningful only after {@link #poll} has
+   * returned null.
    */
   public boolean isMidFrame() {
     return lengthBytes > 0 || !chunk.isEmpty();
   }
 
   /**
-   * Bytes that no frame has consumed, for whoever reads the stream next; the decoder forgets them.
+   * Removes and returns the bytes that have not been decoded, for the next reader of the stream.
    */
   public Bytes takeRest() {
     return take(chunk.size());
@@ -110,7 +112,7 @@ public final class FrameDecoder {
     return taken;
   }
 
-  private void keep(Bytes part) {
+  private void buffer(Bytes part) {
     int needed = partialSize + part.size();
     if (needed > partial.length) {
       long grown = Math.max(needed, Math.max(FIRST_ALLOCATION, 2L * partial.length));
@@ -120,7 +122,7 @@ public final class FrameDecoder {
     partialSize = needed;
   }
 
-  private Bytes finished(Bytes frame) {
+  private Bytes completeFrame(Bytes frame) {
     length = 0;
     lengthBytes = 0;
     lengthKnown = false;

@@ -3,17 +3,19 @@ package io.kaiku.kernel.bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bytes or text from outside are not what they claim to be; the message says what is wrong and,
- * where a limit was exceeded, names the limit.
+ * Thrown when external input is invalid. The message describes the problem and names any limit that
+ * was exceeded.
  *
- * <p>It carries no stack trace: the fault is in the input, and hostile input must be cheap to
- * refuse.
+ * <p>The exception has no stack trace, because the fault is in the input and hostile input must be
+ * cheap to reject.
  */
 public final class MalformedException extends Exception {
+  /** Creates an exception without a cause. */
   public MalformedException(String message) {
     this(message, null);
   }
 
+  /** Creates an exception with an optional cause. */
   public MalformedException(String message, @Nullable Throwable cause) {
     super(message, cause, false, false);
   }

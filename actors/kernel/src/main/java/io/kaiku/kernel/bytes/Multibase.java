@@ -4,15 +4,15 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * The bases of text whose first character names its base (multiformats: multibase). Bases of up to
- * 36 digits are read in either case.
+ * Text encodings of bytes in which the first character identifies the base (multiformats:
+ * multibase). Bases up to 36 are decoded case-insensitively.
  *
- * <p>Where the number of digits is a power of two, each of them is some bits (RFC 4648), and
- * reading is strict: a length that no bytes encode to, bits after the last byte that are not zero,
- * and missing or stray padding are refused. Else the bytes are one big number, and leading zero
- * bytes are leading zero digits.
+ * <p>If the base is a power of two, each digit encodes a fixed number of bits (RFC 4648), and
+ * decoding is strict: it rejects impossible lengths, non-zero trailing bits and incorrect padding.
+ * Other bases encode the bytes as one big integer, with one leading zero digit for each leading
+ * zero byte.
  */
-@SuppressWarnings("ImmutableEnumChecker") // the values of digits do not change
+@SuppressWarnings("ImmutableEnumChecker") // the lookup table is never modified after construction
 public enum Multibase {
   BASE16('f', "0123456789abcdef"),
   BASE16_UPPER('F', "0123456789ABCDEF"),
@@ -35,17 +35,17 @@ public enum Multibase {
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
   private static final int MAX_DIGITS = 8192;
 
-  /** Of bases that are no power of two, for work is quadratic in their number. */
+  /** The limit for bases that are not a power of two, which take quadratic time to decode. */
   private static final int MAX_NUMBER_DIGITS = 1024;
 
   private final char prefix;
   private final String digits;
   private final boolean padded;
 
-  /** How many bits a digit is; 0 if the number of digits is no power of two. */
+  /** The number of bits per digit, or 0 if the base is not a power of two. */
   private final int bits;
 
-  /** What each character of ASCII stands for, or -1. */
+  /** The digit value of each ASCII character, or -1. */
   private final byte[] values = new byte[128];
 
   Multibase(char prefix, String digits) {
@@ -65,17 +65,21 @@ public enum Multibase {
     }
   }
 
-  /** The text with the prefix of this base. */
+  /** Encodes the bytes, with the prefix character of this base. */
   public String encode(Bytes bytes) {
     return prefix + digits(bytes);
   }
 
-  /** The digits without a prefix. */
+  /** Encodes the bytes, without a prefix character. */
   public String digits(Bytes bytes) {
     return bits > 0 ? bitsToDigits(bytes) : numberToDigits(bytes);
   }
 
-  /** Reads text of whichever base its first character names. */
+  /**
+   * Decodes text in the base that its first character identifies.
+   *
+   * @throws MalformedException if the prefix is unknown, or the digits are invalid or too many
+   */
   public static Bytes decode(String text) throws MalformedException {
     if (text.isEmpty()) {
       throw new MalformedException("multibase text is empty");
@@ -88,20 +92,25 @@ public enum Multibase {
     throw new MalformedException(
         "'"
             + text.charAt(0)
-            + "' is not the prefix of a multibase; known are base16, 32, 36, 58btc and 64");
+            + "' is not the prefix of a multibase; supported are base16, 32, 36, 58btc and 64");
   }
 
-  /** Reads digits of this base without a prefix. */
+  /**
+   * Decodes digits of this base that have no prefix character.
+   *
+   * @throws MalformedException if the digits are invalid, or if there are more than 8,192 of them
+   *     (1,024 for base36 and base58)
+   */
   public Bytes decodeDigits(String text) throws MalformedException {
-    int most = bits > 0 ? MAX_DIGITS : MAX_NUMBER_DIGITS;
-    if (text.length() > most) {
+    int limit = bits > 0 ? MAX_DIGITS : MAX_NUMBER_DIGITS;
+    if (text.length() > limit) {
       throw new MalformedException(
-          this + " text of " + text.length() + " characters exceeds the limit of " + most);
+          this + " text of " + text.length() + " characters exceeds the limit of " + limit);
     }
     return bits > 0 ? digitsToBits(text) : digitsToNumber(text);
   }
 
-  /** The name in the table of multibases, such as {@code base58btc}. */
+  /** Returns the name in the multibase table, such as {@code base58btc}. */
   @Override
   public String toString() {
     return name().replace("_", "").toLowerCase(Locale.ROOT);
@@ -110,17 +119,17 @@ public enum Multibase {
   private String bitsToDigits(Bytes bytes) {
     StringBuilder text = new StringBuilder((bytes.size() * 8 + bits - 1) / bits + 8);
     int window = 0;
-    int held = 0;
+    int bufferedBits = 0;
     for (int i = 0; i < bytes.size(); i++) {
       window = ((window << 8) | bytes.unsignedAt(i)) & 0xffff;
-      held += 8;
-      while (held >= bits) {
-        held -= bits;
-        text.append(digits.charAt((window >>> held) & (digits.length() - 1)));
+      bufferedBits += 8;
+      while (bufferedBits >= bits) {
+        bufferedBits -= bits;
+        text.append(digits.charAt((window >>> bufferedBits) & (digits.length() - 1)));
       }
     }
-    if (held > 0) {
-      text.append(digits.charAt((window << (bits - held)) & (digits.length() - 1)));
+    if (bufferedBits > 0) {
+      text.append(digits.charAt((window << (bits - bufferedBits)) & (digits.length() - 1)));
     }
     while (padded && text.length() * bits % 8 != 0) {
       text.append('=');
@@ -132,18 +141,18 @@ public enum Multibase {
     int length = padded ? unpadded(text) : text.length();
     byte[] decoded = new byte[length * bits / 8];
     int window = 0;
-    int held = 0;
+    int bufferedBits = 0;
     int at = 0;
     for (int i = 0; i < length; i++) {
       window = (window << bits) | valueOf(text.charAt(i));
-      held += bits;
-      if (held >= 8) {
-        held -= 8;
-        decoded[at++] = (byte) (window >>> held);
-        window &= (1 << held) - 1;
+      bufferedBits += bits;
+      if (bufferedBits >= 8) {
+        bufferedBits -= 8;
+        decoded[at++] = (byte) (window >>> bufferedBits);
+        window &= (1 << bufferedBits) - 1;
       }
     }
-    if (held >= bits || window != 0) {
+    if (bufferedBits >= bits || window != 0) {
       throw new MalformedException(
           this + " text of " + length + " digits does not end with a whole byte");
     }
@@ -160,7 +169,7 @@ public enum Multibase {
       padding++;
     }
     if (length + padding != text.length()) {
-      throw new MalformedException(this + " text is not padded with '=' as it must be");
+      throw new MalformedException(this + " text has incorrect '=' padding");
     }
     return length;
   }
@@ -170,7 +179,7 @@ public enum Multibase {
     while (zeros < bytes.size() && bytes.at(zeros) == 0) {
       zeros++;
     }
-    byte[] number = new byte[2 * (bytes.size() - zeros)]; // a digit is more than half a byte
+    byte[] number = new byte[2 * (bytes.size() - zeros)]; // over 4 bits per digit
     int length = 0;
     for (int i = zeros; i < bytes.size(); i++) {
       length = multiplyAdd(number, length, 256, bytes.unsignedAt(i), digits.length());
@@ -201,8 +210,8 @@ public enum Multibase {
   }
 
   /**
-   * In a little-endian number of {@code length} digits of {@code radix}: times a factor, plus a
-   * digit.
+   * Computes {@code number * factor + add} in place, where {@code number} has {@code length}
+   * little-endian digits in base {@code radix}. Returns the new length.
    */
   private static int multiplyAdd(byte[] number, int length, int factor, int add, int radix) {
     int carry = add;

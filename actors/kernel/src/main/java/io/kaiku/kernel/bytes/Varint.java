@@ -1,11 +1,11 @@
 package io.kaiku.kernel.bytes;
 
 /**
- * Unsigned variable-length integers of at most nine bytes in their shortest form (multiformats:
+ * Encodes and decodes unsigned variable-length integers of up to nine bytes (multiformats:
  * unsigned-varint).
  *
- * <p>Values are 0 to 2<sup>63</sup>-1. Because only the shortest form is accepted, the length of an
- * encoded value is {@link #size} of it.
+ * <p>Values range from 0 to 2<sup>63</sup>-1. Only the minimal encoding is accepted, so {@link
+ * #size} of a decoded value is the number of bytes that it occupied.
  */
 public final class Varint {
   /** The longest encoding, in bytes. */
@@ -13,10 +13,14 @@ public final class Varint {
 
   private Varint() {}
 
-  /** The encoded size in bytes; throws {@link IllegalArgumentException} for a negative value. */
+  /**
+   * Returns the encoded size of a value in bytes.
+   *
+   * @throws IllegalArgumentException if the value is negative
+   */
   public static int size(long value) {
     if (value < 0) {
-      throw new IllegalArgumentException("a varint is not negative: " + value);
+      throw new IllegalArgumentException("a varint must not be negative: " + value);
     }
     return value == 0 ? 1 : (Long.SIZE - Long.numberOfLeadingZeros(value) + 6) / 7;
   }
@@ -27,7 +31,7 @@ public final class Varint {
     return Bytes.wrap(encoded);
   }
 
-  /** Writes a value at an index; the result is the index after it. */
+  /** Writes a value at an index and returns the index that follows it. */
   public static int put(long value, byte[] target, int at) {
     int end = at + size(value);
     long rest = value;
@@ -39,7 +43,7 @@ public final class Varint {
     return end;
   }
 
-  /** The value whose encoding begins at an index; it ends {@link #size} of it bytes later. */
+  /** Decodes the value that starts at an index. */
   public static long get(Bytes from, int at) throws MalformedException {
     long value = 0;
     for (int i = 0; i < MAX_SIZE; i++) {
@@ -58,7 +62,7 @@ public final class Varint {
     throw new MalformedException("varint is longer than " + MAX_SIZE + " bytes");
   }
 
-  /** The bytes with their length as a varint in front. */
+  /** Returns the frame with a varint length prefix. */
   public static Bytes delimited(Bytes frame) {
     byte[] out = new byte[size(frame.size()) + frame.size()];
     frame.copyTo(out, put(frame.size(), out, 0));

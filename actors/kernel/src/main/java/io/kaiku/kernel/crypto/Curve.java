@@ -16,10 +16,9 @@ import org.bouncycastle.math.ec.ECPoint;
 import org.bouncycastle.math.ec.FixedPointCombMultiplier;
 
 /**
- * ECDSA with SHA2-256 on a curve of 256 bits: signatures are deterministic (RFC 6979) and in DER.
+ * ECDSA with SHA2-256 on a 256-bit curve. Signatures are deterministic (RFC 6979) and DER-encoded.
  *
- * <p>On secp256k1 only the lower of the two values that s can have is written and accepted (BIP
- * 62).
+ * <p>On secp256k1, only low-S signatures are produced and accepted (BIP 62).
  */
 @SuppressWarnings("ImmutableEnumChecker") // BouncyCastle does not mark its immutable parameters
 public enum Curve {
@@ -40,7 +39,7 @@ public enum Curve {
     this.lowS = lowS;
   }
 
-  /** A point other than infinity that lies on the curve. */
+  /** Decodes a public key. Rejects the point at infinity and points that are not on the curve. */
   public ECPoint point(Bytes encoded) throws MalformedException {
     try {
       return domain.validatePublicPoint(domain.getCurve().decodePoint(encoded.toArray()));
@@ -49,7 +48,7 @@ public enum Curve {
     }
   }
 
-  /** A private key: a number from 1 to the order of the curve, exclusive. */
+  /** Decodes a private key, which must be at least 1 and less than the order of the curve. */
   public BigInteger scalar(Bytes encoded) throws MalformedException {
     BigInteger scalar = new BigInteger(1, encoded.toArray());
     if (scalar.signum() == 0 || scalar.compareTo(domain.getN()) >= 0) {
@@ -59,7 +58,7 @@ public enum Curve {
     return scalar;
   }
 
-  /** The public key of a private key. */
+  /** Returns the encoded public key of a private key. */
   public Bytes publicOf(BigInteger scalar, boolean compressed) {
     return Bytes.wrap(
         new FixedPointCombMultiplier()
@@ -68,7 +67,7 @@ public enum Curve {
             .getEncoded(compressed));
   }
 
-  /** A new private key of 32 bytes. */
+  /** Generates a 32-byte private key. */
   public Bytes randomScalar(RandomGenerator random) {
     byte[] candidate = new byte[SCALAR_SIZE];
     while (true) {
@@ -80,7 +79,7 @@ public enum Curve {
     }
   }
 
-  /** The signature in DER. */
+  /** Signs a message and returns the DER-encoded signature. */
   public Bytes sign(BigInteger scalar, Bytes message) {
     ECDSASigner signer = new ECDSASigner(new HMacDSAKCalculator(new SHA256Digest()));
     signer.init(true, new ECPrivateKeyParameters(scalar, domain));
@@ -89,7 +88,7 @@ public enum Curve {
     return Der.sequence(Der.integer(rs[0]), Der.integer(s));
   }
 
-  /** Whether the signature in DER is right; false for one of any wrong form. */
+  /** Verifies a DER-encoded signature. Returns false if it is wrong or malformed. */
   public boolean verify(ECPoint point, Bytes message, Bytes signature) {
     if (signature.size() > MAX_SIGNATURE) {
       return false;

@@ -5,8 +5,8 @@ import io.kaiku.kernel.bytes.MalformedException;
 import java.math.BigInteger;
 
 /**
- * The few forms of ASN.1 DER that keys and signatures need; reading refuses every encoding that is
- * not the shortest.
+ * Reads and writes the subset of ASN.1 DER that keys and signatures use. The reader rejects
+ * non-minimal encodings.
  */
 public final class Der {
   public static final int INTEGER = 0x02;
@@ -16,22 +16,22 @@ public final class Der {
   private final Bytes in;
   private int at;
 
-  /** Reads from the beginning of the bytes. */
+  /** Creates a reader positioned at the start of the bytes. */
   public Der(Bytes in) {
     this.in = in;
   }
 
-  /** A sequence of values that are encoded already. */
+  /** Encodes a SEQUENCE of values that are already encoded. */
   public static Bytes sequence(Bytes... contents) {
     return value(SEQUENCE, Bytes.join(contents));
   }
 
-  /** A number. */
+  /** Encodes an INTEGER. */
   public static Bytes integer(BigInteger number) {
     return value(INTEGER, Bytes.wrap(number.toByteArray()));
   }
 
-  /** A value of up to 65,535 bytes with its tag and length. */
+  /** Encodes a tag, a length and up to 65,535 bytes of content. */
   public static Bytes value(int tag, Bytes content) {
     int size = content.size();
     if (size > 0xffff) {
@@ -46,7 +46,7 @@ public final class Der {
     return Bytes.wrap(header).concat(content);
   }
 
-  /** Reads what a sequence holds that the bytes are, without any others behind it. */
+  /** Returns a reader over the elements of a SEQUENCE. Rejects bytes that follow the sequence. */
   public static Der enter(Bytes sequence) throws MalformedException {
     Der der = new Der(sequence);
     Bytes content = der.content(SEQUENCE);
@@ -54,7 +54,7 @@ public final class Der {
     return new Der(content);
   }
 
-  /** A number that is not negative. */
+  /** Reads a non-negative INTEGER. */
   public BigInteger natural() throws MalformedException {
     Bytes content = content(INTEGER);
     if (content.isEmpty() || content.at(0) < 0) {
@@ -66,19 +66,18 @@ public final class Der {
     return new BigInteger(content.array(), content.offset(), content.size());
   }
 
-  /** What a value with this tag holds; reading goes on after it. */
+  /** Reads the next value, which must have the given tag, and returns its content. */
   public Bytes content(int tag) throws MalformedException {
     if (in.size() - at < 2) {
       throw new MalformedException("DER value ends early");
     }
     if (in.unsignedAt(at) != tag) {
-      throw new MalformedException(
-          "DER value has tag " + in.unsignedAt(at) + " where " + tag + " belongs");
+      throw new MalformedException("DER value has tag " + in.unsignedAt(at) + ", expected " + tag);
     }
     int size = in.unsignedAt(at + 1);
     at += 2;
     if (size >= 0x80) {
-      size = longSize(size & 0x7f);
+      size = readLongFormLength(size & 0x7f);
     }
     if (size > in.size() - at) {
       throw new MalformedException("DER value of " + size + " bytes ends early");
@@ -87,14 +86,14 @@ public final class Der {
     return in.slice(at - size, at);
   }
 
-  /** Refuses bytes that have not been read. */
+  /** Checks that all bytes have been read. */
   public void end() throws MalformedException {
     if (at != in.size()) {
       throw new MalformedException((in.size() - at) + " bytes follow the DER value");
     }
   }
 
-  private int longSize(int bytes) throws MalformedException {
+  private int readLongFormLength(int bytes) throws MalformedException {
     if (bytes < 1 || bytes > 2 || in.size() - at < bytes) {
       throw new MalformedException("DER length of " + bytes + " bytes; it must be 1 or 2");
     }

@@ -4,8 +4,9 @@ import java.security.Provider;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Security providers in native code, used from the moment on in which they are loaded: Java does
- * the same, but is slower on many processors, and takes seconds to become fast.
+ * Holds the optional native security providers. Callers look them up before each use, and use a
+ * pure Java implementation until they are loaded. The results are the same, but Java is slower on
+ * many processors and takes seconds to warm up.
  */
 public final class NativeCrypto {
   private static final String CONSCRYPT = "org.conscrypt.OpenSSLProvider";
@@ -18,19 +19,19 @@ public final class NativeCrypto {
 
   private NativeCrypto() {}
 
-  /** Conscrypt, for ChaCha20-Poly1305, X25519 and ECDSA; null before it is loaded, or never. */
+  /** Returns Conscrypt, for ChaCha20-Poly1305, X25519 and ECDSA, or null if it is not loaded. */
   public static @Nullable Provider ciphers() {
     return ciphers;
   }
 
-  /** Amazon Corretto's, for Ed25519; null before it is loaded, or if it cannot be. */
+  /** Returns the Amazon Corretto Crypto Provider, for Ed25519, or null if it is not loaded. */
   public static @Nullable Provider signatures() {
     return signatures;
   }
 
   /**
-   * Loads what is on the class path and runs on this machine, at the first call. It takes tenths of
-   * a second, so it belongs beside a start, not into it.
+   * Loads the providers that are on the class path and support this platform. Only the first call
+   * has an effect. It can take up to a second, so call it in the background and not during startup.
    */
   public static synchronized void load() {
     if (!loaded) {
@@ -48,11 +49,15 @@ public final class NativeCrypto {
     loaded = true;
   }
 
-  /** One for another platform is passed over: it fails, or has nothing to offer. */
+  /**
+   * Instantiates a provider. Returns null if it is missing or was built for another platform, in
+   * which case it either throws or offers no algorithms.
+   */
   private static @Nullable Provider provider(String name, String service, String algorithm) {
     try {
-      Object made = Class.forName(name).getDeclaredConstructor().newInstance();
-      return made instanceof Provider provider && provider.getService(service, algorithm) != null
+      Object instance = Class.forName(name).getDeclaredConstructor().newInstance();
+      return instance instanceof Provider provider
+              && provider.getService(service, algorithm) != null
           ? provider
           : null;
     } catch (ReflectiveOperationException | RuntimeException | LinkageError missing) {

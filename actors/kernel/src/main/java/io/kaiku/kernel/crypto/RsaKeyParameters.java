@@ -5,7 +5,7 @@ import java.math.BigInteger;
 import java.util.Random;
 import java.util.random.RandomGenerator;
 
-/** The numbers of an RSA key pair with two primes (RFC 8017, section 3.2). */
+/** The parameters of a two-prime RSA key pair (RFC 8017, section 3.2). */
 public record RsaKeyParameters(
     BigInteger modulus,
     BigInteger publicExponent,
@@ -14,36 +14,38 @@ public record RsaKeyParameters(
     BigInteger q) {
   private static final BigInteger F4 = BigInteger.valueOf(65_537);
 
-  /** New numbers; takes from tenths of a second for 2,048 bits to minutes for 8,192. */
+  /** Generates a key pair. Takes under a second for 2,048 bits, and up to minutes for 8,192. */
   public static RsaKeyParameters generate(int bits, RandomGenerator random) {
     Random primes = Random.from(random);
     while (true) {
       BigInteger p = BigInteger.probablePrime(bits / 2, primes);
       BigInteger q = BigInteger.probablePrime(bits / 2, primes);
       BigInteger totient = p.subtract(BigInteger.ONE).multiply(q.subtract(BigInteger.ONE));
-      boolean isFar = p.subtract(q).abs().bitLength() > bits / 2 - 100;
-      if (isFar && p.multiply(q).bitLength() == bits && totient.gcd(F4).equals(BigInteger.ONE)) {
+      boolean primesFarApart = p.subtract(q).abs().bitLength() > bits / 2 - 100;
+      if (primesFarApart
+          && p.multiply(q).bitLength() == bits
+          && totient.gcd(F4).equals(BigInteger.ONE)) {
         return new RsaKeyParameters(p.multiply(q), F4, F4.modInverse(totient), p, q);
       }
     }
   }
 
-  /** The private exponent for the first prime. */
+  /** Returns the CRT exponent of p. */
   public BigInteger dp() {
     return privateExponent.mod(p.subtract(BigInteger.ONE));
   }
 
-  /** The private exponent for the second prime. */
+  /** Returns the CRT exponent of q. */
   public BigInteger dq() {
     return privateExponent.mod(q.subtract(BigInteger.ONE));
   }
 
-  /** The inverse of the second prime modulo the first. */
+  /** Returns the CRT coefficient: the inverse of q modulo p. */
   public BigInteger qInverse() {
     return q.modInverse(p);
   }
 
-  /** Whether these are one key pair whose derived numbers are the given ones. */
+  /** Returns whether the parameters form a valid key pair with the given CRT values. */
   public boolean agree(BigInteger dp, BigInteger dq, BigInteger qInverse) {
     BigInteger two = BigInteger.TWO;
     return p.compareTo(two) > 0
@@ -57,7 +59,7 @@ public record RsaKeyParameters(
         && qInverse.equals(qInverse());
   }
 
-  /** The private key in DER (RFC 8017, appendix A.1.2). */
+  /** Returns the private key as PKCS #1 DER (RFC 8017, appendix A.1.2). */
   public Bytes pkcs1() {
     return Der.sequence(
         Der.integer(BigInteger.ZERO),
@@ -71,10 +73,10 @@ public record RsaKeyParameters(
         Der.integer(qInverse()));
   }
 
-  /** Without the secrets. */
+  /** Omits the private parameters. */
   @Override
   public String toString() {
-    return "RSA numbers of " + modulus.bitLength() + " bits";
+    return "RSA key of " + modulus.bitLength() + " bits";
   }
 
   private boolean isInverse(BigInteger prime) {

@@ -4,11 +4,11 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
-/** SHA2-256, which every Java platform has. */
+/** Computes SHA2-256 with the JDK's provider. */
 public final class Sha256 {
   private Sha256() {}
 
-  /** The digest, 32 bytes. */
+  /** Returns the 32-byte digest of a message. */
   public static Bytes of(Bytes message) {
     try {
       MessageDigest digest = MessageDigest.getInstance("SHA-256");

@@ -1,5 +1,5 @@
 /**
- * The arithmetic and the encodings beneath keys and ciphers.
+ * Cryptographic primitives and encodings that keys and ciphers are built on.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

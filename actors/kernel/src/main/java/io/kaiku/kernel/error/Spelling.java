@@ -5,20 +5,20 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.Optional;
 
-/** Finds the name that is meant by a misspelt one. */
+/** Suggests corrections for misspelled names. */
 public final class Spelling {
-  private static final int SIMILAR = 3;
+  private static final int MAX_DISTANCE = 2;
 
   private Spelling() {}
 
-  /** The nearest of the known names, if it is but a few letters away. */
+  /** Returns the known name that is closest to the given one, if it is at most two edits away. */
   public static Optional<String> closestMatch(String given, Collection<String> known) {
     return known.stream()
         .min(Comparator.comparingInt(candidate -> distance(given, candidate)))
-        .filter(nearest -> distance(given, nearest) < SIMILAR);
+        .filter(nearest -> distance(given, nearest) <= MAX_DISTANCE);
   }
 
-  /** How many letters must be put in, taken out or replaced (Levenshtein). */
+  /** Returns the Levenshtein distance between two strings. */
   private static int distance(String a, String b) {
     int[] row = new int[b.length() + 1];
     Arrays.setAll(row, i -> i);

@@ -2,7 +2,7 @@ package io.kaiku.kernel.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** A file or folder that a setting names cannot be used. */
+/** Thrown when a file or directory that is named in a setting cannot be used. */
 public final class UnusableFileException extends IllegalArgumentException {
   private static final long serialVersionUID = 1;
 
@@ -10,7 +10,6 @@ public final class UnusableFileException extends IllegalArgumentException {
   private final String problem;
   private final String remedy;
 
-  /** Says what is wrong with the file of a setting, and what to do. */
   public UnusableFileException(
       String setting, String problem, String remedy, @Nullable Throwable cause) {
     super(setting + ": " + problem + "; " + remedy, cause);
@@ -19,17 +18,17 @@ public final class UnusableFileException extends IllegalArgumentException {
     this.remedy = remedy;
   }
 
-  /** The setting that names it. */
+  /** Returns the key of the setting that names the file. */
   public String setting() {
     return setting;
   }
 
-  /** What is wrong with it. */
+  /** Returns why the file cannot be used. */
   public String problem() {
     return problem;
   }
 
-  /** What to do. */
+  /** Returns how the user can fix the problem. */
   public String remedy() {
     return remedy;
   }

@@ -1,5 +1,5 @@
 /**
- * What is wrong: codes that peers tell one another, names that are misspelt, unusable files.
+ * The libp2p error codes, and support for reporting configuration errors.
  *
  * <p><b>Partly API:</b> {@code ErrorCode}. All other types are internal.
  */

@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Curve;
 import java.math.BigInteger;
 
-/** A private key on one of the curves. */
+/** An ECDSA private key on P-256 or secp256k1. */
 record EcSigner(Curve curve, BigInteger scalar, Bytes privateData, Bytes publicData)
     implements SignatureAlgorithm.Signer {
   @Override
@@ -12,7 +12,7 @@ record EcSigner(Curve curve, BigInteger scalar, Bytes privateData, Bytes publicD
     return curve.sign(scalar, message);
   }
 
-  /** Without the secret. */
+  /** Omits the private key. */
   @Override
   public String toString() {
     return curve + " private key";

@@ -9,14 +9,14 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ed25519 on BouncyCastle, and on a native provider once there is one (RFC 8032; libp2p specs:
- * peer-ids, "Ed25519").
+ * Ed25519 (RFC 8032; libp2p specs: peer-ids, "Ed25519"). Uses BouncyCastle until a native provider
+ * has been loaded.
  */
 final class Ed25519Algorithm implements SignatureAlgorithm {
   static final int KEY_SIZE = 32;
   private static final int SIGNATURE_SIZE = 64;
 
-  /** The y coordinates of the points whose order divides 8, and other encodings of the same. */
+  /** The y coordinates of the points whose order divides 8, including non-canonical encodings. */
   private static final List<Bytes> SMALL_ORDER =
       List.of(
           Bytes.fromHex("0000000000000000000000000000000000000000000000000000000000000000"),
@@ -28,8 +28,7 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
           Bytes.fromHex("eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f"));
 
   /**
-   * Refuses keys of the wrong size and points of small order, for which anybody can make
-   * signatures.
+   * Rejects keys of the wrong size, and points of small order, for which signatures can be forged.
    */
   @Override
   public Verifier verifier(Bytes data) throws MalformedException {
@@ -45,7 +44,9 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
     return new PointVerifier(data);
   }
 
-  /** Reads the seed and its public key, and the public key twice as old versions wrote it. */
+  /**
+   * Accepts the seed followed by the public key, and the legacy form that repeats the public key.
+   */
   @Override
   public Signer signer(Bytes data) throws MalformedException {
     if (data.size() != 2 * KEY_SIZE && data.size() != 3 * KEY_SIZE) {
@@ -58,24 +59,24 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
     Bytes publicKey = publicOf(seed);
     for (int at = KEY_SIZE; at < data.size(); at += KEY_SIZE) {
       if (!data.slice(at, at + KEY_SIZE).equals(publicKey)) {
-        throw new MalformedException("Ed25519 private key holds a public key that is not its own");
+        throw new MalformedException("Ed25519 private key does not match its embedded public key");
       }
     }
     return new SeedSigner(seed, publicKey);
   }
 
-  /** The public key of a seed of 32 bytes. */
+  /** Derives the public key from a 32-byte seed. */
   static Bytes publicOf(Bytes seed) {
     byte[] publicKey = new byte[KEY_SIZE];
     Ed25519.generatePublicKey(seed.array(), seed.offset(), publicKey, 0);
     return Bytes.wrap(publicKey);
   }
 
-  /** The point is decompressed when the first signature is checked, and kept. */
+  /** Decompresses the point on the first verification and caches it. */
   private static final class PointVerifier implements Verifier {
     private final Bytes data;
     private Ed25519.@Nullable PublicPoint point;
-    private @Nullable Verifier faster;
+    private @Nullable Verifier nativeVerifier;
 
     PointVerifier(Bytes data) {
       this.data = data;
@@ -88,21 +89,23 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
       }
       Provider provider = NativeEd25519.providerFor(message);
       if (provider != null) {
-        faster = faster == null ? NativeEd25519.verifier(provider, data) : faster;
-        return faster.verify(message, signature);
+        if (nativeVerifier == null) {
+          nativeVerifier = NativeEd25519.verifier(provider, data);
+        }
+        return nativeVerifier.verify(message, signature);
       }
-      Ed25519.PublicPoint known = point;
-      if (known == null) {
-        known = Ed25519.validatePublicKeyPartialExport(data.array(), data.offset());
-        if (known == null) {
+      Ed25519.PublicPoint cached = point;
+      if (cached == null) {
+        cached = Ed25519.validatePublicKeyPartialExport(data.array(), data.offset());
+        if (cached == null) {
           return false;
         }
-        point = known;
+        point = cached;
       }
       return Ed25519.verify(
           signature.array(),
           signature.offset(),
-          known,
+          cached,
           message.array(),
           message.offset(),
           message.size());
@@ -112,7 +115,7 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
   private static final class SeedSigner implements Signer {
     private final Bytes seed;
     private final Bytes publicData;
-    private @Nullable UnaryOperator<Bytes> faster;
+    private @Nullable UnaryOperator<Bytes> nativeSigner;
 
     SeedSigner(Bytes seed, Bytes publicData) {
       this.seed = seed;
@@ -133,8 +136,10 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
     public Bytes sign(Bytes message) {
       Provider provider = NativeEd25519.providerFor(message);
       if (provider != null) {
-        faster = faster == null ? NativeEd25519.signer(provider, seed) : faster;
-        return faster.apply(message);
+        if (nativeSigner == null) {
+          nativeSigner = NativeEd25519.signer(provider, seed);
+        }
+        return nativeSigner.apply(message);
       }
       byte[] signature = new byte[SIGNATURE_SIZE];
       Ed25519.sign(
@@ -150,7 +155,7 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
       return Bytes.wrap(signature);
     }
 
-    /** Without the secret. */
+    /** Omits the private key. */
     @Override
     public String toString() {
       return "Ed25519 private key";

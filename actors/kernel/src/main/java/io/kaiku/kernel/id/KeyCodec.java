@@ -5,12 +5,12 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 
 /**
- * The protobuf of a public or private key: type, then data, both always present and nothing else
- * (libp2p specs: peer-ids, "Keys"). The encoding is deterministic because a peer id is made from
- * it, so any other encoding is refused.
+ * The protobuf encoding of a public or private key: exactly one type field followed by exactly one
+ * data field (libp2p specs: peer-ids, "Keys"). The peer ID is derived from these bytes, so any
+ * other encoding is rejected; otherwise one key could have several IDs.
  */
 record KeyCodec(KeyType type, Bytes data) {
-  /** The largest key that is read, in bytes: an RSA private key of 8,192 bits is 4,654. */
+  /** The maximum size of an encoded key, in bytes. An 8,192-bit RSA private key takes 4,654. */
   static final int MAX_SIZE = 5_000;
 
   private static final byte TYPE_TAG = 0x08;
@@ -33,7 +33,7 @@ record KeyCodec(KeyType type, Bytes data) {
     at += Varint.size(size);
     if (size != encoded.size() - at) {
       throw new MalformedException(
-          "key announces " + size + " bytes of data, " + (encoded.size() - at) + " follow");
+          "key declares " + size + " bytes of data, but " + (encoded.size() - at) + " follow");
     }
     return new KeyCodec(KeyType.ofNumber(number), encoded.slice(at));
   }
@@ -51,7 +51,7 @@ record KeyCodec(KeyType type, Bytes data) {
       throws MalformedException {
     if (at >= encoded.size() || encoded.at(at) != tag) {
       throw new MalformedException(
-          "key is not its type and then its data: no " + field + " at byte " + at);
+          "key must be a type field followed by a data field: no " + field + " at byte " + at);
     }
     return at + 1;
   }

@@ -16,23 +16,24 @@ import org.bouncycastle.crypto.params.KeyParameter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The contents of files that keep a private key.
+ * Encodes and decodes private key files.
  *
- * <p>A plain file is the protobuf of the key, as other libp2p implementations write it. An
- * encrypted file is
+ * <p>A plain file contains the protobuf form of the key, as other libp2p implementations write it.
+ * An encrypted file has this layout:
  *
  * <pre>
  *  8 bytes  "KAIKUKEY"
- *  1        version, 1
- *  1        log2 N, 1 r, 1 p   of scrypt (RFC 7914)
+ *  1        version, currently 1
+ *  3        the scrypt parameters log2 N, r and p (RFC 7914)
  * 16        salt
  * 12        nonce
- *           the protobuf under ChaCha20-Poly1305 (RFC 8439); everything before it is authenticated with it
+ * rest      the protobuf form, encrypted with ChaCha20-Poly1305 (RFC 8439);
+ *           all preceding bytes are the associated data
  * </pre>
  *
- * <p>The password is taken in Unicode normalisation form C and UTF-8. What a file may ask of scrypt
- * is bounded: N from 2<sup>10</sup> on, r from 8 to 32, at most 256 MiB of memory, and p times that
- * at most 1 GiB.
+ * <p>The password is normalized to NFC and encoded as UTF-8. The header is untrusted until the file
+ * has been decrypted, so the scrypt parameters are limited: N is at least 2<sup>10</sup>, r is 8 to
+ * 32, memory is at most 256 MiB, and p times the memory is at most 1 GiB.
  */
 public final class KeyFiles {
   private static final Bytes MAGIC = Bytes.utf8("KAIKUKEY");
@@ -47,7 +48,7 @@ public final class KeyFiles {
 
   private KeyFiles() {}
 
-  /** Whether the file needs a password. */
+  /** Returns whether the file has the encrypted layout of this class. */
   public static boolean isEncrypted(Bytes file) {
     return file.startsWith(MAGIC);
   }
@@ -73,9 +74,10 @@ public final class KeyFiles {
   }
 
   /**
-   * Encrypts with 32 MiB of memory and three passes of scrypt, some tenths of a second.
+   * Encrypts a private key. The key derivation uses 32 MiB of memory and three scrypt passes, and
+   * takes a few tenths of a second.
    *
-   * @param random must be cryptographically strong, except in tests
+   * @param random a cryptographically strong generator; use a seeded one only in tests
    */
   public static Bytes encodeEncrypted(Identity identity, char[] password, RandomGenerator random) {
     return encodeEncrypted(identity, password, Cost.DEFAULT, random);
@@ -97,10 +99,10 @@ public final class KeyFiles {
   }
 
   /**
-   * Reads an encrypted file.
+   * Decrypts an encrypted key file.
    *
-   * @throws MalformedException if it is no such file, asks scrypt for too much, or does not open
-   *     with the password
+   * @throws MalformedException if the file is invalid, its scrypt parameters exceed the limits, or
+   *     the password is wrong
    */
   public static Identity decodeEncrypted(Bytes file, char[] password) throws MalformedException {
     if (!isEncrypted(file) || file.size() < BODY_AT + TAG_SIZE || file.size() > MAX_SIZE) {
@@ -108,7 +110,8 @@ public final class KeyFiles {
     }
     int version = file.unsignedAt(MAGIC.size());
     if (version != VERSION) {
-      throw new MalformedException("encrypted key file is of version " + version + "; known is 1");
+      throw new MalformedException(
+          "encrypted key file has version " + version + "; only version 1 is supported");
     }
     Cost cost =
         Cost.of(
@@ -141,12 +144,12 @@ public final class KeyFiles {
     return Bytes.wrap(out);
   }
 
-  /** What scrypt costs: 128 N r bytes of memory, p times. */
+  /** The scrypt parameters: p passes over 128 × N × r bytes of memory. */
   record Cost(int log2N, int r, int p) {
     static final Cost DEFAULT = new Cost(15, 8, 3);
 
     private static final int MIN_LOG2_N = 10;
-    private static final int MAX_LOG2_N = 18; // with the least r, this takes MAX_MEMORY
+    private static final int MAX_LOG2_N = 18; // reaches MAX_MEMORY at MIN_R
     private static final int MIN_R = 8;
     private static final int MAX_R = 32;
     private static final long MAX_MEMORY = 256L << 20;
@@ -158,20 +161,20 @@ public final class KeyFiles {
       long memory = isInRange ? (128L * r) << log2N : MAX_WORK;
       if (memory > MAX_MEMORY || memory * p > MAX_WORK) {
         throw new MalformedException(
-            "encrypted key file asks scrypt for N=2^"
+            "encrypted key file has unsupported scrypt parameters N=2^"
                 + log2N
                 + ", r="
                 + r
                 + ", p="
                 + p
-                + "; the limits are N=2^10 and more, r=8 to 32, 256 MiB, and p times that 1 GiB");
+                + "; the limits are N >= 2^10, r = 8 to 32, 256 MiB of memory and 1 GiB of work");
       }
       return new Cost(log2N, r, p);
     }
 
     byte[] derive(char[] password, byte[] salt) {
-      String normal = Normalizer.normalize(CharBuffer.wrap(password), Normalizer.Form.NFC);
-      ByteBuffer encoded = StandardCharsets.UTF_8.encode(normal);
+      String normalized = Normalizer.normalize(CharBuffer.wrap(password), Normalizer.Form.NFC);
+      ByteBuffer encoded = StandardCharsets.UTF_8.encode(normalized);
       byte[] secret = new byte[encoded.remaining()];
       encoded.get(secret);
       byte[] key = SCrypt.generate(secret, salt, 1 << log2N, r, p, 32);

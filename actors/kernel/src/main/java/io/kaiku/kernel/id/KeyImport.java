@@ -41,7 +41,8 @@ final class KeyImport {
   /** The magic string of an OpenSSH key, followed by the cipher name "none". */
   private static final Bytes OPENSSH_UNENCRYPTED = Bytes.utf8("openssh-key-v1\0\0\0\0\4none");
 
-  private static final String TYPES = "a peer's key is Ed25519, RSA, ECDSA P-256 or secp256k1";
+  private static final String SUPPORTED_TYPES =
+      "a peer's key is Ed25519, RSA, ECDSA P-256 or secp256k1";
 
   private KeyImport() {}
 
@@ -50,16 +51,17 @@ final class KeyImport {
     List<Pem> keys = blocks.stream().filter(pem -> pem.label().endsWith("PRIVATE KEY")).toList();
     boolean isDer = blocks.isEmpty() && !file.isEmpty() && file.at(0) == DER_SEQUENCE;
     if (keys.size() != 1 && !isDer) {
-      throw new MalformedException(whatItIs(file, blocks, keys.size()));
+      throw new MalformedException(describeUnusable(file, blocks, keys.size()));
     }
     try {
       return identity(isDer ? parseDer(file) : parsePem(keys.getFirst(), password));
     } catch (IOException | RuntimeException e) { // BouncyCastle throws many types for bad input
-      throw new MalformedException("the key is damaged or of an unsupported type; " + TYPES, e);
+      throw new MalformedException(
+          "the key is damaged or of an unsupported type; " + SUPPORTED_TYPES, e);
     }
   }
 
-  private static String whatItIs(Bytes file, List<Pem> blocks, int keys) {
+  private static String describeUnusable(Bytes file, List<Pem> blocks, int keys) {
     if (keys > 1) {
       return "it contains " + keys + " private keys; keep one";
     }
@@ -86,7 +88,9 @@ final class KeyImport {
     };
   }
 
-  /** Tells the three structures apart by their second element, which follows the version. */
+  /**
+   * Distinguishes PKCS #8, SEC 1 and PKCS #1 by their second element, which follows the version.
+   */
   private static AsymmetricKeyParameter parseDer(Bytes der) throws IOException {
     ASN1Sequence sequence = ASN1Sequence.getInstance(der.toArray());
     PrivateKeyInfo info =
@@ -135,7 +139,7 @@ final class KeyImport {
         cause);
   }
 
-  /** Converts to the libp2p encoding, so that an imported key passes the same checks as others. */
+  /** Converts to the libp2p encoding, so that an imported key is validated like any other key. */
   private static Identity identity(AsymmetricKeyParameter key) throws MalformedException {
     return switch (key) {
       case Ed25519PrivateKeyParameters ed25519 ->
@@ -150,11 +154,12 @@ final class KeyImport {
                       rsa.getP(),
                       rsa.getQ())
                   .pkcs1());
-      case ECPrivateKeyParameters ec when isOn(ec, "secp256r1") ->
+      case ECPrivateKeyParameters ec when usesCurve(ec, "secp256r1") ->
           identity(KeyType.ECDSA, EcdsaAlgorithm.privateData(scalar(ec)));
-      case ECPrivateKeyParameters ec when isOn(ec, "secp256k1") ->
+      case ECPrivateKeyParameters ec when usesCurve(ec, "secp256k1") ->
           identity(KeyType.SECP256K1, scalar(ec));
-      default -> throw new MalformedException("the key type or curve is unsupported; " + TYPES);
+      default ->
+          throw new MalformedException("the key type or curve is unsupported; " + SUPPORTED_TYPES);
     };
   }
 
@@ -162,7 +167,7 @@ final class KeyImport {
     return Identity.decode(new KeyCodec(type, data).encode());
   }
 
-  private static boolean isOn(ECPrivateKeyParameters key, String curve) {
+  private static boolean usesCurve(ECPrivateKeyParameters key, String curve) {
     return key.getParameters().getG().equals(CustomNamedCurves.getByName(curve).getG());
   }
 

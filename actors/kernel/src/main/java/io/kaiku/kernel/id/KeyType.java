@@ -2,10 +2,13 @@ package io.kaiku.kernel.id;
 
 import io.kaiku.kernel.bytes.MalformedException;
 
-/** The kinds of keys, with their numbers in protobuf (libp2p specs: peer-ids, "Key Types"). */
+/** The signature algorithms that a peer's key can use (libp2p specs: peer-ids, "Key Types"). */
 public enum KeyType {
+  /** RSA with 2,048 to 8,192 bits. */
   RSA(0),
+  /** Ed25519, which every libp2p implementation supports. */
   ED25519(1),
+  /** ECDSA on the curve secp256k1. */
   SECP256K1(2),
   /** ECDSA on the curve P-256. */
   ECDSA(3);
@@ -16,7 +19,7 @@ public enum KeyType {
     this.number = number;
   }
 
-  /** The number on the wire. */
+  /** Returns the value that identifies this type in the protobuf form of a key. */
   public int number() {
     return number;
   }
@@ -28,6 +31,8 @@ public enum KeyType {
       }
     }
     throw new MalformedException(
-        "key type " + number + " is unknown; known are RSA 0, Ed25519 1, secp256k1 2 and ECDSA 3");
+        "key type "
+            + number
+            + " is unknown; supported are RSA 0, Ed25519 1, secp256k1 2 and ECDSA 3");
   }
 }

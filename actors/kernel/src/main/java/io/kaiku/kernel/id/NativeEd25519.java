@@ -13,10 +13,10 @@ import java.security.spec.X509EncodedKeySpec;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Ed25519 on a security provider, for keys that {@link Ed25519Algorithm} has checked. */
+/** Ed25519 on a JCA provider, for keys that {@link Ed25519Algorithm} has already validated. */
 final class NativeEd25519 {
-  private static final Bytes PUBLIC_FRAME = Bytes.fromHex("302a300506032b6570032100");
-  private static final Bytes PRIVATE_FRAME = Bytes.fromHex("302e020100300506032b657004220420");
+  private static final Bytes PUBLIC_PREFIX = Bytes.fromHex("302a300506032b6570032100");
+  private static final Bytes PRIVATE_PREFIX = Bytes.fromHex("302e020100300506032b657004220420");
   private static final String ED25519 = "Ed25519";
 
   /** Corretto's provider throws on a longer message. */
@@ -24,7 +24,7 @@ final class NativeEd25519 {
 
   private NativeEd25519() {}
 
-  /** The provider to use, or null if none is there, or not for a message of this length. */
+  /** Returns the native provider, or null if none is loaded or the message is too long for it. */
   static @Nullable Provider providerFor(Bytes message) {
     return message.size() > MAX_MESSAGE_BYTES ? null : NativeCrypto.signatures();
   }
@@ -32,9 +32,9 @@ final class NativeEd25519 {
   static SignatureAlgorithm.Verifier verifier(Provider provider, Bytes data) {
     try {
       PublicKey key =
-          keys().generatePublic(new X509EncodedKeySpec(PUBLIC_FRAME.concat(data).toArray()));
+          keyFactory().generatePublic(new X509EncodedKeySpec(PUBLIC_PREFIX.concat(data).toArray()));
       return (message, signature) -> verify(provider, key, message, signature);
-    } catch (GeneralSecurityException noPoint) {
+    } catch (GeneralSecurityException invalidPoint) {
       return (message, signature) -> false;
     }
   }
@@ -42,15 +42,19 @@ final class NativeEd25519 {
   static UnaryOperator<Bytes> signer(Provider provider, Bytes seed) {
     try {
       PrivateKey key =
-          keys().generatePrivate(new PKCS8EncodedKeySpec(PRIVATE_FRAME.concat(seed).toArray()));
+          keyFactory()
+              .generatePrivate(new PKCS8EncodedKeySpec(PRIVATE_PREFIX.concat(seed).toArray()));
       return message -> sign(provider, key, message);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("the JDK refuses an Ed25519 seed", e);
+      throw new IllegalStateException("the JDK rejected an Ed25519 seed", e);
     }
   }
 
-  /** Of the platform, for Corretto's provider has none and takes keys of others. */
-  private static KeyFactory keys() throws GeneralSecurityException {
+  /**
+   * Returns the JDK's key factory. Corretto's provider has none for Ed25519, but accepts the JDK's
+   * keys.
+   */
+  private static KeyFactory keyFactory() throws GeneralSecurityException {
     return KeyFactory.getInstance(ED25519);
   }
 
@@ -72,7 +76,7 @@ final class NativeEd25519 {
       signer.update(message.array(), message.offset(), message.size());
       return Bytes.wrap(signer.sign());
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("provider " + provider.getName() + " does not sign", e);
+      throw new IllegalStateException("provider " + provider.getName() + " failed to sign", e);
     }
   }
 }

@@ -9,14 +9,20 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who a peer is: the multihash of its public key, which holds the key itself if that is at most 42
- * bytes long (libp2p specs: peer-ids, "Peer Ids").
+ * The identifier of a peer: a multihash of its public key (libp2p specs: peer-ids, "Peer Ids"). An
+ * encoded key of at most 42 bytes, such as an Ed25519 key, is embedded in the ID. A longer key is
+ * hashed with SHA2-256.
  *
- * <p>Immutable; comparing and hashing are cheap. That the peer at the other end of a connection
- * <em>is</em> this peer is proved by the security handshake, never by the id.
+ * <pre>{@code
+ * PeerId peer = PeerId.parse("12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA");
+ * Optional<PublicKey> key = peer.publicKey();
+ * }</pre>
+ *
+ * <p>Instances are immutable and cheap to compare and hash. An ID is public and proves nothing by
+ * itself. The security handshake verifies that the remote end of a connection owns the ID.
  */
 public final class PeerId implements Comparable<PeerId> {
-  /** The largest encoded public key, in bytes, that an id holds as it is. */
+  /** The maximum size, in bytes, of an encoded public key that is embedded instead of hashed. */
   public static final int MAX_INLINE_KEY = 42;
 
   private static final int IDENTITY = 0x00;
@@ -28,14 +34,14 @@ public final class PeerId implements Comparable<PeerId> {
 
   private final Bytes multihash;
   private final int hash;
-  private @Nullable String text; // null until asked for; made twice at worst
+  private @Nullable String text; // computed lazily; a race only repeats the work
 
   private PeerId(Bytes multihash) {
     this.multihash = multihash;
     this.hash = multihash.hashCode();
   }
 
-  /** The id of a key. */
+  /** Derives the peer ID from a public key. */
   public static PeerId of(PublicKey key) {
     Bytes encoded = key.encoded();
     return encoded.size() <= MAX_INLINE_KEY
@@ -44,10 +50,10 @@ public final class PeerId implements Comparable<PeerId> {
   }
 
   /**
-   * Reads the form that protocols exchange, a multihash.
+   * Decodes the binary form that protocols exchange, which is a multihash.
    *
-   * @throws MalformedException if it is neither a SHA2-256 multihash nor an identity multihash of
-   *     at most 42 bytes
+   * @throws MalformedException if the bytes are neither a SHA2-256 multihash nor an identity
+   *     multihash with 1 to 42 bytes of content
    */
   public static PeerId fromBytes(Bytes multihash) throws MalformedException {
     long code = Varint.get(multihash, 0);
@@ -56,9 +62,9 @@ public final class PeerId implements Comparable<PeerId> {
     at += Varint.size(size);
     if (size != multihash.size() - at) {
       throw new MalformedException(
-          "peer id announces a digest of "
+          "peer id declares a digest of "
               + size
-              + " bytes, "
+              + " bytes, but "
               + (multihash.size() - at)
               + " follow");
     }
@@ -68,7 +74,7 @@ public final class PeerId implements Comparable<PeerId> {
     }
     if (code == IDENTITY && (size == 0 || size > MAX_INLINE_KEY)) {
       throw new MalformedException(
-          "peer id holds a key of " + size + " bytes; it must be 1 to " + MAX_INLINE_KEY);
+          "peer id embeds a key of " + size + " bytes; it must be 1 to " + MAX_INLINE_KEY);
     }
     if (code != SHA2_256 && code != IDENTITY) {
       throw new MalformedException(
@@ -80,8 +86,10 @@ public final class PeerId implements Comparable<PeerId> {
   }
 
   /**
-   * Reads any text form: the base58 multihash ({@code 12D3KooW…}, {@code 16Uiu2…}, {@code Qm…}), or
-   * a CID of version 1 in any multibase ({@code bafz…}, {@code k51…}; libp2p specs: RFC 0001).
+   * Parses either text form: a base58 multihash ({@code 12D3KooW…}, {@code 16Uiu2…}, {@code Qm…})
+   * or a version 1 CID in any multibase ({@code bafz…}, {@code k51…}; libp2p specs: RFC 0001).
+   *
+   * @throws MalformedException if the text is not a peer ID
    */
   public static PeerId parse(String text) throws MalformedException {
     if (text.length() > MAX_TEXT) {
@@ -101,12 +109,14 @@ public final class PeerId implements Comparable<PeerId> {
     }
   }
 
-  /** The multihash. */
+  /** Returns the binary form, which is a multihash. */
   public Bytes bytes() {
     return multihash;
   }
 
-  /** The key that the id holds; empty if the id holds only its hash, or no key that can be read. */
+  /**
+   * Returns the embedded public key, or empty if the ID is a hash or the embedded key is invalid.
+   */
   public Optional<PublicKey> publicKey() {
     if (multihash.at(0) != IDENTITY) {
       return Optional.empty();
@@ -118,17 +128,20 @@ public final class PeerId implements Comparable<PeerId> {
     }
   }
 
-  /** Whether this is the id of the key. */
+  /** Returns whether this ID is derived from the given key. */
   public boolean matches(PublicKey key) {
     return equals(of(key));
   }
 
-  /** As a CID of version 1 in the given base; {@link Multibase#BASE36} fits into a DNS label. */
+  /**
+   * Returns the ID as a version 1 CID in the given base. In {@link Multibase#BASE36}, the ID of an
+   * Ed25519 key fits into a DNS label.
+   */
   public String toCid(Multibase base) {
     return base.encode(Bytes.wrap(new byte[] {CID_V1, LIBP2P_KEY}).concat(multihash));
   }
 
-  /** As a CID of version 1 in base32, {@code bafz…}. */
+  /** Returns the ID as a version 1 CID in base32, {@code bafz…}. */
   public String toCid() {
     return toCid(Multibase.BASE32);
   }
@@ -149,15 +162,15 @@ public final class PeerId implements Comparable<PeerId> {
     return hash;
   }
 
-  /** The base58 multihash, {@code 12D3KooW…} or {@code Qm…}. */
+  /** Returns the multihash in base58, such as {@code 12D3KooW…} or {@code Qm…}. */
   @Override
   public String toString() {
-    String known = text;
-    if (known == null) {
-      known = Multibase.BASE58_BTC.digits(multihash);
-      text = known;
+    String cached = text;
+    if (cached == null) {
+      cached = Multibase.BASE58_BTC.digits(multihash);
+      text = cached;
     }
-    return known;
+    return cached;
   }
 
   private static PeerId fromCid(Bytes cid) throws MalformedException {

@@ -5,8 +5,8 @@ import io.kaiku.kernel.bytes.MalformedException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A public key of one of the four types; immutable, and equal if its encoding is equal (libp2p
- * specs: peer-ids, "Keys").
+ * The public key of a peer, of any {@link KeyType} (libp2p specs: peer-ids, "Keys"). Instances are
+ * immutable and thread-safe, and are equal if their encodings are equal.
  */
 public final class PublicKey {
   private final KeyCodec key;
@@ -20,39 +20,49 @@ public final class PublicKey {
   }
 
   /**
-   * Reads the protobuf form.
+   * Decodes the protobuf form. Only the deterministic encoding is accepted, so that a key has
+   * exactly one peer ID.
    *
-   * @throws MalformedException if it is of an unknown type, not encoded in the one deterministic
-   *     form, or not a key; an RSA key of fewer than 2,048 or more than 8,192 bits is refused by
-   *     its size, before any arithmetic
+   * @throws MalformedException if the type is unknown, the encoding is not the deterministic one,
+   *     or the key is invalid. An RSA key with fewer than 2,048 or more than 8,192 bits is rejected
+   *     before any computation on it.
    */
   public static PublicKey decode(Bytes encoded) throws MalformedException {
-    Bytes own = encoded.compact();
-    KeyCodec key = KeyCodec.decode(own);
-    return new PublicKey(key, own, SignatureAlgorithm.of(key.type()).verifier(key.data()));
+    Bytes compacted = encoded.compact();
+    KeyCodec key = KeyCodec.decode(compacted);
+    return new PublicKey(key, compacted, SignatureAlgorithm.of(key.type()).verifier(key.data()));
   }
 
-  /** Reads the key material alone, as the specification lays it down for the type. */
+  /**
+   * Creates a key from its type and key material, in the format that {@link #data} returns.
+   *
+   * @throws MalformedException if the data is not a valid key of that type
+   */
   public static PublicKey of(KeyType type, Bytes data) throws MalformedException {
     return decode(new KeyCodec(type, data).encode());
   }
 
+  /** Returns the signature algorithm of this key. */
   public KeyType type() {
     return key.type();
   }
 
-  /** The key material: 32 bytes of Ed25519, 33 of secp256k1, else DER. */
+  /**
+   * Returns the key material: 32 bytes for Ed25519, a 33-byte compressed point for secp256k1, and a
+   * DER SubjectPublicKeyInfo for RSA and ECDSA.
+   */
   public Bytes data() {
     return key.data();
   }
 
-  /** The protobuf form. */
+  /** Returns the protobuf form, which contains the type and the key material. */
   public Bytes encoded() {
     return encoded;
   }
 
   /**
-   * Whether the signature is this key's over the message; false for a signature of any wrong form.
+   * Returns whether the signature over the message was made with this key. Returns false for a
+   * malformed signature.
    */
   public boolean verify(Bytes message, Bytes signature) {
     return verifier.verify(message, signature);

@@ -15,11 +15,11 @@ import java.security.spec.RSAPrivateCrtKeySpec;
 import java.security.spec.RSAPublicKeySpec;
 
 /**
- * RSASSA-PKCS1-v1_5 with SHA2-256; public keys as SubjectPublicKeyInfo, private keys as PKCS #1,
- * both in DER (libp2p specs: peer-ids, "RSA").
+ * RSASSA-PKCS1-v1_5 with SHA2-256. A public key is a DER SubjectPublicKeyInfo and a private key is
+ * PKCS #1 DER (libp2p specs: peer-ids, "RSA").
  *
- * <p>Keys of fewer than 2,048 or more than 8,192 bits are refused by their size, before any
- * arithmetic.
+ * <p>Keys with fewer than 2,048 or more than 8,192 bits are rejected before any computation on
+ * them.
  */
 final class RsaAlgorithm implements SignatureAlgorithm {
   static final int MIN_BITS = 2048;
@@ -60,19 +60,19 @@ final class RsaAlgorithm implements SignatureAlgorithm {
     if (numbers.natural().signum() != 0) {
       throw new MalformedException("RSA private key is not of version 0, with two primes");
     }
-    RsaKeyParameters read =
+    RsaKeyParameters parameters =
         new RsaKeyParameters(
             numbers.natural(),
             numbers.natural(),
             numbers.natural(),
             numbers.natural(),
             numbers.natural());
-    checkNumbers(read.modulus(), read.publicExponent());
-    if (!read.agree(numbers.natural(), numbers.natural(), numbers.natural())) {
-      throw new MalformedException("RSA private key holds numbers that contradict one another");
+    checkPublicParameters(parameters.modulus(), parameters.publicExponent());
+    if (!parameters.agree(numbers.natural(), numbers.natural(), numbers.natural())) {
+      throw new MalformedException("RSA private key has inconsistent parameters");
     }
     numbers.end();
-    return signerOf(read);
+    return signerOf(parameters);
   }
 
   private static Signer signerOf(RsaKeyParameters numbers) throws MalformedException {
@@ -92,13 +92,13 @@ final class RsaAlgorithm implements SignatureAlgorithm {
       return new RsaSigner(
           key, numbers.pkcs1(), publicData(numbers.modulus(), numbers.publicExponent()));
     } catch (GeneralSecurityException e) {
-      throw new MalformedException("RSA private key is refused: " + e.getMessage(), e);
+      throw new MalformedException("RSA private key is invalid: " + e.getMessage(), e);
     }
   }
 
   private static Verifier verifierOf(BigInteger modulus, BigInteger exponent)
       throws MalformedException {
-    checkNumbers(modulus, exponent);
+    checkPublicParameters(modulus, exponent);
     try {
       RSAPublicKey key =
           (RSAPublicKey)
@@ -106,11 +106,11 @@ final class RsaAlgorithm implements SignatureAlgorithm {
       int size = (modulus.bitLength() + 7) / 8;
       return (message, signature) -> signature.size() == size && verify(key, message, signature);
     } catch (GeneralSecurityException e) {
-      throw new MalformedException("RSA public key is refused: " + e.getMessage(), e);
+      throw new MalformedException("RSA public key is invalid: " + e.getMessage(), e);
     }
   }
 
-  private static void checkNumbers(BigInteger modulus, BigInteger exponent)
+  private static void checkPublicParameters(BigInteger modulus, BigInteger exponent)
       throws MalformedException {
     int bits = modulus.bitLength();
     if (bits < MIN_BITS || bits > MAX_BITS) {
@@ -161,7 +161,7 @@ final class RsaAlgorithm implements SignatureAlgorithm {
       }
     }
 
-    /** Without the secret. */
+    /** Omits the private key. */
     @Override
     public String toString() {
       return "RSA private key";

@@ -7,8 +7,8 @@ import java.math.BigInteger;
 import org.bouncycastle.math.ec.ECPoint;
 
 /**
- * secp256k1 as Bitcoin uses it: compressed points, DER signatures with low s (libp2p specs:
- * peer-ids, "Secp256k1").
+ * ECDSA on secp256k1 with Bitcoin's conventions: compressed points and low-S DER signatures (libp2p
+ * specs: peer-ids, "Secp256k1").
  */
 final class Secp256k1Algorithm implements SignatureAlgorithm {
   private static final int POINT_SIZE = 33;

@@ -4,8 +4,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 
 /**
- * How keys of one type are read, sign and verify. Algorithms, verifiers and signers are immutable
- * and may be used by many threads at once; signatures are deterministic.
+ * Decodes the keys of one {@link KeyType} into verifiers and signers. All three are thread-safe,
+ * and signatures are deterministic.
  */
 interface SignatureAlgorithm {
   static SignatureAlgorithm of(KeyType type) {
@@ -18,38 +18,37 @@ interface SignatureAlgorithm {
   }
 
   /**
-   * Reads a public key.
+   * Decodes a public key.
    *
-   * @param data the {@code Data} field of the key's protobuf
-   * @throws MalformedException if it is not a key of this type in the one form that the
-   *     specification allows
+   * @param data the {@code Data} field of the key's protobuf form
+   * @throws MalformedException if the data is not a key of this type in its canonical encoding
    */
   Verifier verifier(Bytes data) throws MalformedException;
 
   /**
-   * Reads a private key.
+   * Decodes a private key.
    *
-   * @param data the {@code Data} field of the key's protobuf
-   * @throws MalformedException if it is not a key of this type, or if its parts contradict one
-   *     another
+   * @param data the {@code Data} field of the key's protobuf form
+   * @throws MalformedException if the data is not a key of this type, or its fields are
+   *     inconsistent
    */
   Signer signer(Bytes data) throws MalformedException;
 
-  /** A public key, ready to verify. */
+  /** Verifies signatures with one public key. */
   interface Verifier {
     /**
-     * Whether the signature is this key's over the message; false for a signature of any wrong
-     * form, never an exception.
+     * Returns whether the signature is valid. A malformed signature returns false and does not
+     * throw.
      */
     boolean verify(Bytes message, Bytes signature);
   }
 
-  /** A private key, ready to sign. */
+  /** Signs messages with one private key. */
   interface Signer {
-    /** The {@code Data} field of the public key. */
+    /** Returns the {@code Data} field of the public key. */
     Bytes publicData();
 
-    /** The {@code Data} field of the private key, in the form that is preferred today. */
+    /** Returns the {@code Data} field of the private key, never in a legacy form. */
     Bytes privateData();
 
     Bytes sign(Bytes message);

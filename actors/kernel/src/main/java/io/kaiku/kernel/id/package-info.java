@@ -1,5 +1,5 @@
 /**
- * Peer ids, keys and signatures (libp2p specs: peer-ids).
+ * Peer IDs, keys and signatures (libp2p specs: peer-ids).
  *
  * <p><b>Partly API:</b> {@code Identity}, {@code KeyType}, {@code PeerId}, {@code PublicKey}. All
  * other types are internal.

@@ -1,6 +1,6 @@
 package io.kaiku.kernel.limit;
 
-/** Grants a burst at once, and after that a steady rate; time is an argument. Not thread-safe. */
+/** A token bucket rate limiter. The caller supplies the current time. Not thread-safe. */
 public final class TokenBucket {
   private final double burst;
   private final double tokensPerMs;
@@ -8,10 +8,10 @@ public final class TokenBucket {
   private long lastMs;
 
   /**
-   * Starts full.
+   * Creates a full bucket.
    *
-   * @param burst how many tokens it holds, at least 1
-   * @param perSecond how many come back each second, above 0
+   * @param burst the capacity, at least 1
+   * @param perSecond the number of tokens added per second, greater than 0
    */
   public TokenBucket(int burst, double perSecond, long nowMs) {
     if (burst < 1 || !(perSecond > 0)) {
@@ -24,12 +24,12 @@ public final class TokenBucket {
     this.lastMs = nowMs;
   }
 
-  /** Takes one token if there is one. */
+  /** Takes one token and returns true, or returns false if the bucket is empty. */
   public boolean take(long nowMs) {
     return take(1, nowMs);
   }
 
-  /** Takes so many tokens if there are as many, and else none. */
+  /** Takes {@code count} tokens and returns true, or takes none if fewer are available. */
   public boolean take(int count, long nowMs) {
     if (!has(count, nowMs)) {
       return false;
@@ -38,7 +38,7 @@ public final class TokenBucket {
     return true;
   }
 
-  /** Whether there are so many tokens. */
+  /** Returns whether {@code count} tokens are available, without taking them. */
   public boolean has(int count, long nowMs) {
     refill(nowMs);
     return tokens >= count;

@@ -1,5 +1,5 @@
 /**
- * Rates, with time as an argument.
+ * Rate limiters that take the current time as an argument.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

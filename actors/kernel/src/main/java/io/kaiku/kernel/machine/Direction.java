@@ -1,9 +1,9 @@
 package io.kaiku.kernel.machine;
 
-/** Who began a connection or a substream. */
+/** The side that initiated a connection or substream. */
 public enum Direction {
-  /** The remote peer did. */
+  /** Initiated by the remote peer. */
   INBOUND,
-  /** We did. */
+  /** Initiated by the local peer. */
   OUTBOUND
 }

@@ -2,50 +2,72 @@ package io.kaiku.kernel.machine;
 
 import io.kaiku.kernel.id.PeerId;
 
-/** What can happen to a protocol. */
+/**
+ * An input to a protocol {@link Machine}.
+ *
+ * <p>Protocols communicate in one of two styles. One-way messages are sent with {@link Out.Send}
+ * and arrive as {@link Received}. Requests are sent with {@link Out.Ask} and arrive as {@link
+ * Asked}; the requester then receives either {@link Answered} or {@link Failed}.
+ *
+ * @param <C> the commands that the local application gives
+ * @param <M> the decoded messages exchanged with remote peers
+ * @param <T> the timer values
+ */
 public sealed interface In<C, M, T> {
-  /** The local user asks for something. */
+  /** A command from the local application. */
   record Do<C, M, T>(C command) implements In<C, M, T> {}
 
-  /** A remote peer, whose identity is verified, sent a message. */
+  /** A one-way message from an authenticated remote peer. */
   record Received<C, M, T>(PeerId from, M message) implements In<C, M, T> {}
 
-  /** A timer asked for with {@link Out.After} is due. */
+  /** A timer that was scheduled with {@link Out.After} has expired. */
   record Fired<C, M, T>(T timer) implements In<C, M, T> {}
 
   /**
-   * A peer that speaks the protocol is connected; repeated for every such peer after a restart of
-   * the shell.
+   * A peer that supports the protocol has connected. After a restart, the new machine receives this
+   * input for every such peer that is still connected.
    */
   record PeerUp<C, M, T>(PeerId peer, PeerLink link) implements In<C, M, T> {}
 
-  /** The last connection to the peer is gone, or it no longer speaks the protocol. */
+  /** The last connection to the peer has closed, or the peer no longer supports the protocol. */
   record PeerDown<C, M, T>(PeerId peer) implements In<C, M, T> {}
 
-  /** An {@link Out.Dial} came to nothing. */
+  /** A dial that was requested with {@link Out.Dial} has failed. */
   record Unreachable<C, M, T>(PeerId peer, Reason why) implements In<C, M, T> {}
 
   /**
-   * A remote peer asks something, to be answered by {@link Out.Reply}.
+   * A request from a remote peer. The machine responds with {@link Out.Reply}.
    *
-   * @param exchange names the question; chosen by the shell
+   * @param from the authenticated sender
+   * @param exchange the request ID, chosen by the runtime, to pass to {@link Out.Reply}
+   * @param question the request
    */
   record Asked<C, M, T>(PeerId from, long exchange, M question) implements In<C, M, T> {}
 
-  /** The answer to our question of this number. */
+  /**
+   * The response to a request that was sent with {@link Out.Ask}.
+   *
+   * @param exchange the ID that the machine gave the request
+   * @param answer the response
+   */
   record Answered<C, M, T>(long exchange, M answer) implements In<C, M, T> {}
 
   /**
-   * Our question of this number has no answer, and will have none: the peer could not be reached,
-   * refused, was late, went, or answered nonsense.
+   * A request that was sent with {@link Out.Ask} has failed and will not receive a response. The
+   * peer was unreachable, rejected the request, timed out, disconnected or sent an invalid
+   * response.
+   *
+   * @param exchange the ID that the machine gave the request
+   * @param why the cause of the failure
    */
   record Failed<C, M, T>(long exchange, Reason why) implements In<C, M, T> {}
 
   /**
-   * For a machine whose effects never lead to this: one that asks nothing hears no answer, and one
-   * that exchanges no messages receives none.
+   * Returns an exception to throw for an input that the machine can never receive, such as a
+   * response in a protocol that sends no requests. Intended for the {@code default} branch of a
+   * switch.
    */
   default IllegalStateException unexpected() {
-    return new IllegalStateException("nothing this protocol does leads to " + this);
+    return new IllegalStateException("unexpected input for this protocol: " + this);
   }
 }

@@ -1,24 +1,43 @@
 package io.kaiku.kernel.machine;
 
 /**
- * A protocol as a pure state machine: everything that can happen to it arrives as an {@link In},
- * everything it wants done leaves as an {@link Out}. Time and randomness are arguments; it never
- * blocks, waits, logs or starts anything, so one actor shell, one simulator and one observer serve
- * every protocol.
+ * A protocol implemented as a deterministic state machine without I/O. It receives every event as
+ * an {@link In}, and requests every effect by writing an {@link Out} to an {@link Outbox}.
  *
- * @param <C> commands of the local user of the protocol
- * @param <M> messages exchanged with remote peers, decoded
- * @param <T> timers, opaque values handed back when they are due; there is no cancel, a stale timer
- *     is recognised by its value
- * @param <E> events for the local user of the protocol
+ * <p>A machine must not block, log, start threads or read a clock. It receives the time as an
+ * argument, and any random generator through its constructor. The same class can therefore run in
+ * an actor in production and in the deterministic simulator in tests. The runtime never calls a
+ * machine concurrently, so it needs no synchronization. If it throws, its supervisor replaces it
+ * with a new instance.
+ *
+ * <p>This machine greets each peer that connects, and reports the greetings that it receives:
+ *
+ * <pre>{@code
+ * Machine<Void, String, Void, String> greeter =
+ *     (in, nowMs, out) -> {
+ *       switch (in) {
+ *         case In.PeerUp(var peer, var link) -> out.send(peer, "hello");
+ *         case In.Received(var from, var text) -> out.emit(from + ": " + text);
+ *         case In.PeerDown(var peer) -> {}
+ *         default -> throw in.unexpected();
+ *       }
+ *     };
+ * }</pre>
+ *
+ * @param <C> the commands that the local application gives
+ * @param <M> the decoded messages exchanged with remote peers
+ * @param <T> the timer values, which are returned to the machine on expiry. Timers cannot be
+ *     cancelled; the machine recognizes an obsolete timer by its value and ignores it.
+ * @param <E> the events that the machine emits to the local application
  */
 @FunctionalInterface
 public interface Machine<C, M, T, E> {
   /**
-   * Takes one input and writes its effects to {@code out}.
+   * Handles one input and writes the resulting effects to {@code out}. The runtime performs them
+   * after this method has returned.
    *
-   * @param nowMs the time in milliseconds of an arbitrary but monotonic origin; compare by
-   *     subtraction
+   * @param nowMs the current time in milliseconds, from a monotonic clock with an arbitrary origin;
+   *     compare two times by subtracting them
    */
   void handle(In<C, M, T> in, long nowMs, Outbox<M, T, E> out);
 }

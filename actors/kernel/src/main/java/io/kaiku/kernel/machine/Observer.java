@@ -1,23 +1,24 @@
 package io.kaiku.kernel.machine;
 
 /**
- * Sees each input of a machine with the effects it caused: metrics and traces are folds over this,
- * never calls in it.
+ * Observes each input of a {@link Machine} together with the effects that it caused. Metrics and
+ * traces are implemented as observers, so that the machine contains no instrumentation.
  */
 @FunctionalInterface
 public interface Observer<C, M, T, E> {
   /**
-   * Called after {@link Machine#handle} and before the effects are performed; {@code out} must not
-   * be kept.
+   * Receives one input and its effects. Called on the machine's thread, after {@link
+   * Machine#handle} and before the effects are performed. {@code out} is valid only during this
+   * call.
    */
   void saw(In<C, M, T> in, Iterable<Out<M, T, E>> out, long nowMs);
 
-  /** Sees nothing. */
+  /** Returns an observer that does nothing. */
   static <C, M, T, E> Observer<C, M, T, E> none() {
     return (in, out, nowMs) -> {};
   }
 
-  /** Both, in this order. */
+  /** Returns an observer that calls this one and then {@code next}. */
   default Observer<C, M, T, E> and(Observer<C, M, T, E> next) {
     return (in, out, nowMs) -> {
       saw(in, out, nowMs);

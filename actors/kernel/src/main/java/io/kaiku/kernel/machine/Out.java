@@ -2,33 +2,53 @@ package io.kaiku.kernel.machine;
 
 import io.kaiku.kernel.id.PeerId;
 
-/** What a protocol can ask for. */
+/**
+ * An effect that a protocol {@link Machine} requests from its runtime. Machines create effects with
+ * the methods of {@link Outbox}.
+ *
+ * @param <M> the decoded messages exchanged with remote peers
+ * @param <T> the timer values
+ * @param <E> the events that the machine emits to the local application
+ */
 public sealed interface Out<M, T, E> {
-  /** Send a message to a peer, at best effort, in order per peer. */
+  /**
+   * Sends a one-way message. Delivery is best effort, and messages to the same peer keep their
+   * order.
+   */
   record Send<M, T, E>(PeerId to, M message) implements Out<M, T, E> {}
 
-  /** Hand the timer back in {@code delayMs} milliseconds. */
+  /**
+   * Schedules a timer, which the machine receives as {@link In.Fired} after {@code delayMs}
+   * milliseconds.
+   */
   record After<M, T, E>(long delayMs, T timer) implements Out<M, T, E> {}
 
-  /** Tell the local user of the protocol. */
+  /** Emits an event to the local application. */
   record Emit<M, T, E>(E event) implements Out<M, T, E> {}
 
   /**
-   * Connect to a peer whose addresses are known elsewhere; the answer is an {@link In.PeerUp} or an
-   * {@link In.Unreachable}.
+   * Connects to a peer, using the addresses that the runtime knows. The result is an {@link
+   * In.PeerUp} or an {@link In.Unreachable}.
    */
   record Dial<M, T, E>(PeerId peer) implements Out<M, T, E> {}
 
-  /** Disconnect from a peer that broke the protocol. */
+  /** Disconnects from a peer that has violated the protocol. */
   record Drop<M, T, E>(PeerId peer, Reason reason) implements Out<M, T, E> {}
 
   /**
-   * Ask a peer something; the answer is an {@link In.Answered} or an {@link In.Failed}.
+   * Sends a request. The result is an {@link In.Answered} or an {@link In.Failed}.
    *
-   * @param exchange names the question in them; chosen by the machine, once
+   * @param to the recipient
+   * @param exchange an ID that identifies the request in its result; the machine must not reuse it
+   * @param question the request
    */
   record Ask<M, T, E>(PeerId to, long exchange, M question) implements Out<M, T, E> {}
 
-  /** Answer the question of an {@link In.Asked}, once. */
+  /**
+   * Sends the response to an {@link In.Asked}. A request may be answered only once.
+   *
+   * @param exchange the ID from the {@link In.Asked}
+   * @param answer the response
+   */
   record Reply<M, T, E>(long exchange, M answer) implements Out<M, T, E> {}
 }

@@ -3,11 +3,12 @@ package io.kaiku.kernel.machine;
 import io.kaiku.kernel.addr.Multiaddr;
 
 /**
- * What is known of the way to a peer when it comes up.
+ * Describes the connection to a peer at the time of {@link In.PeerUp}.
  *
- * @param direction who dialed
- * @param protocol the protocol id that was negotiated for this machine
- * @param limited whether the way is a relayed connection that limits time and bytes (circuit v2)
+ * @param direction which side dialed
+ * @param protocol the protocol ID that was negotiated for this machine
+ * @param limited whether the connection is relayed with a limit on duration or bytes (circuit relay
+ *     v2)
  * @param address the remote address of the connection
  */
 public record PeerLink(Direction direction, String protocol, boolean limited, Multiaddr address) {}

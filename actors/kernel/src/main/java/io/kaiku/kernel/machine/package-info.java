@@ -1,5 +1,6 @@
 /**
- * The contract of protocol machines: what can happen to them, and what they can ask for.
+ * The interface between a protocol's state machine and the runtime that executes it. Start with
+ * {@link io.kaiku.kernel.machine.Machine}.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -3,24 +3,28 @@ package io.kaiku.kernel.net;
 import io.kaiku.kernel.addr.Multiaddr;
 
 /**
- * Makes connections of circuits: substreams that a relay has joined, so that what one of them
- * carries comes out of the other (libp2p specs: relay/circuit-v2.md). What it makes is
- * authenticated and encrypted between the ends; the relay sees neither.
+ * Upgrades relay circuits to connections (libp2p specs: relay/circuit-v2.md). A circuit is a
+ * substream to a relay that forwards its bytes to and from another peer. The resulting connection
+ * is authenticated and encrypted end to end, so the relay can neither read nor modify its content.
  */
 public interface Circuits {
 
   /**
-   * Shakes hands as the one who has called.
+   * Upgrades an outbound circuit.
    *
-   * @param circuit belongs to the connection from now on
-   * @param limited whether the relay bounds it in time or bytes
+   * @param circuit the substream to the relay, which the connection takes ownership of
+   * @param dial the expected peer and the handshake role
+   * @param limited whether the relay limits the circuit's duration or bytes
    */
   PendingDial dial(Substream circuit, Dial dial, boolean limited);
 
   /**
-   * Shakes hands as the one who was called.
+   * Upgrades an inbound circuit.
    *
-   * @param remote the address of the caller, by way of the relay
+   * @param circuit the substream from the relay, which the connection takes ownership of
+   * @param remote the relayed address of the dialing peer
+   * @param limited whether the relay limits the circuit's duration or bytes
+   * @param inbound admits the circuit and receives the upgraded connection
    */
   void accept(Substream circuit, Multiaddr remote, boolean limited, Inbound inbound);
 }

@@ -11,25 +11,32 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/** An authenticated, encrypted and multiplexed connection to one remote peer. */
+/**
+ * An authenticated, encrypted and multiplexed connection to one remote peer.
+ *
+ * <p>The owner of a connection must call {@link #accept} to serve inbound substreams, and
+ * eventually {@link #close}. All methods are thread-safe and non-blocking. Returned stages and
+ * callbacks run on the connection's event loop and must not block.
+ */
 public interface Connection {
 
   /**
-   * What is known of a connection since its handshake; nothing else tells connections apart.
+   * The immutable properties of a connection, which the handshake established. Code above the
+   * transport distinguishes kinds of connections only by these.
    *
-   * @param direction who dialed
-   * @param remotePeer the verified identity of the other side
-   * @param remoteKey the key that it was derived from
-   * @param remoteNetwork the name of the network that the other side says it belongs to; empty if
-   *     it names none
-   * @param localAddress our end, without {@code /p2p}
-   * @param remoteAddress their end, without {@code /p2p}; of an inbound connection usually not an
-   *     address that can be dialed
-   * @param transport the {@link Transport#name()} this came from
+   * @param direction which side dialed
+   * @param remotePeer the verified ID of the remote peer
+   * @param remoteKey the public key from which that ID is derived
+   * @param remoteNetwork the network name that the remote peer declared, or empty if it declared
+   *     none
+   * @param localAddress the local address, without {@code /p2p}
+   * @param remoteAddress the remote address, without {@code /p2p}; for an inbound connection it
+   *     usually cannot be dialed
+   * @param transport the {@link Transport#name()} of the transport that created the connection
    * @param security the negotiated security protocol, such as {@code /noise}
-   * @param muxer the negotiated muxer, such as {@code /yamux/1.0.0}
-   * @param limited whether a relay bounds this connection in time or bytes, so that ordinary
-   *     protocols must not use it unasked
+   * @param muxer the negotiated stream multiplexer, such as {@code /yamux/1.0.0}
+   * @param limited whether a relay limits the connection's duration or bytes; protocols use such a
+   *     connection only if they opt in
    */
   record Facts(
       Direction direction,
@@ -44,14 +51,14 @@ public interface Connection {
       boolean limited) {}
 
   /**
-   * What a connection has done so far.
+   * A snapshot of a connection's counters.
    *
-   * @param bytesIn received from the network, handshake and encryption included
-   * @param bytesOut sent to the network, handshake and encryption included
-   * @param substreamsOpen substreams that are open now, those under negotiation included
-   * @param substreamsInbound substreams that the other side has opened, in total
-   * @param substreamsOutbound substreams that this side has opened, in total
-   * @param rttNanos the smoothed round trip of muxer pings, or -1 before the first
+   * @param bytesIn the bytes received from the network, including handshake and encryption overhead
+   * @param bytesOut the bytes sent to the network, including handshake and encryption overhead
+   * @param substreamsOpen the substreams that are open now, including those still being negotiated
+   * @param substreamsInbound the total number of substreams that the remote peer has opened
+   * @param substreamsOutbound the total number of substreams that the local peer has opened
+   * @param rttNanos the smoothed round-trip time of muxer pings, or -1 before the first measurement
    */
   record Stats(
       long bytesIn,
@@ -61,91 +68,104 @@ public interface Connection {
       long substreamsOutbound,
       long rttNanos) {}
 
-  /** Unique in this process. */
+  /** Returns an ID that is unique among the connections of this process. */
   long id();
 
-  /** What it is. */
+  /** Returns the properties that the handshake established. */
   Facts facts();
 
-  /** The verified identity of the other side. */
+  /** Returns the verified ID of the remote peer. */
   default PeerId remotePeer() {
     return facts().remotePeer();
   }
 
-  /** Their end, without {@code /p2p}. */
+  /** Returns the remote address, without {@code /p2p}. */
   default Multiaddr remoteAddress() {
     return facts().remoteAddress();
   }
 
-  /** Who dialed. */
+  /** Returns which side dialed. */
   default Direction direction() {
     return facts().direction();
   }
 
-  /** Whether it leads through a relay, limited or not. */
+  /** Returns whether the connection passes through a circuit relay, with or without limits. */
   default boolean relayed() {
     return remoteAddress().has(Protocol.P2P_CIRCUIT);
   }
 
-  /** Whether a relay bounds it. */
+  /** Returns whether a relay limits the connection's duration or bytes. */
   default boolean limited() {
     return facts().limited();
   }
 
   /**
-   * Opens a substream and negotiates one of the protocols (multistream-select 1.0.0), the first
-   * that the other side supports in the given order.
+   * Opens a substream and negotiates its protocol with multistream-select 1.0.0. The first protocol
+   * in the list that the remote peer supports is selected.
    *
-   * @param protocols from most to least wanted, at least one
-   * @return the negotiated substream; {@link TransportException.NegotiationFailed} if none is
-   *     supported, {@link TransportException.NegotiationTimeout} after the transport's deadline,
-   *     {@link TransportException.ConnectionClosed}, or {@link
-   *     TransportException.TooManySubstreams}
+   * @param protocols at least one protocol ID, in order of preference
+   * @return a stage that completes with the substream, or fails with {@link
+   *     TransportException.NegotiationFailed} if no protocol is supported, {@link
+   *     TransportException.NegotiationTimeout}, {@link TransportException.ConnectionClosed} or
+   *     {@link TransportException.TooManySubstreams}
    */
   CompletionStage<Substream> open(List<String> protocols);
 
   /**
-   * Opens a substream for a protocol that the other side is known to support, without waiting for
-   * its consent: the proposal travels with the first bytes, or alone when {@link
-   * Substream#outbound} completes or is subscribed without bytes. A refusal surfaces as {@code
-   * onError} of {@link Substream#inbound()} and {@link Substream#closed()} with {@code
-   * PROTOCOL_NEGOTIATION_FAILED}.
+   * Opens a substream for a protocol that the remote peer is known to support, without waiting for
+   * the negotiation (lazy negotiation). This saves a round trip.
+   *
+   * <p>The proposal is sent together with the first bytes, or alone if {@link Substream#outbound}
+   * completes or is subscribed without bytes. If the remote peer rejects the protocol, {@link
+   * Substream#inbound()} signals {@code onError} and {@link Substream#closed()} completes, both
+   * with {@code PROTOCOL_NEGOTIATION_FAILED}.
    */
   CompletionStage<Substream> openKnown(String protocol);
 
   /**
-   * Says who answers inbound substreams. Must be called exactly once; a second call is an {@link
-   * IllegalStateException}. Substreams that arrived earlier are negotiated now.
+   * Sets the handler for inbound substreams, and starts negotiating those that have already
+   * arrived.
+   *
+   * @throws IllegalStateException if a handler has already been set
    */
   void accept(SubstreamHandler handler);
 
   /**
-   * The round trip of one muxer ping; fails with {@link TransportException.PingTimeout} or {@link
-   * TransportException.ConnectionClosed}.
+   * Sends a muxer-level ping.
+   *
+   * @return a stage that completes with the round-trip time, or fails with {@link
+   *     TransportException.PingTimeout} or {@link TransportException.ConnectionClosed}
    */
   CompletionStage<Duration> ping();
 
   /**
-   * Tells the other side why, flushes what substreams have already handed over, and closes. Open
-   * substreams end with {@code code}. Completes {@link #closed()}. Idempotent: the first reason
-   * stands.
+   * Closes the connection after flushing the data that substreams have already written. Open
+   * substreams end with {@code code}, and {@link #closed()} completes. Later calls have no effect.
    *
-   * @param why for logs; it is not sent
+   * @param code the error code to send to the remote peer
+   * @param detail a description for the local log, which is not sent
    */
-  void close(ErrorCode code, String why);
+  void close(ErrorCode code, String detail);
 
-  /** Completes, never exceptionally, when the socket is closed, whoever closed it. */
+  /**
+   * Returns a stage that completes when the socket has been closed by either side or by a network
+   * failure. It never completes exceptionally.
+   */
   CompletionStage<End> closed();
 
-  /** Whether {@link #closed} is complete; to ask often costs nothing. */
+  /** Returns whether {@link #closed} has completed. Cheap enough to call frequently. */
   boolean isClosed();
 
-  /** Counters as of now; cheap, and exact only once the connection is closed. */
+  /**
+   * Returns the current counters. The call is cheap, and the values are exact only after the
+   * connection has closed.
+   */
   Stats stats();
 
   /**
-   * The thread that writes for it, which connections share: who writes to many saves hand-overs by
-   * doing it there. Tasks must not block, and are rejected once the transport is closed.
+   * Returns the event loop that performs this connection's I/O, which other connections share. Code
+   * that writes to many connections can run there to avoid thread hand-offs. Tasks must not block,
+   * and are rejected after the transport has closed.
    */
   default Executor loop() {
     return Runnable::run;

@@ -4,23 +4,24 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.Consumer;
 
 /**
- * Messages beside a substream that may get lost and overtake one another, and for which nothing
- * waits (RFC 9221). Thread-safe.
+ * Unreliable datagrams that are associated with a substream (RFC 9221). They may be lost or
+ * reordered, and are not retransmitted or flow-controlled. Thread-safe.
  */
 public interface Datagrams {
 
-  /** The most bytes that one may have. */
+  /** Returns the maximum size of a datagram, in bytes. */
   int largest();
 
   /**
-   * Sends one, unless too many are on their way already.
+   * Sends a datagram, or drops it if too many are already pending.
    *
-   * @param dropped told if it is not sent
+   * @param dropped called if the datagram is dropped locally
    */
   void send(Bytes data, Runnable dropped);
 
   /**
-   * Says who gets those of the other side: on the thread of the connection, which must not block.
+   * Sets the receiver of inbound datagrams. It runs on the connection's event loop and must not
+   * block.
    */
   void receive(Consumer<Bytes> receiver);
 }

@@ -7,62 +7,76 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.Optional;
 
 /**
- * Everything a transport must know to reach somebody.
+ * The parameters of one dial attempt.
  *
- * @param address where, with names replaced by what they stand for
- * @param expected who must answer; another identity fails the dial with {@link
- *     TransportException.PeerIdMismatch} before anyone sees the connection. Empty: whoever answers
- * @param role who speaks first: as a rule the one who dials, but when both dial at once one of them
- *     answers (specs relay/DCUtR.md)
- * @param fromPort the local port to come from, as a NAT knows it; or {@link #ANY_PORT}, or {@link
- *     #FRESH_PORT}
- * @param hops the time to live of the first packet, which then opens our NAT and dies before the
- *     other; the dial waits for the other side to dial, too. 0: no limit. Only for TCP over IPv4,
- *     where the transport {@link Transport#limitsHops}
+ * <pre>{@code
+ * PendingDial pending = transport.dial(Dial.to(address).expecting(peerId));
+ * }</pre>
+ *
+ * @param address the address to dial, with DNS names already resolved
+ * @param expected the required remote peer, or empty to accept any. If another peer responds, the
+ *     dial fails with {@link TransportException.PeerIdMismatch} and the connection is never
+ *     exposed.
+ * @param role the local role in the handshake. The dialer is normally the initiator, but in a
+ *     simultaneous open one dialer is the responder (libp2p specs: relay/DCUtR.md).
+ * @param fromPort the local port to dial from, so that an existing NAT mapping is reused; or {@link
+ *     #ANY_PORT} or {@link #FRESH_PORT}
+ * @param hops the IP time to live (TTL) of the first packet, or 0 for the default. With a low TTL
+ *     the packet creates a mapping in the local NAT but expires before it reaches the remote NAT,
+ *     and the dial then waits for the remote peer's simultaneous dial. Applies only to TCP over
+ *     IPv4, and only if {@link Transport#limitsHops} is true.
  */
 public record Dial(
     Multiaddr address, Optional<PeerId> expected, Role role, int fromPort, int hops) {
-  /** As the transport likes: QUIC takes the port at which it listens. */
+  /** Lets the transport choose the local port. QUIC uses its listening port. */
   public static final int ANY_PORT = 0;
 
-  /** One that no NAT has seen. */
+  /** Requests a new local port, for which no NAT has a mapping yet. */
   public static final int FRESH_PORT = -1;
 
-  /** Refuses ports that do not exist. */
+  /**
+   * Validates the parameters.
+   *
+   * @throws IllegalArgumentException if {@code fromPort} is out of range
+   */
   public Dial {
     if (fromPort < FRESH_PORT || fromPort > 65_535) {
-      throw new IllegalArgumentException("a port is 0 to 65535, not " + fromPort);
+      throw new IllegalArgumentException("port must be 0 to 65535, not " + fromPort);
     }
   }
 
-  /** The dial of an address; if it ends in {@code /p2p/…}, only that peer will do. */
+  /**
+   * Returns a dial to an address as the initiator. If the address ends in {@code /p2p/…}, that peer
+   * is required.
+   */
   public static Dial to(Multiaddr address) {
     return new Dial(address, address.peerId(), Role.INITIATOR, ANY_PORT, 0);
   }
 
-  /** The same, for this peer only. */
+  /** Returns a copy that requires the given remote peer. */
   public Dial expecting(PeerId peer) {
     return new Dial(address, Optional.of(peer), role, fromPort, hops);
   }
 
-  /** The same in this role. */
-  public Dial as(Role other) {
-    return new Dial(address, expected, other, fromPort, hops);
+  /** Returns a copy with the given handshake role. */
+  public Dial as(Role newRole) {
+    return new Dial(address, expected, newRole, fromPort, hops);
   }
 
-  /** The same from this port. */
+  /** Returns a copy that dials from the given local port. */
   public Dial from(int port) {
     return new Dial(address, expected, role, port, hops);
   }
 
-  /** The same with a first packet that lives for so many hops. */
-  public Dial opening(int firstHops) {
-    return new Dial(address, expected, role, fromPort, firstHops);
+  /** Returns a copy whose first packet has the given TTL; see {@link #hops}. */
+  public Dial opening(int ttl) {
+    return new Dial(address, expected, role, fromPort, ttl);
   }
 
   /**
-   * The name that the other side has to prove where it proves names: the {@code /sni} of the
-   * address, which stays there when its {@code /dns} is replaced.
+   * Returns the host name that the server's TLS certificate must match, for transports that check
+   * one. It is the {@code /sni} component of the address, which is kept when a {@code /dns}
+   * component is resolved.
    */
   public Optional<String> host() {
     return address.components().stream()

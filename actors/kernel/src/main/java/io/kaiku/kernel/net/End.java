@@ -3,46 +3,54 @@ package io.kaiku.kernel.net;
 import io.kaiku.kernel.error.ErrorCode;
 
 /**
- * How a connection or a substream ended.
+ * Describes how a connection or substream was closed.
  *
- * @param by who ended it
- * @param code of the reset or of the close; {@code NO_ERROR} is also what one carries that says no
- *     more
- * @param detail for logs, in our words; empty when the code says it all
+ * @param by what caused the close
+ * @param code the error code of the reset or close; {@code NO_ERROR} if none was given
+ * @param detail a locally generated description for logs; may be empty
  */
 public record End(By by, ErrorCode code, String detail) {
-  /** Who ended something. */
+  /** The cause of a close. */
   public enum By {
-    /** Both sides of a substream had finished writing: everything has arrived. */
+    /** Both sides of a substream finished writing, and all data was received. */
     BOTH,
-    /** We did: the application asked, or the peer broke a rule that we enforce. */
+    /**
+     * The local peer closed it, because the application requested that or the remote peer violated
+     * the protocol or a limit.
+     */
     US,
-    /** The peer said so. */
+    /** The remote peer closed or reset it. */
     PEER,
-    /** The connection below went away, and neither side had said so. */
+    /** The underlying connection was lost without either side closing it. */
     NETWORK
   }
 
-  /** The end of a substream whose sides both finished writing. */
+  /** The normal end of a substream, after both sides have finished writing. */
   public static final End FINISHED = new End(By.BOTH, ErrorCode.NO_ERROR, "");
 
-  /** Whether everything has arrived; else what was sent and not yet read is lost. */
+  /**
+   * Returns whether the substream ended normally. If not, data that was sent but not yet read is
+   * lost.
+   */
   public boolean finished() {
     return by == By.BOTH;
   }
 
-  /** Whether the other side, or the network, ended it. */
+  /** Returns whether the remote peer or a network failure caused the close. */
   public boolean byRemote() {
     return by == By.PEER || by == By.NETWORK;
   }
 
-  /** What happened to it, for people, such as {@code cut off by the other peer with SHUTDOWN}. */
+  /**
+   * Returns a description that can follow "the connection was", such as {@code closed by the remote
+   * peer with SHUTDOWN}.
+   */
   public String sentence() {
     String how =
         switch (by) {
-          case BOTH -> "ended in good order";
-          case US -> "cut off here";
-          case PEER -> "cut off by the other peer";
+          case BOTH -> "closed normally";
+          case US -> "closed locally";
+          case PEER -> "closed by the remote peer";
           case NETWORK -> "lost";
         };
     String with = code.equals(ErrorCode.NO_ERROR) ? "" : " with " + code;

@@ -4,35 +4,42 @@ import io.kaiku.kernel.addr.Multiaddr;
 import java.util.Optional;
 
 /**
- * Receives the inbound connections of a listener: each is admitted before it costs a handshake, and
- * handed over when it is upgraded. Called on the threads of the transport: implementations are
- * thread-safe and do not block.
+ * Accepts the inbound connections of a {@link Listener}. Each raw connection is offered to {@link
+ * #admit} before any handshake work is done, and passed to {@link #connected} once it has been
+ * upgraded.
+ *
+ * <p>The methods are called on the transport's event loops. Implementations must be thread-safe and
+ * must not block.
  */
 public interface Inbound {
   /**
-   * Asked when a raw connection was accepted and no state exists for it yet.
+   * Decides whether a new raw connection may start its handshake. No state has been allocated for
+   * it yet.
    *
-   * @param giveWay closes the connection; from any thread, for a receiver that wants its place back
-   * @return the permit for its handshake; empty closes the socket without a word
+   * @param remote the address from which the connection originates
+   * @param evict closes the connection to reclaim its permit; may be called from any thread
+   * @return a permit for the connection, or empty to close the socket without a response
    */
-  Optional<Permit> admit(Multiaddr remote, Runnable giveWay);
+  Optional<Permit> admit(Multiaddr remote, Runnable evict);
 
   /**
-   * Takes over an upgraded connection. The receiver owns it and must call {@link Connection#accept}
-   * or {@link Connection#close}, now or soon: until then inbound substreams wait, un-negotiated,
-   * within the muxer's backlog.
+   * Takes ownership of an upgraded connection. The implementation must call {@link
+   * Connection#accept} or {@link Connection#close} promptly. Until then, inbound substreams wait in
+   * the muxer's backlog without being negotiated.
    *
-   * @param permit the one that was granted for its handshake; the receiver releases it when the
-   *     connection is closed, or earlier
+   * @param permit the permit that {@link #admit} returned; the implementation must release it no
+   *     later than when the connection closes
    */
   void connected(Connection connection, Permit permit);
 
-  /** The right of one inbound connection to be, first half-open and then open. */
+  /**
+   * The resource reservation of one inbound connection, during its handshake and while it is open.
+   */
   @FunctionalInterface
   interface Permit {
     /**
-     * Gives the right back: called by the transport when the handshake failed, else by whoever got
-     * it with {@link Inbound#connected}. Idempotent.
+     * Releases the reservation. The transport calls this if the handshake fails; after {@link
+     * Inbound#connected}, the receiver of the connection does. Idempotent.
      */
     void release();
   }

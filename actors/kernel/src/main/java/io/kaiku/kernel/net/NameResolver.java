@@ -5,22 +5,25 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Looks up the names in addresses: {@code /dns}, {@code /dns4}, {@code /dns6} and {@code /dnsaddr}.
- * A {@code /dns} with nothing behind it whose name begins with an underscore is a service, with
- * hosts and ports of its own (RFC 2782).
+ * Resolves the {@code /dns}, {@code /dns4}, {@code /dns6} and {@code /dnsaddr} components of
+ * addresses. An address that consists only of a {@code /dns} name starting with an underscore is
+ * resolved as an SRV record, which supplies hosts and ports (RFC 2782).
  */
 public interface NameResolver {
 
   /**
-   * One step: what the name stands for, with the rest of the address kept. The addresses of a
-   * {@code /dnsaddr} may be names again; of those only the ones are kept that end in the same
-   * {@code /p2p} as the name, if it has one (addressing/README.md, "dnsaddr"). Bounded in time, in
-   * the size of an answer and in {@code maxAddresses}.
+   * Performs one resolution step: replaces the name with its addresses and keeps the rest of the
+   * multiaddr. The lookup is limited in time and in response size.
    *
-   * @return at least one address, or {@link TransportException.ResolutionFailed}
+   * <p>A {@code /dnsaddr} may resolve to further names. If it ends in {@code /p2p}, only results
+   * with the same peer ID are returned (libp2p specs: addressing, "dnsaddr").
+   *
+   * @param maxAddresses the maximum number of addresses to return
+   * @return a stage that completes with at least one address, or fails with {@link
+   *     TransportException.ResolutionFailed}
    */
   CompletionStage<List<Multiaddr>> resolve(Multiaddr name, int maxAddresses);
 
-  /** Stops lookups under way, which fail. Idempotent. */
+  /** Closes the resolver and fails all pending lookups. Idempotent. */
   void close();
 }

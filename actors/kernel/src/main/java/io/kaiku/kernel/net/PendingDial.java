@@ -2,20 +2,20 @@ package io.kaiku.kernel.net;
 
 import java.util.concurrent.CompletionStage;
 
-/** A dial under way. */
+/** A dial in progress, which can be cancelled. */
 public interface PendingDial {
 
   /**
-   * The upgraded connection, or a {@link TransportException} that says at which step the dial
-   * ended. Whoever receives the connection owns it and must call {@link Connection#accept} and, in
-   * the end, {@link Connection#close}.
+   * Returns a stage that completes with the upgraded connection, or fails with a {@link
+   * TransportException} that identifies the failed step. The caller owns the connection, and must
+   * call {@link Connection#accept} and eventually {@link Connection#close}.
    */
   CompletionStage<Connection> connection();
 
   /**
-   * Gives up: {@link #connection()} fails with {@link TransportException.Cancelled}, and the
-   * socket, the timers and the state of the handshake are released. Without effect once the stage
-   * is complete. Idempotent.
+   * Cancels the dial and releases its socket, timers and handshake state. {@link #connection()}
+   * fails with {@link TransportException.Cancelled}. Has no effect if the dial has already
+   * completed or been cancelled.
    */
   void cancel();
 }

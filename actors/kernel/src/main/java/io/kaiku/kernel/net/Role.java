@@ -1,14 +1,14 @@
 package io.kaiku.kernel.net;
 
 /**
- * Which part a side plays in negotiations and handshakes.
+ * The role of a peer in protocol negotiation and in the security handshake.
  *
- * <p>Usually the side that dialed is the initiator; when both dialed at once, as hole punching
- * makes them, somebody else assigns the roles (libp2p specs: DCUtR).
+ * <p>The dialer is normally the initiator. In hole punching both peers dial at once, so DCUtR
+ * assigns the roles (libp2p specs: DCUtR).
  */
 public enum Role {
-  /** Speaks first and proposes. */
+  /** Sends the first message and proposes protocols. */
   INITIATOR,
-  /** Answers. */
+  /** Waits for the initiator and accepts or rejects its proposals. */
   RESPONDER
 }

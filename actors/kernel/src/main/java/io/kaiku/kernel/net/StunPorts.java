@@ -5,24 +5,27 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.BiConsumer;
 
 /**
- * STUN packets on the UDP ports at which a transport listens, told from QUIC as in RFC 9443. A NAT
- * treats them as it treats the connections of that port. Thread-safe.
+ * Sends and receives STUN packets on the UDP ports on which a transport listens, demultiplexed from
+ * QUIC according to RFC 9443. The packets therefore use the same NAT mappings as the connections on
+ * those ports. Thread-safe.
  */
 public interface StunPorts {
   /**
-   * Sends a packet, at best effort.
+   * Sends a packet on a best-effort basis.
    *
-   * @param to begins with an IP address and a UDP port
-   * @param hops its time to live, as in {@link Dial#hops}; 0: no limit. Where it cannot be limited,
-   *     nothing is sent
+   * @param fromPort the local listening port to send from
+   * @param to an address that starts with an IP address and a UDP port
+   * @param hops the IP time to live as in {@link Dial#hops}, or 0 for the default. If the platform
+   *     cannot set it, the packet is not sent.
    */
   void send(int fromPort, Multiaddr to, Bytes packet, int hops);
 
   /**
-   * Hands over each packet that looks like STUN, with its sender, on the thread of its socket.
-   * Anybody can send them, at any rate, under any address.
+   * Registers a receiver for packets that look like STUN. It is called with the source address and
+   * the packet, on the socket's event loop. The packets are unauthenticated: they can arrive at any
+   * rate and with a spoofed source.
    *
-   * @return ends that
+   * @return an action that unregisters the receiver
    */
   Runnable receive(BiConsumer<Multiaddr, Bytes> receiver);
 }

@@ -8,64 +8,78 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 
 /**
- * A negotiated, ordered, flow-controlled pair of byte streams inside a connection: full duplex,
- * half-closable, and resettable with a code.
+ * A bidirectional, ordered, flow-controlled byte stream within a {@link Connection}, with a
+ * negotiated protocol. The libp2p specifications call it a stream. Each direction can be closed
+ * separately, and either side can reset both with an error code.
  *
- * <p>Both directions keep the rules of Reactive Streams. Bytes are immutable and need no release.
+ * <p>Both directions follow the Reactive Streams rules. Chunks are immutable and need not be
+ * released. Signals are delivered on the connection's event loop, so subscribers must not block.
+ * This echoes everything that the remote peer sends, with back-pressure:
+ *
+ * <pre>{@code
+ * substream.inbound().subscribe(substream.outbound());
+ * }</pre>
  */
 public interface Substream {
 
-  /** Unique within its connection. */
+  /** Returns an ID that is unique within the connection. */
   long id();
 
-  /** The protocol that was negotiated. */
+  /** Returns the negotiated protocol ID. */
   String protocol();
 
-  /** The connection that carries it. */
+  /** Returns the connection that carries this substream. */
   Connection connection();
 
-  /** Who opened it. */
+  /** Returns which side opened this substream. */
   Direction direction();
 
   /**
-   * What the other side sends.
+   * Returns the publisher of the bytes that the remote peer sends. It accepts one subscriber; any
+   * further one receives {@code onError} with an {@link IllegalStateException}.
    *
-   * <p>One subscriber; a second one receives {@code onError(IllegalStateException)}. Each element
-   * is one chunk of 1 to 65,536 bytes, in no relation to the writes of the other side. A chunk is
-   * credited to the other side's window when it was delivered under demand, so demand is the
-   * back-pressure: without it the other side stops after one window. {@code onComplete}: the other
-   * side has closed its direction. {@code onError}: a {@link SubstreamResetException}. Cancelling
-   * tells that nobody will read: later bytes are dropped and credited, and our own direction stays
-   * open.
+   * <p>Each chunk has 1 to 65,536 bytes, and its boundaries are unrelated to the remote peer's
+   * writes. A chunk is credited to the flow-control window only when it has been delivered on
+   * demand. Without demand, the remote peer therefore stops after one window.
+   *
+   * <p>{@code onComplete} means that the remote peer has closed its direction, and {@code onError}
+   * carries a {@link SubstreamResetException}. After the subscription is cancelled, further bytes
+   * are discarded and credited, and the outbound direction stays open.
    */
   Flow.Publisher<Bytes> inbound();
 
   /**
-   * Takes what this side sends.
+   * Returns the subscriber that sends bytes to the remote peer. Every call returns the same
+   * instance, which accepts one subscription and cancels any further one.
    *
-   * <p>Requests one more chunk whenever the window of the other side and the socket have taken the
-   * previous ones, so a chunk that was handed over under demand is as good as written: at most
-   * about 256 KiB per substream wait here. Chunks may have any size from 1 byte; large ones are
-   * cut, small ones are gathered until the end of the current turn of the event loop. {@code
-   * onComplete} closes this direction after everything handed over; {@code onError} resets the
-   * substream with the code of a {@link SubstreamResetException}, else with code 0. When the other
-   * side resets, or stops reading, the subscription is cancelled.
+   * <p>It requests the next chunk when the flow-control window and the socket have accepted the
+   * previous ones, so it buffers at most about 256 KiB. A chunk may have any size from 1 byte.
+   * Large chunks are split, and small ones are coalesced until the end of the current event loop
+   * iteration.
    *
-   * <p>The same instance at each call; it takes one subscription and cancels any further one.
+   * <p>{@code onComplete} closes this direction after all data has been sent. {@code onError}
+   * resets the substream, with the code of a {@link SubstreamResetException} or otherwise with code
+   * 0. The subscription is cancelled if the remote peer resets the substream or stops reading.
    */
   Flow.Subscriber<Bytes> outbound();
 
-  /** The way beside it for datagrams; empty if its connection has none, as over TCP. */
+  /**
+   * Returns the datagram channel of this substream, or empty if the transport has none, as with
+   * TCP.
+   */
   default Optional<Datagrams> datagrams() {
     return Optional.empty();
   }
 
   /**
-   * Ends both directions at once, with unsent and unread bytes dropped. Idempotent; without effect
-   * after the end.
+   * Aborts both directions and sends the code to the remote peer. Unsent and unread bytes are
+   * discarded. Has no effect if the substream has already ended.
    */
   void reset(ErrorCode code);
 
-  /** Completes, never exceptionally, when both directions have ended. */
+  /**
+   * Returns a stage that completes when both directions have ended. It never completes
+   * exceptionally.
+   */
   CompletionStage<End> closed();
 }

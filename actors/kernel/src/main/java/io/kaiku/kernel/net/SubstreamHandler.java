@@ -1,19 +1,20 @@
 package io.kaiku.kernel.net;
 
 /**
- * Answers the inbound substreams of a connection. Called on the thread that owns the connection.
+ * Handles the inbound substreams of a connection. The methods are called on the connection's event
+ * loop and must not block.
  */
 public interface SubstreamHandler {
 
   /**
-   * Whether a proposal is accepted; {@code false} answers {@code na}. Cheap: a remote peer may ask
-   * often.
+   * Returns whether to accept a proposed protocol. If not, the remote peer receives {@code na}.
+   * Must be cheap, because a remote peer can send many proposals.
    */
   boolean supports(String protocol);
 
   /**
-   * Takes over a negotiated substream, whose {@link Substream#protocol()} was supported a moment
-   * ago. A receiver that has no room resets it with {@code RESOURCE_LIMIT_EXCEEDED}.
+   * Takes ownership of a negotiated substream, whose protocol {@link #supports} has just accepted.
+   * A handler that is at capacity should reset it with {@code RESOURCE_LIMIT_EXCEEDED}.
    */
   void opened(Substream substream);
 }

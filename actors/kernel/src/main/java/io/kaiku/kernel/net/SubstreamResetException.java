@@ -2,42 +2,47 @@ package io.kaiku.kernel.net;
 
 import io.kaiku.kernel.error.ErrorCode;
 
-/** A substream ended before its end: it was reset, or its connection is gone. */
+/**
+ * Signals that a substream ended abnormally, because it was reset or its connection was closed.
+ *
+ * <p>The exception has no stack trace, because a remote peer controls how often it is created.
+ */
 public final class SubstreamResetException extends Exception {
 
-  private final End how;
+  private final End end;
 
-  /**
-   * Creates the end of a substream; it has no stack trace, because a remote peer decides how often
-   * it is created.
-   */
-  public SubstreamResetException(End how) {
-    super("the substream was " + how.sentence(), null, false, false);
-    this.how = how;
+  /** Creates an exception for a substream that ended in the given way. */
+  public SubstreamResetException(End end) {
+    super("the substream was " + end.sentence(), null, false, false);
+    this.end = end;
   }
 
   /**
-   * Resets a substream with this code when what is sent on it, or what reads from it, fails with
-   * this.
+   * Creates an exception that resets a substream with the given code. Fail the stream that writes
+   * to the substream, or the one that reads from it, with this exception.
    *
-   * @param why for our own log; it is not sent
+   * @param code the error code to send to the remote peer
+   * @param detail a description for the local log, which is not sent
    */
-  public SubstreamResetException(ErrorCode code, String why) {
-    this(new End(End.By.US, code, why));
+  public SubstreamResetException(ErrorCode code, String detail) {
+    this(new End(End.By.US, code, detail));
   }
 
-  /** The libp2p error code. */
+  /** Returns the libp2p error code of the reset. */
   public ErrorCode code() {
-    return how.code();
+    return end.code();
   }
 
-  /** Whether the other side, or the network, ended it. */
+  /** Returns whether the remote peer or a network failure ended the substream. */
   public boolean byRemote() {
-    return how.byRemote();
+    return end.byRemote();
   }
 
-  /** The code that a failure resets a substream with. */
+  /**
+   * Returns the code with which a failure resets a substream: its {@link #code} if it is of this
+   * class, and otherwise {@code NO_ERROR}.
+   */
   public static ErrorCode codeOf(Throwable failure) {
-    return failure instanceof SubstreamResetException said ? said.code() : ErrorCode.NO_ERROR;
+    return failure instanceof SubstreamResetException reset ? reset.code() : ErrorCode.NO_ERROR;
   }
 }

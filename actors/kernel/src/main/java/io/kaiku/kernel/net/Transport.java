@@ -5,54 +5,65 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
- * One way to reach other peers: TCP, with or without WebSockets, QUIC, in-memory.
+ * Dials and listens for connections over one kind of network: TCP with or without WebSockets, QUIC,
+ * or in-memory.
  *
- * <p>A transport belongs to one local peer, whose identity it proves in every handshake. What it
- * hands out is always upgraded: authenticated, encrypted and multiplexed.
+ * <p>A transport belongs to one local peer and authenticates as that peer in every handshake. The
+ * connections that it returns are already upgraded: authenticated, encrypted and multiplexed. All
+ * methods are thread-safe and non-blocking.
  */
 public interface Transport {
 
-  /** The name that metrics and {@link Connection.Facts#transport()} use, such as {@code tcp}. */
+  /**
+   * Returns the name used in metrics and in {@link Connection.Facts#transport()}, such as {@code
+   * tcp}.
+   */
   String name();
 
   /**
-   * Whether {@link #dial} understands this address; a {@link NameResolver} has replaced names
-   * before.
+   * Returns whether {@link #dial} supports the address. A {@link NameResolver} has already resolved
+   * its DNS names.
    */
   boolean dials(Multiaddr address);
 
-  /** Whether {@link #listen} understands this address. */
+  /** Returns whether {@link #listen} supports the address. */
   boolean listens(Multiaddr address);
 
   /**
-   * Binds an address and delivers each inbound connection, once it is upgraded.
+   * Binds to an address and starts accepting connections.
    *
-   * @param address where to bind; port 0 and unspecified IP addresses are allowed, a trailing
-   *     {@code /p2p} is ignored
+   * @param address the address to bind. Port 0 and wildcard IP addresses are allowed, and a
+   *     trailing {@code /p2p} is ignored.
    * @param inbound admits raw connections, and receives them in the order in which their handshakes
-   *     end
-   * @return the bound listener, or {@link TransportException.ListenFailed}, {@link
-   *     TransportException.Unsupported} or {@link io.kaiku.kernel.error.UnusableFileException}
+   *     complete
+   * @return a stage that completes with the listener. It fails with {@link
+   *     TransportException.ListenFailed} or {@link TransportException.Unsupported}, or with an
+   *     {@link IllegalArgumentException} if a configured file, such as a certificate, cannot be
+   *     used.
    */
   CompletionStage<Listener> listen(Multiaddr address, Inbound inbound);
 
-  /** Begins to dial. */
+  /** Starts a dial. Failures are reported through {@link PendingDial#connection}. */
   PendingDial dial(Dial dial);
 
-  /** Whether it can send packets with a short time to live on this machine. */
+  /**
+   * Returns whether this transport can set a low IP time to live on this platform; see {@link
+   * Dial#hops}.
+   */
   default boolean limitsHops() {
     return false;
   }
 
-  /** Its UDP ports, as far as they carry STUN beside connections. */
+  /** Returns access to STUN on this transport's UDP ports, or empty if it has none. */
   default Optional<StunPorts> stunPorts() {
     return Optional.empty();
   }
 
   /**
-   * Closes all listeners, cancels all dials and closes all connections with {@code SHUTDOWN}; later
-   * calls of {@link #listen} and {@link #dial} fail. Completes when every socket is closed, and
-   * never exceptionally.
+   * Closes all listeners, cancels all dials, and closes all connections with {@code SHUTDOWN}.
+   * Later calls of {@link #listen} and {@link #dial} fail.
+   *
+   * @return a stage that completes when every socket has closed, and never exceptionally
    */
   CompletionStage<Void> close();
 }

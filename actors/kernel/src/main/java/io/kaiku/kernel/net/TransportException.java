@@ -15,12 +15,13 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why listening, dialing or opening a substream failed. Delivered through stages, never thrown;
- * without a stack trace, because remote peers can cause most of these at will.
+ * A failure to listen, dial or open a substream. It completes a stage exceptionally and is never
+ * thrown directly. It has no stack trace, because remote peers can cause most of these failures at
+ * will.
  */
 public abstract sealed class TransportException extends Exception {
 
-  private static final Pattern NATIVE =
+  private static final Pattern NETTY_NATIVE_ERROR =
       Pattern.compile("^\\w+\\(\\.\\.\\) failed with error\\(-?\\d+\\): ([^:]+)(: .*)?$");
 
   private final ErrorCode code;
@@ -35,52 +36,51 @@ public abstract sealed class TransportException extends Exception {
   }
 
   /**
-   * The libp2p error code that comes closest; {@code NO_ERROR} where nothing was sent to anybody.
+   * Returns the closest libp2p error code, or {@code NO_ERROR} if no code was sent to the remote
+   * peer.
    */
   public final ErrorCode code() {
     return code;
   }
 
   /**
-   * What the system said, without the name of its function and the address that Netty adds: {@code
-   * bind(..) failed with error(-98): Address already in use}.
+   * Returns the operating system's error text for a failure. Strips the function name and address
+   * that Netty adds, as in {@code bind(..) failed with error(-98): Address already in use}.
    */
   public static String describe(Throwable cause) {
     if (cause instanceof NoRouteToHostException) {
-      return "No route to host"; // which the system says and Netty leaves out
+      return "No route to host"; // Netty omits this text
     }
     if (cause instanceof CompletionException && cause.getCause() != null) {
       return describe(cause.getCause());
     }
     if (cause instanceof LinkageError) {
-      return cause.toString(); // its message is only the name of what is missing
+      return cause.toString(); // the message is only the name of the missing class or symbol
     }
     String message = cause.getMessage();
     return message == null
         ? cause.getClass().getSimpleName()
-        : NATIVE.matcher(message).replaceFirst("$1");
+        : NETTY_NATIVE_ERROR.matcher(message).replaceFirst("$1");
   }
 
-  /** No transport here understands the address. */
+  /** No local transport supports the address. */
   public static final class Unsupported extends TransportException {
-    /** What to do about it. */
+    /** Advice for the user on how to correct the address. */
     public static final String REMEDY =
-        "write /tcp/4001, /udp/4001/quic-v1, /tcp/4001/ws or /tcp/443/tls/ws behind the host";
+        "write /tcp/4001, /udp/4001/quic-v1, /tcp/4001/ws or /tcp/443/tls/ws after the host";
 
-    /** Names the address. */
     public Unsupported(Multiaddr address) {
-      super(ErrorCode.NO_ERROR, "no transport of this peer understands " + address);
+      super(ErrorCode.NO_ERROR, "no transport of this peer supports " + address);
     }
   }
 
   /** The address could not be bound. */
   public static final class ListenFailed extends TransportException {
-    /** Names the address and what the system said. */
     public ListenFailed(Multiaddr address, Throwable cause) {
       super(ErrorCode.NO_ERROR, "cannot listen on " + address + ": " + describe(cause), cause);
     }
 
-    /** Returns what to do about it; another port is suggested only if the bind itself failed. */
+    /** Returns advice for the user. Suggests another port only if the bind itself failed. */
     public String remedy() {
       Throwable cause = Objects.requireNonNull(getCause());
       // Netty's native transports report some errors of bind(2) as plain IOExceptions.
@@ -94,17 +94,18 @@ public abstract sealed class TransportException extends Exception {
     }
   }
 
-  /** A DNS name led nowhere, or further than the bounds allow. */
+  /** A DNS name could not be resolved, or resolving it exceeded a limit. */
   public static final class ResolutionFailed extends TransportException {
-    /** Names the address and what the resolver said. */
-    public ResolutionFailed(Multiaddr address, String why) {
-      super(ErrorCode.NO_ERROR, "cannot resolve " + address + ": " + why);
+    public ResolutionFailed(Multiaddr address, String detail) {
+      super(ErrorCode.NO_ERROR, "cannot resolve " + address + ": " + detail);
     }
   }
 
-  /** Nobody accepted the raw connection: refused, unreachable, reset. */
+  /**
+   * The raw connection could not be established: it was refused or reset, or the host is
+   * unreachable.
+   */
   public static final class Refused extends TransportException {
-    /** Names the address and what the system said. */
     public Refused(Multiaddr address, Throwable cause) {
       super(ErrorCode.NO_ERROR, "cannot connect to " + address + ": " + describe(cause), cause);
     }
@@ -128,7 +129,6 @@ public abstract sealed class TransportException extends Exception {
 
   /** The connection was not established and upgraded in time. */
   public static final class DialTimeout extends TransportException {
-    /** Names the address, the step that was under way and the deadline. */
     public DialTimeout(Multiaddr address, String step, long afterMillis) {
       super(
           ErrorCode.NO_ERROR,
@@ -136,38 +136,36 @@ public abstract sealed class TransportException extends Exception {
     }
   }
 
-  /** The dial was cancelled here. */
+  /** The dial was cancelled locally. */
   public static final class Cancelled extends TransportException {
-    /** Names the address. */
     public Cancelled(Multiaddr address) {
       super(ErrorCode.NO_ERROR, "the dial of " + address + " was cancelled");
     }
   }
 
-  /** Security or muxer could not be agreed on, or the other side broke the handshake. */
+  /**
+   * The security or muxer negotiation failed, or the remote peer violated the handshake protocol.
+   */
   public static final class HandshakeFailed extends TransportException {
-    /** Names the step and what was wrong. */
-    public HandshakeFailed(ErrorCode code, String step, String why) {
-      super(code, step + " with the remote peer failed: " + why);
+    public HandshakeFailed(ErrorCode code, String step, String detail) {
+      super(code, step + " with the remote peer failed: " + detail);
     }
   }
 
-  /** The other side speaks none of our security protocols. */
+  /** The remote peer supports none of the local security protocols. */
   public static final class NoCommonSecurity extends TransportException {
-    /** Names ours. */
     public NoCommonSecurity(List<String> protocols) {
       super(
           ErrorCode.PROTOCOL_NEGOTIATION_FAILED,
-          "the remote peer speaks none of the security protocols " + protocols);
+          "the remote peer supports none of the security protocols " + protocols);
     }
   }
 
-  /** Somebody else answered than the one who was dialed. */
+  /** The remote peer's ID is not the one that was dialed. */
   public static final class PeerIdMismatch extends TransportException {
     private final PeerId expected;
     private final PeerId actual;
 
-    /** Names both. */
     public PeerIdMismatch(Multiaddr address, PeerId expected, PeerId actual) {
       super(
           ErrorCode.NO_ERROR,
@@ -177,62 +175,56 @@ public abstract sealed class TransportException extends Exception {
               + address
               + " but "
               + actual
-              + " answered; correct the address, or the /p2p/… that says who is there");
+              + " answered; correct the address, or the peer id in its /p2p/… part");
       this.expected = expected;
       this.actual = actual;
     }
 
-    /** Who was dialed. */
+    /** Returns the peer ID that was dialed. */
     public PeerId expected() {
       return expected;
     }
 
-    /** Who answered, and proved it. */
+    /** Returns the peer ID that the handshake verified. */
     public PeerId actual() {
       return actual;
     }
   }
 
-  /** The connection is gone. */
+  /** The connection has been closed. */
   public static final class ConnectionClosed extends TransportException {
-    /** Says how it went. */
     public ConnectionClosed(End closed) {
       super(closed.code(), "the connection was " + closed.sentence());
     }
   }
 
-  /** The other side did not answer a ping of the muxer in time. */
+  /** The remote peer did not respond to a muxer ping in time. */
   public static final class PingTimeout extends TransportException {
-    /** Names the deadline. */
     public PingTimeout(long afterMillis) {
-      super(ErrorCode.NO_ERROR, "no answer to a ping within " + afterMillis + " ms");
+      super(ErrorCode.NO_ERROR, "no response to a ping within " + afterMillis + " ms");
     }
   }
 
-  /** The other side supports none of the protocols that were offered. */
+  /** The remote peer supports none of the proposed protocols. */
   public static final class NegotiationFailed extends TransportException {
-    /** Lists what was offered. */
-    public NegotiationFailed(ErrorCode code, List<String> offered, String why) {
-      super(code, "the remote peer took none of " + offered + ": " + why);
+    public NegotiationFailed(ErrorCode code, List<String> offered, String detail) {
+      super(code, "the remote peer accepted none of " + offered + ": " + detail);
     }
   }
 
-  /** The other side did not answer the negotiation of a substream in time. */
+  /** The remote peer did not complete the protocol negotiation of a substream in time. */
   public static final class NegotiationTimeout extends TransportException {
-    /** Lists what was offered, and the deadline. */
     public NegotiationTimeout(List<String> offered, long afterMillis) {
       super(
           ErrorCode.PROTOCOL_NEGOTIATION_FAILED,
-          "no answer to " + offered + " within " + afterMillis + " ms");
+          "no response to " + offered + " within " + afterMillis + " ms");
     }
   }
 
   /**
-   * The limit of substreams that are open, or not yet acknowledged, is reached; try again when some
-   * have ended.
+   * The limit on open or unacknowledged substreams has been reached. Retry after some have ended.
    */
   public static final class TooManySubstreams extends TransportException {
-    /** Names the limit. */
     public TooManySubstreams(int limit) {
       super(ErrorCode.RESOURCE_LIMIT_EXCEEDED, "the limit of " + limit + " substreams is reached");
     }
@@ -240,7 +232,6 @@ public abstract sealed class TransportException extends Exception {
 
   /** The transport was closed. */
   public static final class TransportClosed extends TransportException {
-    /** Names the transport. */
     public TransportClosed(String transport) {
       super(ErrorCode.SHUTDOWN, "the transport " + transport + " is closed");
     }

@@ -1,20 +1,20 @@
 /**
- * The seam between transports and everything above them: connections and substreams in terms of
- * {@link io.kaiku.kernel.bytes.Bytes}, {@link java.util.concurrent.Flow} and {@link
+ * The interfaces between transports and the layers above them. Connections and substreams are
+ * expressed with {@link io.kaiku.kernel.bytes.Bytes}, {@link java.util.concurrent.Flow} and {@link
  * java.util.concurrent.CompletionStage}.
  *
- * <p>Threads. Every method may be called from any thread and none blocks. Callbacks and stages run
- * on the thread that owns the connection, so they must not block either: one that does stalls every
- * substream of every connection of that thread. A callback that throws costs its substream or
- * connection, which is closed with an error code, and nothing else.
+ * <p><b>Threading.</b> Every method may be called from any thread, and none blocks. Callbacks and
+ * stages run on the connection's event loop and must not block, because that would stall all
+ * connections on that loop. If a callback throws, only its substream or connection is closed, with
+ * an error code.
  *
- * <p>Credit. Nothing that a remote peer sends is taken from it before somebody here has asked for
- * it: a chunk is credited to the peer's window when it was delivered under demand. Unread bytes of
- * a substream are bounded by its window, unanswered inbound substreams by the muxer's backlog.
+ * <p><b>Flow control.</b> A received chunk is credited to the remote peer's window only when it has
+ * been delivered on demand. The unread bytes of a substream are bounded by its window, and
+ * unaccepted inbound substreams by the muxer's backlog.
  *
- * <p>Errors. A stage fails with a {@link io.kaiku.kernel.net.TransportException}, a subscriber's
- * {@code onError} receives a {@link io.kaiku.kernel.net.SubstreamResetException}; both carry the
- * libp2p error code.
+ * <p><b>Errors.</b> Stages fail with {@link io.kaiku.kernel.net.TransportException}, and
+ * subscribers receive {@link io.kaiku.kernel.net.SubstreamResetException} in {@code onError}. Both
+ * carry the libp2p error code.
  *
  * <p><b>Partly API:</b> {@code Circuits}, {@code Connection}, {@code Datagrams}, {@code Dial},
  * {@code End}, {@code Inbound}, {@code Listener}, {@code NameResolver}, {@code PendingDial}, {@code

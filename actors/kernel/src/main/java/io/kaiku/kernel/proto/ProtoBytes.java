@@ -5,21 +5,21 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.kaiku.kernel.bytes.Bytes;
 
-/** {@link Bytes} as protobuf's {@link ByteString} and back. */
+/** Converts between {@link Bytes} and protobuf's {@link ByteString}. */
 public final class ProtoBytes {
   private ProtoBytes() {}
 
-  /** The same bytes, not copied: neither is ever written to. */
+  /** Wraps the bytes without copying, which is safe because both types are immutable. */
   public static ByteString toByteString(Bytes bytes) {
     return UnsafeByteOperations.unsafeWrap(bytes.array(), bytes.offset(), bytes.size());
   }
 
-  /** A copy, so that keeping it keeps nothing else. */
+  /** Copies the bytes, so that the result does not retain the buffer of the whole message. */
   public static Bytes fromByteString(ByteString string) {
     return Bytes.wrap(string.toByteArray());
   }
 
-  /** The wire form of a message. */
+  /** Serializes a message. */
   public static Bytes encode(MessageLite message) {
     return Bytes.wrap(message.toByteArray());
   }

@@ -11,12 +11,12 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the bytes of one type of protobuf message must keep before they are parsed: sizes, counts,
- * nesting.
+ * Limits on the sizes, field counts and nesting of one protobuf message type, which are checked
+ * before the message is parsed.
  *
- * <p>{@link #check} walks the bytes once, in time linear in their number and with one small
- * allocation for the whole walk, so that a message which would become a large heap of objects is
- * refused before the first of them exists. Declared once per message type, next to its codec:
+ * <p>A small message can expand into a large number of objects when it is parsed. {@link #check}
+ * prevents this by scanning the encoded bytes first, in linear time and with one small allocation.
+ * Declare the limits once per message type, next to its codec:
  *
  * <pre>{@code
  * static final ProtoLimits RPC =
@@ -26,10 +26,12 @@ import org.jspecify.annotations.Nullable;
  *         .build();
  * }</pre>
  *
- * <p>Stricter than protobuf, as no libp2p message needs the freedom: a field that is not declared
- * repeated stands at most once (protobuf would merge the occurrences), a declared field has the
- * declared wire type, and groups are refused. Fields that are not declared are skipped, never
- * looked into, and bounded in number and bytes. Immutable.
+ * <p>The check is stricter than protobuf in ways that no libp2p message is affected by. A singular
+ * field may occur at most once (protobuf would merge the occurrences), a declared field must have
+ * its declared wire type, and groups are rejected. Undeclared fields are skipped without being
+ * inspected, and are limited in number and size.
+ *
+ * <p>Instances are immutable and thread-safe.
  */
 public final class ProtoLimits {
   private static final int MAX_FIELD_NUMBER = (1 << 29) - 1;
@@ -60,18 +62,20 @@ public final class ProtoLimits {
     this.counters = fields.length + deepest;
   }
 
-  /** Begins the limits of a message type; the name appears in what refusals say. */
+  /** Returns a builder for the limits of a message type. The name appears in error messages. */
   public static Builder message(String name) {
     return new Builder(name);
   }
 
-  /** The largest message, in bytes. */
+  /** Returns the maximum size of a message, in bytes. */
   public int maxBytes() {
     return maxBytes;
   }
 
   /**
-   * Refuses bytes that exceed a limit or that are no protobuf message; strings are not looked into.
+   * Checks an encoded message against the limits. Does not validate the UTF-8 of strings.
+   *
+   * @throws MalformedException if the bytes exceed a limit or are not a protobuf message
    */
   public void check(Bytes message) throws MalformedException {
     if (message.size() > maxBytes) {
@@ -81,7 +85,11 @@ public final class ProtoLimits {
     new Scan(message, this).message(this, message.size(), 0);
   }
 
-  /** Checks the bytes, then parses them. */
+  /**
+   * Checks an encoded message against the limits and then parses it.
+   *
+   * @throws MalformedException if the check or the parser rejects the bytes
+   */
   public <M> M parse(Bytes message, Parser<M> parser) throws MalformedException {
     check(message);
     try {
@@ -91,7 +99,7 @@ public final class ProtoLimits {
     }
   }
 
-  /** The index of a field by its number, or -1. */
+  /** Returns the index of the field with the given number, or -1 if it is not declared. */
   private int indexOf(int number) {
     for (int i = 0; i < fields.length; i++) {
       if (fields[i].number == number) {
@@ -101,20 +109,20 @@ public final class ProtoLimits {
     return -1;
   }
 
-  /** What a declared field holds. */
+  /** The type of a declared field. */
   private enum Kind {
     SCALAR,
     BYTES,
     MESSAGE
   }
 
-  /** The limits of one field; {@code maxSize} is of one occurrence, in bytes. */
+  /** The limits of one field. {@code maxSize} applies to each occurrence, in bytes. */
   private record Field(
       int number, Kind kind, int maxCount, int maxSize, @Nullable ProtoLimits message) {}
 
   /**
-   * One walk over the bytes of a message; the stack is as deep as the declared nesting, whatever
-   * the bytes say.
+   * One pass over an encoded message. The recursion depth is bounded by the declared nesting and
+   * does not depend on the input.
    */
   private static final class Scan {
     private final byte[] in;
@@ -133,7 +141,8 @@ public final class ProtoLimits {
     }
 
     /**
-     * Walks a message of {@code size} bytes from here on, counting its fields from {@code base} on.
+     * Scans a message of {@code size} bytes at the current position. Its field counters start at
+     * {@code counts[base]}.
      */
     void message(ProtoLimits limits, int size, int base) throws MalformedException {
       int end = at + size;
@@ -147,22 +156,26 @@ public final class ProtoLimits {
         int wireType = (int) tag & 7;
         if (number == 0 || tag >>> 3 > MAX_FIELD_NUMBER) {
           throw new MalformedException(
-              limits.name + " holds field number " + (tag >>> 3) + " at byte " + (start - origin));
+              limits.name
+                  + " contains field number "
+                  + (tag >>> 3)
+                  + " at byte "
+                  + (start - origin));
         }
         if (++fields > root.maxFields) {
           throw new MalformedException(
-              root.name + " holds more than " + root.maxFields + " fields in all");
+              root.name + " contains more than " + root.maxFields + " fields in all");
         }
         int index = limits.indexOf(number);
         if (index >= 0) {
-          known(limits, index, wireType, end, base);
+          scanDeclared(limits, index, wireType, end, base);
         } else {
           skip(limits, number, wireType, end);
           unknownBytes += at - start;
           if (++unknown > limits.maxUnknown || unknownBytes > limits.maxUnknownBytes) {
             throw new MalformedException(
                 limits.name
-                    + " holds more unknown fields than the limit of "
+                    + " contains more unknown fields than the limit of "
                     + limits.maxUnknown
                     + " and "
                     + limits.maxUnknownBytes
@@ -172,7 +185,7 @@ public final class ProtoLimits {
       }
     }
 
-    private void known(ProtoLimits limits, int index, int wireType, int end, int base)
+    private void scanDeclared(ProtoLimits limits, int index, int wireType, int end, int base)
         throws MalformedException {
       Field field = limits.fields[index];
       switch (field.kind) {
@@ -192,11 +205,11 @@ public final class ProtoLimits {
       counts[base + index]++;
       if (counts[base + index] > field.maxCount) {
         throw new MalformedException(
-            name(limits, field.number) + " stands more often than the limit of " + field.maxCount);
+            name(limits, field.number) + " occurs more often than the limit of " + field.maxCount);
       }
     }
 
-    /** Reads the length of a field that has one, and checks it. */
+    /** Reads and checks the length of a length-delimited field. */
     private int size(ProtoLimits limits, Field field, int wireType, int end)
         throws MalformedException {
       if (wireType != DELIMITED) {
@@ -218,8 +231,8 @@ public final class ProtoLimits {
         throws MalformedException {
       switch (wireType) {
         case VARINT -> varint(end, limits);
-        case FIXED64 -> advance(within(limits, Long.BYTES, end));
-        case FIXED32 -> advance(within(limits, Integer.BYTES, end));
+        case FIXED64 -> advance(requireRemaining(limits, Long.BYTES, end));
+        case FIXED32 -> advance(requireRemaining(limits, Integer.BYTES, end));
         case DELIMITED -> advance(size(limits, end));
         default -> throw wrongType(limits, number, wireType);
       }
@@ -230,19 +243,19 @@ public final class ProtoLimits {
     }
 
     private int size(ProtoLimits limits, int end) throws MalformedException {
-      return within(limits, varint(end, limits), end);
+      return requireRemaining(limits, varint(end, limits), end);
     }
 
-    /** The size, if so many bytes are left. */
-    private int within(ProtoLimits limits, long size, int end) throws MalformedException {
+    /** Checks that {@code size} bytes remain before {@code end}, and returns the size. */
+    private int requireRemaining(ProtoLimits limits, long size, int end) throws MalformedException {
       if (size < 0 || size > end - at) {
         throw new MalformedException(
-            limits.name + " holds a field that ends early, at byte " + (at - origin));
+            limits.name + " contains a field that ends early, at byte " + (at - origin));
       }
       return (int) size;
     }
 
-    /** A varint of up to ten bytes, as protobuf has them: not necessarily in its shortest form. */
+    /** Reads a protobuf varint, which has up to ten bytes and need not be minimal. */
     private long varint(int end, ProtoLimits limits) throws MalformedException {
       long value = 0;
       for (int shift = 0; shift < 70; shift += 7) {
@@ -257,7 +270,7 @@ public final class ProtoLimits {
         }
       }
       throw new MalformedException(
-          limits.name + " holds a varint of more than 10 bytes, at byte " + (at - origin));
+          limits.name + " contains a varint of more than 10 bytes, at byte " + (at - origin));
     }
 
     private static String name(ProtoLimits limits, int number) {
@@ -268,12 +281,15 @@ public final class ProtoLimits {
       String field = name(limits, number);
       return new MalformedException(
           wireType == 3 || wireType == 4
-              ? field + " is a group, which is refused"
-              : field + " has wire type " + wireType + ", which does not belong");
+              ? field + " is a group, which is not allowed"
+              : field + " has wire type " + wireType + ", which is not allowed for it");
     }
   }
 
-  /** Collects limits; each field may be declared once, the order does not matter. */
+  /**
+   * Builds {@link ProtoLimits}. Each field may be declared once, in any order. The methods throw
+   * {@link IllegalArgumentException} for a negative limit, or an invalid or duplicate field number.
+   */
   public static final class Builder {
     private final String name;
     private final List<Field> fields = new ArrayList<>();
@@ -286,75 +302,81 @@ public final class ProtoLimits {
       this.name = name;
     }
 
-    /** The largest message, in bytes; 64 KiB unless told. */
+    /** Sets the maximum size of a message, in bytes. The default is 64 KiB. */
     public Builder maxBytes(int bytes) {
-      maxBytes = natural(bytes, "maxBytes");
+      maxBytes = requireNonNegative(bytes, "maxBytes");
       return this;
     }
 
     /**
-     * The most fields in the whole message, those of messages in it and unknown ones included;
-     * 16,384 unless told. It counts only for the message that is checked, not where it is nested in
-     * another.
+     * Sets the maximum total number of fields, including unknown fields and those of nested
+     * messages. The default is 16,384. Only the value of the outermost message applies.
      */
     public Builder maxFields(int count) {
-      maxFields = natural(count, "maxFields");
+      maxFields = requireNonNegative(count, "maxFields");
       return this;
     }
 
     /**
-     * The most fields that are not declared, and the most bytes that they take, per message; 16 and
-     * 4 KiB unless told.
+     * Sets the maximum number and total size of undeclared fields per message. The defaults are 16
+     * and 4 KiB.
      */
     public Builder unknown(int count, int bytes) {
-      maxUnknown = natural(count, "count");
-      maxUnknownBytes = natural(bytes, "bytes");
+      maxUnknown = requireNonNegative(count, "count");
+      maxUnknownBytes = requireNonNegative(bytes, "bytes");
       return this;
     }
 
-    /** A number, boolean or enum. */
+    /** Declares a singular number, boolean or enum field. */
     public Builder scalar(int number) {
       return add(new Field(number, Kind.SCALAR, 1, 0, null));
     }
 
-    /** Bytes or a string. */
+    /** Declares a singular bytes or string field of at most {@code maxSize} bytes. */
     public Builder bytes(int number, int maxSize) {
       return add(new Field(number, Kind.BYTES, 1, maxSize, null));
     }
 
+    /**
+     * Declares a repeated bytes or string field with at most {@code maxCount} elements of at most
+     * {@code maxSize} bytes each.
+     */
     public Builder repeatedBytes(int number, int maxCount, int maxSize) {
       return add(new Field(number, Kind.BYTES, maxCount, maxSize, null));
     }
 
-    /** A message with limits of its own. */
+    /** Declares a singular message field with its own limits. */
     public Builder nested(int number, ProtoLimits message) {
       return add(new Field(number, Kind.MESSAGE, 1, message.maxBytes, message));
     }
 
+    /** Declares a repeated message field with at most {@code maxCount} elements. */
     public Builder repeated(int number, int maxCount, ProtoLimits message) {
       return add(new Field(number, Kind.MESSAGE, maxCount, message.maxBytes, message));
     }
 
+    /** Returns the limits. */
     public ProtoLimits build() {
       return new ProtoLimits(this);
     }
 
     private Builder add(Field field) {
       if (field.number < 1 || field.number > MAX_FIELD_NUMBER) {
-        throw new IllegalArgumentException("a field number is 1 to 2^29-1, not " + field.number);
+        throw new IllegalArgumentException(
+            "a field number must be 1 to 2^29-1, not " + field.number);
       }
-      if (fields.stream().anyMatch(known -> known.number == field.number)) {
+      if (fields.stream().anyMatch(declared -> declared.number == field.number)) {
         throw new IllegalArgumentException(name + " declares field " + field.number + " twice");
       }
-      natural(field.maxCount, "maxCount");
-      natural(field.maxSize, "maxSize");
+      requireNonNegative(field.maxCount, "maxCount");
+      requireNonNegative(field.maxSize, "maxSize");
       fields.add(field);
       return this;
     }
 
-    private static int natural(int limit, String what) {
+    private static int requireNonNegative(int limit, String parameter) {
       if (limit < 0) {
-        throw new IllegalArgumentException(what + " must not be negative: " + limit);
+        throw new IllegalArgumentException(parameter + " must not be negative: " + limit);
       }
       return limit;
     }

@@ -1,6 +1,6 @@
 /**
- * Limits that bytes of a protobuf message must keep before they are parsed, and the messages of the
- * kernel.
+ * Limits that are checked before a protobuf message is parsed, and the kernel's own protobuf
+ * messages.
  *
  * <p><b>Partly API:</b> {@code ProtoLimits}. All other types are internal.
  */

@@ -12,29 +12,31 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The addresses at which a peer says that it listens (libp2p specs: RFC 0003).
+ * The listen addresses that a peer advertises (libp2p specs: RFC 0003). Sign a record with {@link
+ * #seal}, and verify a received one with {@link SignedRecord#open}.
  *
- * <p>Departs from the spec: sealed with the domain {@code libp2p-peer-record} and the payload type
- * {@code 0x0301}, which implementations use; what the RFC says is opened too.
+ * <p>Deviation from the specification: records are signed with the domain {@code
+ * libp2p-peer-record} and the payload type {@code 0x0301}, as in other implementations. Records
+ * with the domain and type of the RFC are also accepted.
  *
- * @param peer whose record it is
- * @param seq an unsigned number; the record with the greater one is the newer
- * @param addresses without duplicates and empty ones
+ * @param peer the peer that the record describes
+ * @param seq an unsigned sequence number; a record with a higher number is newer
+ * @param addresses the addresses; duplicates and empty addresses are removed
  */
 public record PeerRecord(PeerId peer, long seq, List<Multiaddr> addresses) {
-  /** What signatures of peer records are for. */
+  /** The signature domain of peer records. */
   public static final String DOMAIN = "libp2p-peer-record";
 
   /** The multicodec of peer records. */
   public static final Bytes PAYLOAD_TYPE = Bytes.fromHex("0301");
 
-  /** The most addresses that a record is read with. */
+  /** The maximum number of addresses in a decoded record. */
   public static final int MAX_ADDRESSES = 128;
 
   private static final String RFC_DOMAIN = "libp2p-routing-state";
   private static final Bytes RFC_PAYLOAD_TYPE = Bytes.utf8("/libp2p/routing-state-record");
 
-  /** What {@link #open} allows a record to hold. */
+  /** The limits that an encoded record must satisfy. */
   public static final ProtoLimits LIMITS =
       ProtoLimits.message("PeerRecord")
           .maxBytes(SignedEnvelope.MAX_SIZE)
@@ -55,18 +57,17 @@ public record PeerRecord(PeerId peer, long seq, List<Multiaddr> addresses) {
   }
 
   /**
-   * Opens a sealed record. Addresses that cannot be read are left out, for they may be of a later
-   * time; so are empty ones.
+   * Verifies and decodes a signed record.
    *
-   * @throws MalformedException if the envelope or the record exceeds a limit, if the signature is
-   *     wrong, or if the record is of another peer than the one that signed
+   * @throws MalformedException if the envelope or the record exceeds a limit, the signature is
+   *     invalid, or the signer is not the peer that the record describes
    */
   static PeerRecord open(Bytes envelope) throws MalformedException {
     SignedEnvelope opened =
         SignedEnvelope.open(envelope, type -> type.equals(RFC_PAYLOAD_TYPE) ? RFC_DOMAIN : DOMAIN);
     Bytes type = opened.payloadType();
     if (!type.equals(PAYLOAD_TYPE) && !type.equals(RFC_PAYLOAD_TYPE)) {
-      throw new MalformedException("envelope holds no peer record, but " + type);
+      throw new MalformedException("envelope contains no peer record; its payload type is " + type);
     }
     PeerRecord record = decode(opened.payload());
     if (!record.peer.matches(opened.signerKey())) {
@@ -76,7 +77,12 @@ public record PeerRecord(PeerId peer, long seq, List<Multiaddr> addresses) {
     return record;
   }
 
-  /** Reads {@link #encoded}, which nobody has signed. */
+  /**
+   * Decodes an unsigned record, as produced by {@link #encoded}. Invalid addresses are skipped,
+   * because they may use protocols that were defined after this release.
+   *
+   * @throws MalformedException if the record is invalid or exceeds {@link #LIMITS}
+   */
   public static PeerRecord decode(Bytes bytes) throws MalformedException {
     PeerRecordMessage message = LIMITS.parse(bytes, PeerRecordMessage.parser());
     PeerId peer = PeerId.fromBytes(ProtoBytes.fromByteString(message.getPeerId()));
@@ -85,18 +91,27 @@ public record PeerRecord(PeerId peer, long seq, List<Multiaddr> addresses) {
       try {
         addresses.add(Multiaddr.fromBytes(ProtoBytes.fromByteString(info.getMultiaddr())));
       } catch (MalformedException e) {
-        // an address of a kind that we do not know says nothing about the others
+        // An unsupported address does not invalidate the other addresses.
       }
     }
     return new PeerRecord(peer, message.getSeq(), addresses);
   }
 
-  /** Signs the record; the signer must be the peer of the record. */
+  /**
+   * Signs this record.
+   *
+   * @throws IllegalArgumentException if the signer is not the peer that the record describes
+   */
   public SignedEnvelope seal(Identity signer) {
     return seal(signer, DOMAIN, PAYLOAD_TYPE);
   }
 
-  /** The same as the RFC says, which is all that rust-libp2p reads at a rendezvous. */
+  /**
+   * Signs this record with the domain and payload type of RFC 0003, which is the only form that
+   * rust-libp2p accepts in the rendezvous protocol.
+   *
+   * @throws IllegalArgumentException if the signer is not the peer that the record describes
+   */
   public SignedEnvelope sealAsInRfc(Identity signer) {
     return seal(signer, RFC_DOMAIN, RFC_PAYLOAD_TYPE);
   }
@@ -109,7 +124,7 @@ public record PeerRecord(PeerId peer, long seq, List<Multiaddr> addresses) {
     return SignedEnvelope.seal(signer, domain, payloadType, encoded());
   }
 
-  /** The record without a signature. */
+  /** Returns the protobuf form of the record, without a signature. */
   public Bytes encoded() {
     PeerRecordMessage.Builder message =
         PeerRecordMessage.newBuilder().setPeerId(ProtoBytes.toByteString(peer.bytes())).setSeq(seq);

@@ -13,14 +13,15 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A payload with the key and the signature of the peer that vouches for it (libp2p specs: RFC
- * 0002). Only envelopes whose signature is valid exist. Immutable.
+ * A payload together with its signature and the signer's public key (libp2p specs: RFC 0002).
+ * Instances are immutable and can be created only by signing or by verifying, so the signature is
+ * always valid.
  */
 public final class SignedEnvelope {
-  /** The largest envelope that is opened, in bytes. */
+  /** The maximum size of an envelope that {@link #open} accepts, in bytes. */
   public static final int MAX_SIZE = 8 * 1024;
 
-  /** What an envelope may hold. */
+  /** The limits that an encoded envelope must satisfy. */
   public static final ProtoLimits LIMITS =
       ProtoLimits.message("Envelope")
           .maxBytes(MAX_SIZE)
@@ -54,8 +55,10 @@ public final class SignedEnvelope {
   }
 
   /**
-   * Signs a payload for a domain, which keeps signatures for one purpose from being used for
-   * another.
+   * Signs a payload.
+   *
+   * @param domain a string that identifies the purpose of the signature, so that it cannot be
+   *     reused for another one
    */
   public static SignedEnvelope seal(
       Identity signer, String domain, Bytes payloadType, Bytes payload) {
@@ -73,16 +76,16 @@ public final class SignedEnvelope {
   }
 
   /**
-   * Opens an envelope of at most {@link #MAX_SIZE} bytes.
+   * Decodes an envelope and verifies its signature.
    *
-   * @throws MalformedException if it exceeds a limit, holds no key, or was not signed by that key
-   *     for the domain
+   * @throws MalformedException if the envelope exceeds a limit, contains no valid key, or was not
+   *     signed with that key for the given domain
    */
   public static SignedEnvelope open(Bytes encoded, String domain) throws MalformedException {
     return open(encoded, payloadType -> domain);
   }
 
-  /** The same where the domain follows from the type of the payload. */
+  /** Decodes and verifies an envelope whose domain depends on its payload type. */
   static SignedEnvelope open(Bytes encoded, Function<Bytes, String> domainOf)
       throws MalformedException {
     EnvelopeMessage message = LIMITS.parse(encoded, EnvelopeMessage.parser());
@@ -98,33 +101,37 @@ public final class SignedEnvelope {
     return new SignedEnvelope(key, domain, payloadType, payload, signature, encoded.compact());
   }
 
-  /** The payload of an envelope that was opened before, without verifying it again. */
+  /** Returns the payload of an envelope that was verified earlier, without verifying it again. */
   static Bytes payloadOf(Bytes opened) throws MalformedException {
     return ProtoBytes.fromByteString(LIMITS.parse(opened, EnvelopeMessage.parser()).getPayload());
   }
 
+  /** Returns the public key of the signer. */
   public PublicKey signerKey() {
     return signerKey;
   }
 
-  /** The peer that signed. */
+  /** Returns the peer ID of the signer. */
   public PeerId signer() {
     return PeerId.of(signerKey);
   }
 
+  /** Returns the type of the payload, usually a multicodec. */
   public Bytes payloadType() {
     return payloadType;
   }
 
+  /** Returns the signed payload. */
   public Bytes payload() {
     return payload;
   }
 
+  /** Returns the signature over the domain, the payload type and the payload. */
   public Bytes signature() {
     return signature;
   }
 
-  /** The protobuf form, as it was received if it was. */
+  /** Returns the protobuf form. For a received envelope, these are exactly the received bytes. */
   public Bytes encoded() {
     return encoded;
   }

@@ -6,8 +6,9 @@ import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A peer record that its peer has signed (libp2p specs: RFC 0002, RFC 0003). Only records whose
- * signature was verified exist, so that nobody can store another one, and none is verified twice.
+ * A {@link PeerRecord} whose signature has been verified (libp2p specs: RFC 0002, RFC 0003).
+ * Instances can be created only by verification, so code that accepts this type cannot store a
+ * forged record and need not verify it again. Immutable.
  */
 public final class SignedRecord {
   private final PeerRecord record;
@@ -17,27 +18,29 @@ public final class SignedRecord {
   }
 
   /**
-   * Verifies an envelope, at the cost of one signature.
+   * Decodes an envelope and verifies its signature.
    *
-   * @throws MalformedException if the envelope or the record exceeds a limit, if the signature is
-   *     wrong, or if the record is of another peer than the one that signed
+   * @throws MalformedException if the envelope or the record exceeds a limit, the signature is
+   *     invalid, or the signer is not the peer that the record describes
    */
   public static SignedRecord open(Bytes envelope) throws MalformedException {
     return new SignedRecord(PeerRecord.open(envelope));
   }
 
   /**
-   * The sequence number in an envelope that was {@link #open}ed before, at the cost of no
-   * signature.
+   * Returns the sequence number in an envelope without verifying its signature. Use it only for
+   * envelopes that {@link #open} has accepted before.
    */
   public static long seqOf(Bytes opened) throws MalformedException {
     return PeerRecord.decode(SignedEnvelope.payloadOf(opened)).seq();
   }
 
+  /** Returns the verified record. */
   public PeerRecord record() {
     return record;
   }
 
+  /** Returns the peer that signed the record. */
   public PeerId peer() {
     return record.peer();
   }

@@ -56,7 +56,7 @@ class MultiaddrPropertyTest {
           address[2 * group + 1] = (byte) (random.nextBoolean() ? 0 : random.nextInt(256));
         }
       }
-      String text = IpText.print6(Bytes.wrap(address));
+      String text = IpText.format6(Bytes.wrap(address));
       assertThat(IpText.parse6(text)).as(text).isEqualTo(Bytes.wrap(address));
       InetAddress java = InetAddress.getByName(text); // a literal, nothing is resolved
       assertThat(java).as(text).isEqualTo(InetAddress.getByAddress(address));

@@ -6,15 +6,17 @@ import io.kaiku.wire.WireException.Fault;
 import java.util.List;
 
 /**
- * The side that proposes: header and first proposal in one piece, then the next proposal for each
- * {@code na}.
+ * The initiator of multistream-select. It sends the header together with its first proposal, and
+ * sends the next proposal after each {@code na}.
  */
 public final class MultistreamInitiator extends MultistreamNegotiation {
   private final List<String> protocols;
   private int proposed;
 
   /**
-   * @param protocols at least one, in order of preference
+   * Creates an initiator.
+   *
+   * @param protocols at least one protocol ID, in order of preference
    */
   public MultistreamInitiator(List<String> protocols) {
     if (protocols.isEmpty()) {
@@ -24,7 +26,7 @@ public final class MultistreamInitiator extends MultistreamNegotiation {
     this.protocols = List.copyOf(protocols);
   }
 
-  /** Refuses ids of ours that no peer could read. */
+  /** Rejects protocol IDs that cannot be expressed in multistream-select. */
   private static void requireSendable(String protocol) {
     boolean sendable =
         !protocol.isEmpty()
@@ -34,7 +36,7 @@ public final class MultistreamInitiator extends MultistreamNegotiation {
             && !protocol.equals(LIST);
     if (!sendable) {
       throw new IllegalArgumentException(
-          "a protocol id has 1 to 1023 bytes without newline, and is not na or ls: "
+          "a protocol id must have 1 to 1023 bytes without a newline, and must not be na or ls: "
               + quoted(protocol));
     }
   }
@@ -45,21 +47,21 @@ public final class MultistreamInitiator extends MultistreamNegotiation {
   }
 
   @Override
-  void begun(List<Bytes> out) {}
+  void onHeader(List<Bytes> out) {}
 
   @Override
-  boolean agrees(String line, List<Bytes> out) throws WireException {
+  boolean onLine(String line, List<Bytes> out) throws WireException {
     String proposal = protocols.get(proposed);
     if (line.equals(proposal)) {
       return true;
     }
     if (!line.equals(NOT_AVAILABLE)) {
-      throw malformed("answered " + quoted(line) + " to the proposal " + proposal);
+      throw malformed("received " + quoted(line) + " in response to the proposal " + proposal);
     }
     proposed++;
     if (proposed == protocols.size()) {
       throw new WireException(
-          Fault.NO_COMMON_PROTOCOL, "the peer speaks none of the protocols " + protocols);
+          Fault.NO_COMMON_PROTOCOL, "the remote peer supports none of the protocols " + protocols);
     }
     out.add(encode(protocols.get(proposed)));
     return false;

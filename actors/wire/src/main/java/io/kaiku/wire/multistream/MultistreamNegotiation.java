@@ -12,18 +12,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * One side of a multistream-select negotiation (libp2p specs: connections, "multistream-select").
  *
- * <p>Its messages are lines: UTF-8 text and a newline, with the length of both as a varint in
- * front. Nothing is read beyond the line that ends it. What is kept of a line that has not arrived
- * whole is at most 1,024 bytes. It belongs to one thread.
+ * <p>Each message is a line of UTF-8 text with a varint length prefix and a trailing newline. The
+ * negotiation consumes nothing beyond its final line, and buffers at most 1,024 bytes of an
+ * incomplete line. Not thread-safe.
  */
 public abstract sealed class MultistreamNegotiation
     permits MultistreamInitiator, MultistreamResponder {
   /**
-   * The end of a negotiation.
+   * The result of a successful negotiation.
    *
-   * @param protocol what both sides speak from here on
-   * @param rest bytes of that protocol which arrived together with the negotiation; always the end
-   *     of the last chunk that was received
+   * @param protocol the selected protocol ID
+   * @param rest the first bytes of that protocol, if any arrived together with the negotiation;
+   *     always a suffix of the last received chunk
    */
   public record Selected(String protocol, Bytes rest) {}
 
@@ -31,7 +31,7 @@ public abstract sealed class MultistreamNegotiation
   static final String NOT_AVAILABLE = "na";
   static final String LIST = "ls";
 
-  /** The longest line that is read, in bytes with its newline. */
+  /** The maximum length of a line in bytes, including its newline. */
   static final int MAX_LINE = 1024;
 
   private static final int MAX_QUOTED = 64;
@@ -43,51 +43,57 @@ public abstract sealed class MultistreamNegotiation
 
   MultistreamNegotiation() {}
 
-  /** Appends what this side says before it has heard anything; called once, first. */
+  /**
+   * Appends this side's initial bytes, if any, to {@code out}. Must be called once, before {@link
+   * #receive}.
+   */
   public abstract void start(List<Bytes> out);
 
   /**
-   * Takes received bytes, cut anywhere, and appends the answers.
+   * Consumes received bytes, which may be split at any point, and appends the replies to {@code
+   * out}. Must not be called after it has returned a result.
    *
-   * @return null until a protocol is agreed on; not to be called afterwards
-   * @throws WireException if no protocol can be agreed on, or if the other side breaks
-   *     multistream-select; what was appended may still be sent, nothing more
+   * @return the result, or null if no protocol has been selected yet
+   * @throws WireException if there is no common protocol or the remote peer violates
+   *     multistream-select; only the bytes already in {@code out} may still be sent
    */
   public final @Nullable Selected receive(Bytes chunk, List<Bytes> out) throws WireException {
     if (firstByte < 0 && !chunk.isEmpty()) {
       firstByte = chunk.unsignedAt(0);
     }
     frames.feed(chunk);
-    for (String line = next(); line != null; line = next()) {
+    for (String line = nextLine(); line != null; line = nextLine()) {
       if (headerSeen) {
-        if (agrees(line, out)) {
+        if (onLine(line, out)) {
           return new Selected(line, frames.takeRest());
         }
       } else if (line.equals(HEADER)) {
         headerSeen = true;
-        begun(out);
+        onHeader(out);
       } else {
-        throw malformed("began with " + quoted(line) + ", not with " + HEADER);
+        throw malformed("expected " + HEADER + " but received " + quoted(line));
       }
     }
+    // Fail as soon as the length prefix is wrong, because the rest of that line may never arrive.
     if (!headerSeen && firstByte >= 0 && firstByte != HEADER.length() + 1) {
-      throw malformed(
-          "began with noise, not with " + HEADER); // the rest of that line may never come
+      throw malformed("expected " + HEADER + " but received unrecognized bytes");
     }
     return null;
   }
 
-  /** The other side has sent its header. */
-  abstract void begun(List<Bytes> out);
+  /** Handles the remote peer's header. */
+  abstract void onHeader(List<Bytes> out);
 
-  /** Answers the next line; returns whether both sides speak that protocol from here on. */
-  abstract boolean agrees(String line, List<Bytes> out) throws WireException;
+  /** Handles a line after the header. Returns true if the line is the selected protocol. */
+  abstract boolean onLine(String line, List<Bytes> out) throws WireException;
 
   static Bytes encode(String line) {
     return Varint.delimited(Bytes.utf8(line + '\n'));
   }
 
-  /** What a peer wrote, harmless in a log. */
+  /**
+   * Returns untrusted text quoted, truncated and without control characters, so it is safe to log.
+   */
   static String quoted(String line) {
     StringBuilder quoted = new StringBuilder("'");
     line.codePoints()
@@ -101,8 +107,8 @@ public abstract sealed class MultistreamNegotiation
     return new WireException(Fault.MALFORMED_NEGOTIATION, "multistream-select: " + what);
   }
 
-  /** The next line without its newline, or null when it needs more bytes. */
-  private @Nullable String next() throws WireException {
+  /** Returns the next line without its newline, or null if more bytes are needed. */
+  private @Nullable String nextLine() throws WireException {
     try {
       Bytes frame = frames.poll();
       if (frame == null) {

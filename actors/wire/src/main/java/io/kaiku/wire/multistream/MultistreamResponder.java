@@ -7,52 +7,60 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * The side that is asked: echoes the first proposal it speaks and answers {@code na} to others.
+ * The responder of multistream-select. It echoes the first proposal that it supports, and responds
+ * {@code na} to unsupported ones.
  *
- * <p>{@code ls} is answered once, with an empty list. The deprecated {@code
- * /libp2p/simultaneous-connect} is a proposal that nobody speaks. More than {@link #MAX_REFUSALS}
- * proposals that are not spoken end the negotiation.
+ * <p>The first {@code ls} receives an empty list. The deprecated {@code
+ * /libp2p/simultaneous-connect} is treated as an unsupported protocol. The negotiation fails after
+ * more than {@link #MAX_REFUSALS} unsupported proposals.
  */
 public final class MultistreamResponder extends MultistreamNegotiation {
-  /** How many proposals are refused before the negotiation is. */
+  /** The number of proposals that are rejected with {@code na} before the negotiation fails. */
   public static final int MAX_REFUSALS = 32;
 
-  private final Predicate<String> speaks;
+  private final Predicate<String> supports;
   private boolean listed;
   private int refusals;
 
   /**
-   * @param speaks asked at every proposal, so it may change at any time, about any text of at most
-   *     1,023 bytes
+   * Creates a responder.
+   *
+   * @param supports tests each proposal, which is untrusted text of up to 1,023 bytes. It is called
+   *     for every proposal, so the set of supported protocols may change.
    */
-  public MultistreamResponder(Predicate<String> speaks) {
-    this.speaks = speaks;
+  public MultistreamResponder(Predicate<String> supports) {
+    this.supports = supports;
   }
 
-  /** Nothing: the header waits for the initiator's, to travel with the first answer. */
+  /**
+   * Sends nothing. The header is sent when the initiator's arrives, together with the first
+   * response.
+   */
   @Override
   public void start(List<Bytes> out) {}
 
   @Override
-  void begun(List<Bytes> out) {
+  void onHeader(List<Bytes> out) {
     out.add(encode(HEADER));
   }
 
   @Override
-  boolean agrees(String line, List<Bytes> out) throws WireException {
-    boolean lists = !listed && line.equals(LIST);
-    if (!lists && speaks.test(line)) {
+  boolean onLine(String line, List<Bytes> out) throws WireException {
+    boolean isListRequest = !listed && line.equals(LIST);
+    if (!isListRequest && supports.test(line)) {
       out.add(encode(line));
       return true;
     }
     if (refusals == MAX_REFUSALS) {
       throw new WireException(
           Fault.TOO_MANY_PROPOSALS,
-          "multistream-select: " + MAX_REFUSALS + " proposals were refused, and more came");
+          "multistream-select: the remote peer proposed more than "
+              + MAX_REFUSALS
+              + " unsupported protocols");
     }
     refusals++;
-    listed |= lists;
-    out.add(encode(lists ? "" : NOT_AVAILABLE));
+    listed |= isListRequest;
+    out.add(encode(isListRequest ? "" : NOT_AVAILABLE));
     return false;
   }
 }

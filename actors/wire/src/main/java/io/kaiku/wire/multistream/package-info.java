@@ -1,5 +1,5 @@
 /**
- * multistream-select 1.0.0, which agrees on a protocol (libp2p specs: connections).
+ * Protocol negotiation with multistream-select 1.0.0 (libp2p specs: connections).
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

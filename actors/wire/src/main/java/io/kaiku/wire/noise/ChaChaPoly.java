@@ -14,11 +14,11 @@ import javax.crypto.spec.IvParameterSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The AEAD of all Noise channels of one thread, on the JDK's cipher until there is a native one
- * (Noise, "The ChaChaPoly cipher functions").
+ * The ChaCha20-Poly1305 engine for all Noise channels of one event loop (Noise, "The ChaChaPoly
+ * cipher functions"). It uses the JDK's cipher until a native provider has been loaded.
  *
- * <p>It holds no key between calls, so the channels of an event loop share one, and an idle channel
- * costs no cipher. Only the thread that uses the channels may use it.
+ * <p>The cipher is initialized with a key and nonce for each message, so channels can share one
+ * engine, and an idle channel needs no cipher of its own. Not thread-safe.
  */
 public final class ChaChaPoly {
   static final int TAG_SIZE = 16;
@@ -28,87 +28,99 @@ public final class ChaChaPoly {
   private static final int NONCE_SIZE = 12;
   static final byte[] NO_DATA = new byte[0];
 
-  /** Bytes from which copying them out of the heap costs less than having native code do it. */
-  private static final int WORTH_MOVING = 1_024;
+  /**
+   * The size from which decrypting in a direct buffer is faster than passing an array to native
+   * code.
+   */
+  private static final int DIRECT_BUFFER_THRESHOLD = 1_024;
 
-  private final Supplier<@Nullable Provider> natives;
+  private final Supplier<@Nullable Provider> nativeProvider;
   private @Nullable Provider provider;
   private byte[] scratch = NO_DATA;
-  private ByteBuffer outside = ByteBuffer.allocate(0);
-  private Cipher sealing;
-  private Cipher opening;
+  private ByteBuffer directBuffer = ByteBuffer.allocate(0);
+  private Cipher encryptor;
+  private Cipher decryptor;
 
-  /** Throws {@link IllegalStateException} on a JDK without ChaCha20-Poly1305. */
+  /**
+   * Creates an engine.
+   *
+   * @throws IllegalStateException if the JDK has no ChaCha20-Poly1305 cipher
+   */
   public ChaChaPoly() {
     this(NativeCrypto::ciphers);
   }
 
-  ChaChaPoly(Supplier<@Nullable Provider> natives) {
-    this.natives = natives;
-    sealing = newCipher(null);
-    opening = newCipher(null);
+  ChaChaPoly(Supplier<@Nullable Provider> nativeProvider) {
+    this.nativeProvider = nativeProvider;
+    encryptor = newCipher(null);
+    decryptor = newCipher(null);
   }
 
   /**
-   * Encrypts in place; the tag follows the ciphertext.
+   * Encrypts in place and writes the tag after the ciphertext.
    *
-   * @param associated data that is authenticated and not encrypted
+   * @param associated data that is authenticated but not encrypted
    */
   void seal(SecretKey key, long nonce, byte[] associated, byte[] text, int at, int size) {
-    takeNative();
+    switchToNativeIfLoaded();
     try {
-      sealing.init(Cipher.ENCRYPT_MODE, key, parameters(nonce));
-      sealing.updateAAD(associated);
-      sealing.doFinal(text, at, size, text, at);
+      encryptor.init(Cipher.ENCRYPT_MODE, key, parameters(nonce));
+      encryptor.updateAAD(associated);
+      encryptor.doFinal(text, at, size, text, at);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("ChaCha20-Poly1305 does not encrypt", e);
+      throw new IllegalStateException("ChaCha20-Poly1305 encryption failed", e);
     }
   }
 
   /**
-   * Decrypts in place what {@link #seal} made; of a forgery nothing is left to be used.
+   * Decrypts in place. If authentication fails, the contents of {@code text} must not be used.
    *
-   * @param text ciphertext with its tag, at least {@link #TAG_SIZE} bytes
-   * @return false for a forgery
+   * @param text the ciphertext followed by its tag, at least {@link #TAG_SIZE} bytes
+   * @return false if authentication failed
    */
   boolean open(SecretKey key, long nonce, byte[] associated, byte[] text) {
-    takeNative();
+    switchToNativeIfLoaded();
     try {
-      opening.init(Cipher.DECRYPT_MODE, key, parameters(nonce));
-      opening.updateAAD(associated);
-      if (provider == null || text.length < WORTH_MOVING) {
-        opening.doFinal(text, 0, text.length, text, 0);
+      decryptor.init(Cipher.DECRYPT_MODE, key, parameters(nonce));
+      decryptor.updateAAD(associated);
+      if (provider == null || text.length < DIRECT_BUFFER_THRESHOLD) {
+        decryptor.doFinal(text, 0, text.length, text, 0);
       } else {
-        openOutside(text);
+        openDirect(text);
       }
       return true;
     } catch (AEADBadTagException e) {
       return false;
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("ChaCha20-Poly1305 does not decrypt", e);
+      throw new IllegalStateException("ChaCha20-Poly1305 decryption failed", e);
     }
   }
 
-  /** Native code would copy an array three times, and get memory for it twice. */
-  private void openOutside(byte[] text) throws GeneralSecurityException {
-    if (outside.capacity() < text.length) {
-      outside = ByteBuffer.allocateDirect(NoiseFrameDecoder.MAX_MESSAGE);
+  /**
+   * Decrypts through a direct buffer. For an array, the native provider would make three copies and
+   * two allocations.
+   */
+  private void openDirect(byte[] text) throws GeneralSecurityException {
+    if (directBuffer.capacity() < text.length) {
+      directBuffer = ByteBuffer.allocateDirect(NoiseFrameDecoder.MAX_MESSAGE);
     }
-    outside.clear().put(text).flip();
-    int size = opening.doFinal(outside, outside.duplicate());
-    outside.get(0, text, 0, size);
+    directBuffer.clear().put(text).flip();
+    int size = decryptor.doFinal(directBuffer, directBuffer.duplicate());
+    directBuffer.get(0, text, 0, size);
   }
 
-  /** The same in a buffer; native code needs no copy of one outside the heap. */
+  /**
+   * Encrypts in place in a buffer. The native provider encrypts a direct buffer without copying.
+   */
   void seal(SecretKey key, long nonce, ByteBuf text, int at, int size) {
-    takeNative();
+    switchToNativeIfLoaded();
     int sealed = size + TAG_SIZE;
     if (provider != null && text.isDirect()) {
       try {
-        sealing.init(Cipher.ENCRYPT_MODE, key, parameters(nonce));
-        sealing.doFinal(text.nioBuffer(at, size), text.nioBuffer(at, sealed));
+        encryptor.init(Cipher.ENCRYPT_MODE, key, parameters(nonce));
+        encryptor.doFinal(text.nioBuffer(at, size), text.nioBuffer(at, sealed));
       } catch (GeneralSecurityException e) {
-        throw new IllegalStateException("ChaCha20-Poly1305 does not encrypt", e);
+        throw new IllegalStateException("ChaCha20-Poly1305 encryption failed", e);
       }
     } else {
       if (scratch.length < sealed) {
@@ -120,7 +132,7 @@ public final class ChaChaPoly {
     }
   }
 
-  /** 32 zero bits, then the nonce in little-endian order. */
+  /** Returns the IV: 32 zero bits followed by the nonce in little-endian order. */
   private static AlgorithmParameterSpec parameters(long nonce) {
     byte[] iv = new byte[NONCE_SIZE];
     for (int i = 0; i < Long.BYTES; i++) {
@@ -129,12 +141,12 @@ public final class ChaChaPoly {
     return new IvParameterSpec(iv);
   }
 
-  private void takeNative() {
+  private void switchToNativeIfLoaded() {
     if (provider == null) {
-      provider = natives.get();
+      provider = nativeProvider.get();
       if (provider != null) {
-        sealing = newCipher(provider);
-        opening = newCipher(provider);
+        encryptor = newCipher(provider);
+        decryptor = newCipher(provider);
       }
     }
   }

@@ -7,9 +7,9 @@ import javax.crypto.SecretKey;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * A key and the number of the next message under it (Noise, "The CipherState object").
+ * A key and the nonce of its next message (Noise, "The CipherState object").
  *
- * <p>The number moves only when a message was sealed or opened, and never wraps.
+ * <p>The nonce advances only after a successful encryption or decryption, and never wraps around.
  */
 final class CipherState {
   /** 2<sup>64</sup>-1, which the specification reserves. */
@@ -29,7 +29,7 @@ final class CipherState {
     this.nonce = nonce;
   }
 
-  /** Encrypts in place; the tag follows. */
+  /** Encrypts in place and writes the tag after the ciphertext. */
   void seal(ByteBuf text, int at, int size) throws WireException {
     checkNonce();
     cipher.seal(key, nonce, text, at, size);
@@ -42,12 +42,13 @@ final class CipherState {
     nonce++;
   }
 
-  /** Decrypts in place what was sealed with the same data; the last 16 bytes are the tag. */
+  /** Authenticates and decrypts in place. The last 16 bytes of {@code text} are the tag. */
   void open(byte[] associated, byte[] text) throws WireException {
     checkNonce();
     if (!cipher.open(key, nonce, associated, text)) {
       throw new WireException(
-          Fault.FORGED_RECORD, "noise: message " + Long.toUnsignedString(nonce) + " is forged");
+          Fault.FORGED_RECORD,
+          "noise: message " + Long.toUnsignedString(nonce) + " failed authentication");
     }
     nonce++;
   }

@@ -10,7 +10,7 @@ import java.util.random.RandomGenerator;
 final class DhKeyPair {
   static final int SIZE = X25519.SIZE;
 
-  private static final byte[] NOTHING = new byte[SIZE];
+  private static final byte[] ALL_ZEROS = new byte[SIZE];
 
   private final X25519 curve;
   private final byte[] privateKey;
@@ -33,14 +33,14 @@ final class DhKeyPair {
   }
 
   /**
-   * The secret that the two sides share.
+   * Computes the Diffie-Hellman shared secret.
    *
-   * @throws WireException if the other point has low order, so that the secret would be known to
-   *     everybody (RFC 7748, section 6.1)
+   * @throws WireException if the remote point has low order, which would make the secret
+   *     predictable (RFC 7748, section 6.1)
    */
   byte[] agree(Bytes remotePublic) throws WireException {
     byte[] secret = curve.multiply(privateKey, remotePublic);
-    if (Arrays.equals(secret, NOTHING)) {
+    if (Arrays.equals(secret, ALL_ZEROS)) {
       throw new WireException(
           Fault.LOW_ORDER_POINT, "noise: the peer sent an X25519 point of low order");
     }

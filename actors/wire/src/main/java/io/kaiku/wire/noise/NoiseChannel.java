@@ -9,8 +9,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The channel after the handshake: transport messages of at most 65,535 bytes (libp2p specs: noise,
- * "Encryption and I/O").
+ * The Noise transport phase, which follows the handshake and exchanges encrypted messages of at
+ * most 65,535 bytes (libp2p specs: noise, "Encryption and I/O").
  */
 final class NoiseChannel implements SecureChannel {
   private static final int MAX_PLAINTEXT = NoiseFrameDecoder.MAX_MESSAGE - ChaChaPoly.TAG_SIZE;
@@ -77,11 +77,12 @@ final class NoiseChannel implements SecureChannel {
 
   private void requireUnbroken() throws WireException {
     if (broken) {
-      throw new WireException(Fault.FORGED_RECORD, "noise: the channel has failed before");
+      throw new WireException(
+          Fault.FORGED_RECORD, "noise: the channel is unusable after an earlier failure");
     }
   }
 
-  /** Reads several runs of bytes as if they were one. */
+  /** Reads a list of byte sequences as one continuous sequence. */
   private static final class PartsReader {
     private final List<Bytes> parts;
     private int part;
@@ -99,15 +100,15 @@ final class NoiseChannel implements SecureChannel {
       return remaining;
     }
 
-    /** Copies the next {@code size} bytes, of which there must be as many. */
+    /** Copies the next {@code size} bytes, which must be available. */
     void read(ByteBuf target, int size) {
       int left = size;
       while (left > 0) {
         Bytes source = parts.get(part);
-        int run = Math.min(left, source.size() - at);
-        target.writeBytes(source.array(), source.offset() + at, run);
-        left -= run;
-        at += run;
+        int count = Math.min(left, source.size() - at);
+        target.writeBytes(source.array(), source.offset() + at, count);
+        left -= count;
+        at += count;
         if (at == source.size()) {
           part++;
           at = 0;

@@ -7,36 +7,35 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cuts a byte stream into Noise messages, each with its length in two bytes in front (libp2p specs:
+ * Splits a byte stream into Noise messages, which have a two-byte length prefix (libp2p specs:
  * noise, "Wire Format").
  *
- * <p>A message that has not arrived whole is held in at most four times the bytes that did, however
- * long it claims to be.
+ * <p>The buffer for an incomplete message is at most four times the bytes received so far,
+ * regardless of the declared length.
  */
 final class NoiseFrameDecoder {
   static final int LENGTH_SIZE = 2;
   static final int MAX_MESSAGE = 65_535;
 
   private static final int GROWTH = 4;
-  private static final byte[] NOTHING = new byte[0];
+  private static final byte[] EMPTY = new byte[0];
 
   private final Fault fault;
   private int lengthBytes;
   private int length;
-  private byte[] message = NOTHING;
+  private byte[] message = EMPTY;
   private int filled;
 
-  /**
-   * @param fault what a length out of bounds is
-   */
+  /** Creates a decoder that reports an invalid length as the given fault. */
   NoiseFrameDecoder(Fault fault) {
     this.fault = fault;
   }
 
   /**
-   * Takes bytes up to the end of the next message.
+   * Consumes bytes up to the end of the next message, whose length must be from {@code min} to
+   * {@code max}.
    *
-   * @return the message in an array of its own and of its size, or null when all bytes are taken
+   * @return the message in a new array of exactly its size, or null if more bytes are needed
    */
   byte @Nullable [] next(ByteBuf in, int min, int max) throws WireException {
     while (lengthBytes < LENGTH_SIZE) {
@@ -49,28 +48,28 @@ final class NoiseFrameDecoder {
     if (length < min || length > max) {
       throw new WireException(
           fault,
-          "noise: a message of " + length + " bytes, where " + min + " to " + max + " are allowed");
+          "noise: received a message of " + length + " bytes, expected " + min + " to " + max);
     }
     int size = Math.min(length - filled, in.readableBytes());
-    makeRoom(filled + size);
+    ensureCapacity(filled + size);
     in.readBytes(message, filled, size);
     filled += size;
-    return filled < length ? null : whole();
+    return filled < length ? null : takeMessage();
   }
 
-  private void makeRoom(int needed) {
+  private void ensureCapacity(int needed) {
     if (message.length < needed || needed == length) {
       int capacity = needed == length ? length : Math.min(length, GROWTH * needed);
       message = message.length == capacity ? message : Arrays.copyOf(message, capacity);
     }
   }
 
-  private byte[] whole() {
-    byte[] whole = message;
-    message = NOTHING;
+  private byte[] takeMessage() {
+    byte[] complete = message;
+    message = EMPTY;
     filled = 0;
     length = 0;
     lengthBytes = 0;
-    return whole;
+    return complete;
   }
 }

@@ -13,13 +13,14 @@ import io.kaiku.wire.proto.NoisePayloadMessage;
 import java.util.List;
 
 /**
- * What the second and the third handshake message carry: who vouches for the static key, the muxers
- * on offer, and the network of the sender (libp2p specs: noise, "The libp2p Handshake Payload";
- * connections, "inlined-muxer-negotiation").
+ * The payload of the second and third handshake messages: the sender's identity key, its signature
+ * over the Noise static key, the offered muxers and the network name (libp2p specs: noise, "The
+ * libp2p Handshake Payload"; connections, "inlined-muxer-negotiation").
  *
- * @param identityKey the protobuf form of a public key, as it was sent
- * @param muxers in order of preference; empty if the side does not negotiate muxers here
- * @param network its name; empty if the side names none
+ * @param identityKey the protobuf form of the public key, exactly as it was sent
+ * @param muxers the muxer IDs in order of preference; empty if the sender does not use early muxer
+ *     negotiation
+ * @param network the network name, or empty if the sender has none
  */
 record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, String network) {
   private static final Bytes SIGNED_PREFIX = Bytes.utf8("noise-libp2p-static-key:");
@@ -43,13 +44,13 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
           .nested(4, EXTENSIONS)
           .build();
 
-  /** A handshake message with a payload that is within the limits is no longer. */
+  /** The size of a handshake message that carries the largest allowed payload. */
   static final int MAX_MESSAGE = MAX_BYTES + 2 * DhKeyPair.SIZE + 2 * ChaChaPoly.TAG_SIZE;
 
-  /** The payload in which an identity vouches for a static key. */
-  static NoisePayload vouching(Identity identity, String network, Bytes staticKey) {
+  /** Creates a payload in which the identity key signs the static key. */
+  static NoisePayload create(Identity identity, String network, Bytes staticKey) {
     return new NoisePayload(
-        identity.publicKey().encoded(), identity.sign(signed(staticKey)), List.of(), network);
+        identity.publicKey().encoded(), identity.sign(signedBytes(staticKey)), List.of(), network);
   }
 
   static NoisePayload decode(Bytes encoded) throws WireException {
@@ -65,7 +66,7 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
     }
   }
 
-  NoisePayload offering(List<String> offered) {
+  NoisePayload withMuxers(List<String> offered) {
     return new NoisePayload(identityKey, signature, offered, network);
   }
 
@@ -85,22 +86,22 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
     return ProtoBytes.encode(message.build());
   }
 
-  /** The identity key, if it vouches for the static key. */
-  PublicKey verified(Bytes staticKey) throws WireException {
+  /** Verifies the signature over the static key and returns the identity key. */
+  PublicKey verify(Bytes staticKey) throws WireException {
     PublicKey key;
     try {
       key = PublicKey.decode(identityKey);
     } catch (MalformedException e) {
       throw new WireException(Fault.BAD_IDENTITY, "noise: identity key: " + e.getMessage());
     }
-    if (!key.verify(signed(staticKey), signature)) {
+    if (!key.verify(signedBytes(staticKey), signature)) {
       throw new WireException(
           Fault.BAD_IDENTITY, "noise: the identity key did not sign the static key");
     }
     return key;
   }
 
-  private static Bytes signed(Bytes staticKey) {
+  private static Bytes signedBytes(Bytes staticKey) {
     return SIGNED_PREFIX.concat(staticKey);
   }
 }

@@ -18,14 +18,15 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code Noise_XX_25519_ChaChaPoly_SHA256} with a payload in which each side's identity vouches for
- * its static key (libp2p specs: noise).
+ * The libp2p Noise security protocol, {@code Noise_XX_25519_ChaChaPoly_SHA256}, in which each peer
+ * signs its static key with its identity key (libp2p specs: noise).
  *
- * <p>One static key, made here and never stored, serves all handshakes of an instance. An instance
- * and everything that it makes belong to one thread; every event loop has its own.
+ * <p>An instance generates one static key, which it uses for all handshakes and never stores. The
+ * instance, its handshakes and its channels are confined to one thread, so each event loop has its
+ * own.
  */
 public final class NoiseProtocol implements SecurityProtocol {
-  /** The protocol id. */
+  /** The protocol ID in multistream-select. */
   public static final String ID = "/noise";
 
   private final RandomGenerator random;
@@ -35,16 +36,18 @@ public final class NoiseProtocol implements SecurityProtocol {
   private final NoisePayload payload;
 
   /**
-   * @param network the name of the network that we belong to; empty: none
-   * @param random must be cryptographically strong, such as a {@link java.security.SecureRandom},
-   *     except in tests
+   * Creates the protocol for a local identity.
+   *
+   * @param network the local network name, or empty for none
+   * @param random a cryptographically strong generator, such as {@link java.security.SecureRandom};
+   *     use a seeded one only in tests
    */
   public NoiseProtocol(
       Identity identity, String network, ChaChaPoly cipher, RandomGenerator random) {
     this.random = random;
     this.cipher = cipher;
     this.staticKeys = DhKeyPair.generate(curve, random);
-    this.payload = NoisePayload.vouching(identity, network, staticKeys.publicKey());
+    this.payload = NoisePayload.create(identity, network, staticKeys.publicKey());
   }
 
   @Override
@@ -58,19 +61,19 @@ public final class NoiseProtocol implements SecurityProtocol {
   }
 
   /**
-   * Three framed messages, of which the second and the third carry a {@link NoisePayload} (libp2p
+   * The three-message handshake. The second and third messages carry a {@link NoisePayload} (libp2p
    * specs: noise, "Noise Handshake Pattern").
    */
   private final class NoiseHandshake implements Handshake {
-    /** Of the first message, which carries no payload. */
+    /** The size of the first message, which has no payload. */
     private static final int FIRST_MESSAGE = DhKeyPair.SIZE;
 
-    /** Of the third message with an empty payload, the shortest that is encrypted. */
+    /** The size of the shortest encrypted message: a third message with an empty payload. */
     private static final int MIN_ENCRYPTED = DhKeyPair.SIZE + 2 * ChaChaPoly.TAG_SIZE;
 
     private final Role role;
     private final NoiseXX noise;
-    private final NoisePayload ownPayload;
+    private final NoisePayload localPayload;
     private final Optional<PeerId> expected;
     private final NoiseFrameDecoder frames = new NoiseFrameDecoder(Fault.MALFORMED_HANDSHAKE);
 
@@ -78,7 +81,7 @@ public final class NoiseProtocol implements SecurityProtocol {
       this.role = role;
       this.noise =
           new NoiseXX(role, Bytes.EMPTY, staticKeys, DhKeyPair.generate(curve, random), cipher);
-      this.ownPayload = payload.offering(muxers);
+      this.localPayload = payload.withMuxers(muxers);
       this.expected = expected;
     }
 
@@ -88,7 +91,7 @@ public final class NoiseProtocol implements SecurityProtocol {
         try {
           out.add(framed(noise.write(Bytes.EMPTY)));
         } catch (WireException e) {
-          throw new IllegalStateException("the first message depends on nobody", e);
+          throw new IllegalStateException("writing the first handshake message cannot fail", e);
         }
       }
     }
@@ -111,24 +114,25 @@ public final class NoiseProtocol implements SecurityProtocol {
           return null;
         }
         noise.read(first);
-        out.add(framed(noise.write(ownPayload.encode())));
+        out.add(framed(noise.write(localPayload.encode())));
       }
       Bytes third = nextMessage(in, MIN_ENCRYPTED, NoisePayload.MAX_MESSAGE);
       return third == null ? null : finish(third, out);
     }
 
     /**
-     * Checks who it is before anything else, so that our own third message goes to that peer only.
+     * Handles the message that carries the remote identity. Verifies it first, so that an initiator
+     * reveals its own identity only to the expected peer.
      */
     private HandshakeResult finish(Bytes message, List<Bytes> out) throws WireException {
       NoisePayload payload = NoisePayload.decode(noise.read(message));
-      PublicKey key = payload.verified(noise.remoteStatic());
+      PublicKey key = payload.verify(noise.remoteStatic());
       PeerId peer = PeerId.of(key);
       if (expected.isPresent() && !expected.get().equals(peer)) {
         throw new UnexpectedPeer(expected.get(), peer);
       }
       if (!noise.isComplete()) {
-        out.add(framed(noise.write(ownPayload.encode())));
+        out.add(framed(noise.write(localPayload.encode())));
       }
       return new HandshakeResult(
           peer, key, channel(), agreedMuxer(payload.muxers()), payload.network());
@@ -142,15 +146,15 @@ public final class NoiseProtocol implements SecurityProtocol {
     }
 
     /**
-     * The first of the initiator's muxers that the responder has, too.
+     * Returns the initiator's most preferred muxer that the responder also offers.
      *
-     * <p>Departs from the spec: without any in common it does not fail, but leaves the muxer to
-     * multistream-select, as go-libp2p does, for there is no loss in asking again.
+     * <p>Deviation from the specification: if there is none, the handshake does not fail. As in
+     * go-libp2p, the muxer is then negotiated with multistream-select, which may still succeed.
      */
-    private Optional<String> agreedMuxer(List<String> theirs) {
-      List<String> ours = ownPayload.muxers();
-      List<String> preferred = role == Role.INITIATOR ? ours : theirs;
-      List<String> other = role == Role.INITIATOR ? theirs : ours;
+    private Optional<String> agreedMuxer(List<String> remoteMuxers) {
+      List<String> localMuxers = localPayload.muxers();
+      List<String> preferred = role == Role.INITIATOR ? localMuxers : remoteMuxers;
+      List<String> other = role == Role.INITIATOR ? remoteMuxers : localMuxers;
       return preferred.stream().filter(other::contains).findFirst();
     }
 

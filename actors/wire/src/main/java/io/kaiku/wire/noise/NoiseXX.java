@@ -7,17 +7,17 @@ import io.kaiku.wire.WireException.Fault;
 import java.util.List;
 
 /**
- * The XX handshake of {@code Noise_XX_25519_ChaChaPoly_SHA256} (Noise, "The HandshakeState
+ * The XX handshake pattern of {@code Noise_XX_25519_ChaChaPoly_SHA256} (Noise, "The HandshakeState
  * object").
  *
- * <p>Initiator and responder take turns with {@link #write} and {@link #read}; after three messages
- * {@link #split} gives the keys of the channel. After a {@link WireException} it is of no further
- * use.
+ * <p>The initiator and the responder alternate between {@link #write} and {@link #read}. After
+ * three messages, {@link #split} returns the transport keys. The instance is unusable after a
+ * {@link WireException}.
  */
 final class NoiseXX {
   static final int MESSAGES = 3;
 
-  /** What a message consists of, apart from its payload. */
+  /** The tokens of a Noise message pattern. */
   private enum Token {
     E,
     S,
@@ -34,22 +34,28 @@ final class NoiseXX {
           List.of(Token.S, Token.SE));
 
   private final Role role;
-  private final DhKeyPair ownStatic;
-  private final DhKeyPair ownEphemeral;
+  private final DhKeyPair localStatic;
+  private final DhKeyPair localEphemeral;
   private final SymmetricState symmetric;
   private Bytes remoteStatic = Bytes.EMPTY;
   private Bytes remoteEphemeral = Bytes.EMPTY;
   private int messages;
 
   /**
-   * @param prologue what both sides must agree on before they begin; empty on TCP
-   * @param ownEphemeral used for this handshake only
+   * Creates one side of a handshake.
+   *
+   * @param prologue data that must be identical on both sides; empty for TCP
+   * @param localEphemeral a key pair that is used only for this handshake
    */
   NoiseXX(
-      Role role, Bytes prologue, DhKeyPair ownStatic, DhKeyPair ownEphemeral, ChaChaPoly cipher) {
+      Role role,
+      Bytes prologue,
+      DhKeyPair localStatic,
+      DhKeyPair localEphemeral,
+      ChaChaPoly cipher) {
     this.role = role;
-    this.ownStatic = ownStatic;
-    this.ownEphemeral = ownEphemeral;
+    this.localStatic = localStatic;
+    this.localEphemeral = localEphemeral;
     this.symmetric = new SymmetricState(cipher, NAME);
     symmetric.mixHash(prologue);
   }
@@ -60,10 +66,10 @@ final class NoiseXX {
     for (Token token : PATTERN.get(messages)) {
       switch (token) {
         case E -> {
-          symmetric.mixHash(ownEphemeral.publicKey());
-          message = message.concat(ownEphemeral.publicKey());
+          symmetric.mixHash(localEphemeral.publicKey());
+          message = message.concat(localEphemeral.publicKey());
         }
-        case S -> message = message.concat(symmetric.encryptAndHash(ownStatic.publicKey()));
+        case S -> message = message.concat(symmetric.encryptAndHash(localStatic.publicKey()));
         case EE, ES, SE -> symmetric.mixKey(agree(token));
       }
     }
@@ -71,7 +77,7 @@ final class NoiseXX {
     return message.concat(symmetric.encryptAndHash(payload));
   }
 
-  /** The payload of a message. */
+  /** Processes the next received message and returns its payload. */
   Bytes read(Bytes message) throws WireException {
     requireTurn(false);
     Bytes rest = message;
@@ -104,39 +110,47 @@ final class NoiseXX {
     return messages == MESSAGES;
   }
 
-  /** The static key that the other side has proven to hold, once it has sent it. */
+  /** Returns the remote peer's static key, or empty bytes if it has not been received yet. */
   Bytes remoteStatic() {
     return remoteStatic;
   }
 
-  /** The hash of all that was said, the same on both sides (Noise, "Channel binding"). */
+  /**
+   * Returns the hash of the handshake transcript, which is the same on both sides (Noise, "Channel
+   * binding").
+   */
   Bytes handshakeHash() {
     return symmetric.hash();
   }
 
-  /** The keys of the channel: initiator to responder, then responder to initiator. */
+  /** Returns the transport keys: first initiator to responder, then responder to initiator. */
   CipherState[] split() {
     if (!isComplete()) {
-      throw new IllegalStateException("the handshake has more messages");
+      throw new IllegalStateException("the handshake is not complete");
     }
     return symmetric.split();
   }
 
-  /** The first letter is the initiator's key, the second the responder's. */
+  /**
+   * Performs the key agreement for a token. Its first letter names the initiator's key, and its
+   * second letter the responder's.
+   */
   private byte[] agree(Token token) throws WireException {
     boolean initiator = role == Role.INITIATOR;
     return switch (token) {
-      case EE -> ownEphemeral.agree(remoteEphemeral);
-      case ES -> initiator ? ownEphemeral.agree(remoteStatic) : ownStatic.agree(remoteEphemeral);
-      case SE -> initiator ? ownStatic.agree(remoteEphemeral) : ownEphemeral.agree(remoteStatic);
-      case E, S -> throw new IllegalStateException(token + " is no agreement");
+      case EE -> localEphemeral.agree(remoteEphemeral);
+      case ES ->
+          initiator ? localEphemeral.agree(remoteStatic) : localStatic.agree(remoteEphemeral);
+      case SE ->
+          initiator ? localStatic.agree(remoteEphemeral) : localEphemeral.agree(remoteStatic);
+      case E, S -> throw new IllegalStateException(token + " is not a key agreement token");
     };
   }
 
   private void requireTurn(boolean writing) {
     boolean initiatorsTurn = messages % 2 == 0;
     if (isComplete() || writing != (initiatorsTurn == (role == Role.INITIATOR))) {
-      throw new IllegalStateException("message " + (messages + 1) + " is not for us to do");
+      throw new IllegalStateException("handshake message " + (messages + 1) + " is out of turn");
     }
   }
 
@@ -145,8 +159,8 @@ final class NoiseXX {
     return from.slice(0, size);
   }
 
-  private static void requireSize(Bytes from, int least) throws WireException {
-    if (from.size() < least) {
+  private static void requireSize(Bytes from, int minSize) throws WireException {
+    if (from.size() < minSize) {
       throw new WireException(Fault.MALFORMED_HANDSHAKE, "noise: a handshake message is too short");
     }
   }

@@ -8,10 +8,7 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The chaining key and the hash of all that both sides have said (Noise, "The SymmetricState
- * object").
- */
+/** The chaining key and transcript hash of a handshake (Noise, "The SymmetricState object"). */
 final class SymmetricState {
   private static final int HASH_SIZE = 32;
   private static final String HMAC = "HmacSHA256";
@@ -24,11 +21,14 @@ final class SymmetricState {
   private @Nullable CipherState encryption;
 
   /**
-   * @param protocolName of exactly 32 bytes, as that of libp2p is
+   * Initializes the state.
+   *
+   * @param protocolName exactly 32 bytes, like the name that libp2p uses, so that it needs no
+   *     padding or hashing
    */
   SymmetricState(ChaChaPoly cipher, Bytes protocolName) {
     if (protocolName.size() != HASH_SIZE) {
-      throw new IllegalArgumentException("a protocol name of 32 bytes is its own hash");
+      throw new IllegalArgumentException("the protocol name must have exactly 32 bytes");
     }
     this.cipher = cipher;
     try {
@@ -53,16 +53,16 @@ final class SymmetricState {
     encryption = new CipherState(cipher, derived[1]);
   }
 
-  /** Encrypts once there is a key, and adds what it made to the hash. */
+  /** Encrypts the text if a key has been established, and mixes the result into the hash. */
   Bytes encryptAndHash(Bytes text) throws WireException {
-    Bytes sealed = encryption == null ? text : sealed(encryption, text);
+    Bytes sealed = encryption == null ? text : encrypt(encryption, text);
     mixHash(sealed);
     return sealed;
   }
 
-  /** The reverse of {@link #encryptAndHash}; needs at least {@link #overhead} bytes. */
+  /** Reverses {@link #encryptAndHash}. The input must have at least {@link #overhead} bytes. */
   Bytes decryptAndHash(Bytes sealed) throws WireException {
-    Bytes text = encryption == null ? sealed : opened(encryption, sealed);
+    Bytes text = encryption == null ? sealed : decrypt(encryption, sealed);
     mixHash(sealed);
     return text;
   }
@@ -71,12 +71,12 @@ final class SymmetricState {
     return Bytes.copyOf(hash);
   }
 
-  /** How many bytes encryption adds at this point. */
+  /** Returns the number of bytes that encryption currently adds. */
   int overhead() {
     return encryption == null ? 0 : ChaChaPoly.TAG_SIZE;
   }
 
-  /** The keys of the channel: initiator to responder, then responder to initiator. */
+  /** Returns the transport keys: first initiator to responder, then responder to initiator. */
   CipherState[] split() {
     byte[][] derived = derive(new byte[0]);
     return new CipherState[] {
@@ -84,20 +84,20 @@ final class SymmetricState {
     };
   }
 
-  private Bytes sealed(CipherState state, Bytes text) throws WireException {
+  private Bytes encrypt(CipherState state, Bytes text) throws WireException {
     byte[] out = new byte[text.size() + ChaChaPoly.TAG_SIZE];
     text.copyTo(out, 0);
     state.seal(hash, out, 0, text.size());
     return Bytes.wrap(out);
   }
 
-  private Bytes opened(CipherState state, Bytes sealed) throws WireException {
+  private Bytes decrypt(CipherState state, Bytes sealed) throws WireException {
     byte[] out = sealed.toArray();
     state.open(hash, out);
     return Bytes.wrap(out, 0, out.length - ChaChaPoly.TAG_SIZE);
   }
 
-  /** HKDF with two outputs (Noise, "Hash functions"). */
+  /** Computes HKDF with two outputs (Noise, "Hash functions"). */
   private byte[][] derive(byte[] secret) {
     byte[] extracted = hmac(chainingKey, secret, Bytes.EMPTY);
     byte[] first = hmac(extracted, new byte[] {1}, Bytes.EMPTY);
@@ -105,14 +105,14 @@ final class SymmetricState {
     return new byte[][] {first, second};
   }
 
-  private byte[] hmac(byte[] key, byte[] data, Bytes more) {
+  private byte[] hmac(byte[] key, byte[] data, Bytes suffix) {
     try {
       hmac.init(new SecretKeySpec(key, HMAC));
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("HMAC refuses a key of 32 bytes", e);
+      throw new IllegalStateException("HMAC rejected a 32-byte key", e);
     }
     hmac.update(data);
-    hmac.update(more.array(), more.offset(), more.size());
+    hmac.update(suffix.array(), suffix.offset(), suffix.size());
     return hmac.doFinal();
   }
 }

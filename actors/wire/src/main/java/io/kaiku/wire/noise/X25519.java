@@ -12,65 +12,68 @@ import javax.crypto.KeyAgreement;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The curve of all handshakes of one thread, in Java until there is native code for it (RFC 7748).
+ * X25519 scalar multiplication (RFC 7748) for the handshakes of one thread. Uses BouncyCastle until
+ * a native provider has been loaded.
  */
 final class X25519 {
   static final int SIZE = 32;
 
-  /** The point of which a public key is a multiple. */
+  /** The generator, which is multiplied by a private key to obtain its public key. */
   static final Bytes BASE_POINT = Bytes.fromHex("09" + "00".repeat(SIZE - 1));
 
   private static final String NAME = "XDH";
 
-  /** Providers take keys in the frames of RFC 8410. */
-  private static final Bytes PUBLIC_FRAME = Bytes.fromHex("302a300506032b656e032100");
+  /** JCA providers accept keys only with the DER prefixes of RFC 8410. */
+  private static final Bytes PUBLIC_PREFIX = Bytes.fromHex("302a300506032b656e032100");
 
-  private static final Bytes PRIVATE_FRAME = Bytes.fromHex("302e020100300506032b656e04220420");
+  private static final Bytes PRIVATE_PREFIX = Bytes.fromHex("302e020100300506032b656e04220420");
 
-  private record Native(KeyFactory keys, KeyAgreement agreement) {}
+  private record NativeEngine(KeyFactory keys, KeyAgreement agreement) {}
 
-  private final Supplier<@Nullable Provider> natives;
-  private @Nullable Native faster;
+  private final Supplier<@Nullable Provider> nativeProvider;
+  private @Nullable NativeEngine nativeEngine;
 
   X25519() {
     this(NativeCrypto::ciphers);
   }
 
-  X25519(Supplier<@Nullable Provider> natives) {
-    this.natives = natives;
+  X25519(Supplier<@Nullable Provider> nativeProvider) {
+    this.nativeProvider = nativeProvider;
   }
 
-  /** The multiple of a point; all zeros if the point has low order. */
+  /** Multiplies a point by a scalar. The result is all zeros if the point has low order. */
   byte[] multiply(byte[] scalar, Bytes point) {
     try {
-      takeNative();
-      return faster == null ? inJava(scalar, point) : multiply(scalar, point, faster);
-    } catch (GeneralSecurityException refused) { // as a secret of zeros is
-      return inJava(scalar, point);
+      switchToNativeIfLoaded();
+      return nativeEngine == null
+          ? multiplyInJava(scalar, point)
+          : multiply(scalar, point, nativeEngine);
+    } catch (GeneralSecurityException e) { // the provider rejects an all-zero result
+      return multiplyInJava(scalar, point);
     }
   }
 
-  private static byte[] multiply(byte[] scalar, Bytes point, Native by)
+  private static byte[] multiply(byte[] scalar, Bytes point, NativeEngine engine)
       throws GeneralSecurityException {
-    byte[] own = PRIVATE_FRAME.concat(Bytes.wrap(scalar)).toArray();
-    byte[] other = PUBLIC_FRAME.concat(point).toArray();
-    by.agreement.init(by.keys.generatePrivate(new PKCS8EncodedKeySpec(own)));
-    by.agreement.doPhase(by.keys.generatePublic(new X509EncodedKeySpec(other)), true);
-    return by.agreement.generateSecret();
+    byte[] privateKey = PRIVATE_PREFIX.concat(Bytes.wrap(scalar)).toArray();
+    byte[] publicKey = PUBLIC_PREFIX.concat(point).toArray();
+    engine.agreement.init(engine.keys.generatePrivate(new PKCS8EncodedKeySpec(privateKey)));
+    engine.agreement.doPhase(engine.keys.generatePublic(new X509EncodedKeySpec(publicKey)), true);
+    return engine.agreement.generateSecret();
   }
 
-  private static byte[] inJava(byte[] scalar, Bytes point) {
+  private static byte[] multiplyInJava(byte[] scalar, Bytes point) {
     byte[] product = new byte[SIZE];
     org.bouncycastle.math.ec.rfc7748.X25519.scalarMult(
         scalar, 0, point.array(), point.offset(), product, 0);
     return product;
   }
 
-  private void takeNative() throws GeneralSecurityException {
-    Provider provider = faster == null ? natives.get() : null;
+  private void switchToNativeIfLoaded() throws GeneralSecurityException {
+    Provider provider = nativeEngine == null ? nativeProvider.get() : null;
     if (provider != null) {
-      faster =
-          new Native(
+      nativeEngine =
+          new NativeEngine(
               KeyFactory.getInstance(NAME, provider), KeyAgreement.getInstance(NAME, provider));
     }
   }

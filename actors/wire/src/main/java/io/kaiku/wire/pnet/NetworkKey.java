@@ -11,11 +11,21 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The secret that all members of a private network share (libp2p specs: pnet, "Interface"), in
- * files that other libp2p implementations read, too.
+ * The 32-byte pre-shared key (PSK) of a private network (libp2p specs: pnet, "Interface"). Its file
+ * format is the {@code swarm.key} format of other libp2p implementations.
+ *
+ * <pre>{@code
+ * Files.writeString(path, NetworkKey.generate(new SecureRandom()).encoded());
+ * List<NetworkKey> keys = NetworkKey.parse(Files.readString(path));
+ * }</pre>
+ *
+ * <p>Instances are immutable. {@link #toString} does not reveal the key.
  */
 public final class NetworkKey {
-  /** How many keys a file may hold: each is tried on every stranger. */
+  /**
+   * The maximum number of keys in a file. It is limited because a listener tries each key on every
+   * inbound connection.
+   */
   public static final int MAX_KEYS = 8;
 
   private static final String VERSION = "/key/swarm/psk/1.0.0/";
@@ -30,27 +40,29 @@ public final class NetworkKey {
     this.secret = secret;
   }
 
-  /** A new key. */
+  /**
+   * Generates a key.
+   *
+   * @param random a cryptographically strong generator; use a seeded one only in tests
+   */
   public static NetworkKey generate(RandomGenerator random) {
     byte[] secret = new byte[SIZE];
     random.nextBytes(secret);
     return new NetworkKey(Bytes.wrap(secret));
   }
 
-  /**
-   * Reads a file: one key, or several one after the other.
-   *
-   * @return at least one, in their order
-   */
+  /** Parses the text of a key file; see {@link #parse(Bytes)}. */
   public static List<NetworkKey> parse(String text) throws MalformedException {
     return parse(Bytes.utf8(text));
   }
 
   /**
-   * Reads a file of one or more keys, each in any of the encodings {@code /base16/}, {@code
-   * /base64/} and {@code /bin/}. Blank lines and comments are skipped.
+   * Parses a file with one or more consecutive keys, each in one of the encodings {@code /base16/},
+   * {@code /base64/} and {@code /bin/}. Blank lines and comments are skipped.
    *
-   * @return at least one key, in the order of the file
+   * @return the keys in file order
+   * @throws MalformedException if a key is invalid, or the file has no keys or more than {@link
+   *     #MAX_KEYS}
    */
   public static List<NetworkKey> parse(Bytes file) throws MalformedException {
     List<NetworkKey> keys = new ArrayList<>();
@@ -65,7 +77,8 @@ public final class NetworkKey {
       throw new MalformedException(TextReader.describe(e), e);
     }
     if (keys.isEmpty() || keys.size() > MAX_KEYS) {
-      throw new MalformedException("1 to " + MAX_KEYS + " keys are wanted, not " + keys.size());
+      throw new MalformedException(
+          "the file must contain 1 to " + MAX_KEYS + " keys, not " + keys.size());
     }
     return List.copyOf(keys);
   }
@@ -119,7 +132,7 @@ public final class NetworkKey {
             + " bytes in that encoding)");
   }
 
-  /** The text of its file. */
+  /** Returns the contents of a key file for this key, in base16. The result must be kept secret. */
   public String encoded() {
     return VERSION + "\n" + BASE16 + "\n" + secret.hex() + "\n";
   }
@@ -138,7 +151,7 @@ public final class NetworkKey {
     return secret.hashCode();
   }
 
-  /** Not the secret. */
+  /** Returns a fixed text that does not reveal the key. */
   @Override
   public String toString() {
     return "network key";

@@ -16,114 +16,119 @@ import org.bouncycastle.crypto.params.ParametersWithIV;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One end of a connection of a private network, below everything else on it (libp2p specs: pnet,
- * "Cryptography of Private Networks"): each side sends a random nonce, then all its bytes, XORed
- * with the XSalsa20 stream of the shared key and that nonce. It keeps others out and no more: the
- * security protocol within keeps the secrets.
+ * The private network encryption of one connection, which is the lowest layer above the socket
+ * (libp2p specs: pnet, "Cryptography of Private Networks"). Each side sends a random nonce, and
+ * then XORs all of its bytes with the XSalsa20 key stream for that nonce and the pre-shared key.
+ * This only excludes non-members; the security protocol above it provides confidentiality and
+ * integrity.
  *
- * <p>An initiator uses the first of its keys. A responder may be dialed with any of its own, and
- * finds out which it is: what an initiator says always begins with the same line. It belongs to one
- * thread.
+ * <p>An initiator uses its first key. A responder accepts any of its keys, and identifies the right
+ * one by trial decryption, because the initiator always starts with the multistream-select header.
+ * Not thread-safe.
  */
 public final class PskCipher {
   private static final int NONCE_BYTES = 24;
   private static final int BLOCK = 8 * 1024;
 
-  /** How multistream-select begins. */
+  /** The multistream-select header, with which every initiator starts. */
   private static final byte[] FIRST_LINE =
       "\u0013/multistream/1.0.0\n".getBytes(StandardCharsets.US_ASCII);
 
   private final List<NetworkKey> keys;
   private final Bytes nonce;
 
-  /** Their nonce and, at a responder, their first line. */
-  private final byte[] opening;
+  /** Buffers the remote nonce and, on a responder, the encrypted header that follows it. */
+  private final byte[] preamble;
 
-  private int opened;
+  private int preambleSize;
   private @Nullable NetworkKey key;
-  private @Nullable XSalsa20Engine reading;
-  private @Nullable XSalsa20Engine writing;
+  private @Nullable XSalsa20Engine readStream;
+  private @Nullable XSalsa20Engine writeStream;
 
   /**
-   * A connection that has just come to be.
+   * Creates the cipher for a new connection.
    *
-   * @param keys at least one
+   * @param keys at least one key
    */
   public PskCipher(Role role, List<NetworkKey> keys, RandomGenerator random) {
-    byte[] fresh = new byte[NONCE_BYTES];
-    random.nextBytes(fresh);
-    this.nonce = Bytes.wrap(fresh);
+    byte[] localNonce = new byte[NONCE_BYTES];
+    random.nextBytes(localNonce);
+    this.nonce = Bytes.wrap(localNonce);
     if (role == Role.INITIATOR) {
       this.keys = List.of(keys.getFirst());
-      this.opening = new byte[NONCE_BYTES];
-      use(keys.getFirst());
+      this.preamble = new byte[NONCE_BYTES];
+      selectKey(keys.getFirst());
     } else {
       this.keys = keys;
-      this.opening = new byte[NONCE_BYTES + FIRST_LINE.length];
+      this.preamble = new byte[NONCE_BYTES + FIRST_LINE.length];
     }
   }
 
-  /** What this side sends first, as it is, without waiting for the other. */
+  /**
+   * Returns the local nonce, which must be sent first and unencrypted, without waiting for the
+   * remote peer.
+   */
   public Bytes nonce() {
     return nonce;
   }
 
-  /** The key of this connection; null while a responder does not know it yet. */
+  /** Returns the key of this connection, or null if a responder has not identified it yet. */
   public @Nullable NetworkKey key() {
     return key;
   }
 
-  /** Encrypts what is to be sent, where it stands. */
+  /** Encrypts outbound bytes in place. */
   public void encrypt(ByteBuf out) {
-    if (writing == null) {
-      throw new IllegalStateException("a responder speaks when it has heard the initiator");
+    if (writeStream == null) {
+      throw new IllegalStateException("a responder cannot send before it has identified the key");
     }
-    apply(writing, out);
+    apply(writeStream, out);
   }
 
   /**
-   * Decrypts what has come, where it stands, and takes away from its beginning what is not for
-   * those above.
+   * Decrypts inbound bytes in place. At the start of the connection, first removes the preamble
+   * from the buffer.
    *
-   * @return plaintext that comes before it, which had to be read to find the key; most often empty
-   * @throws WireException if the other side has none of the keys
+   * @return plaintext that precedes the bytes left in {@code in}: the header that was consumed to
+   *     identify the key, or usually nothing
+   * @throws WireException if the remote peer uses none of the keys
    */
   public Bytes decrypt(ByteBuf in) throws WireException {
-    Bytes before = Bytes.EMPTY;
-    if (reading == null) {
-      int taken = Math.min(opening.length - opened, in.readableBytes());
-      in.readBytes(opening, opened, taken);
-      opened += taken;
-      if (opened < opening.length) {
-        return before;
+    Bytes header = Bytes.EMPTY;
+    if (readStream == null) {
+      int count = Math.min(preamble.length - preambleSize, in.readableBytes());
+      in.readBytes(preamble, preambleSize, count);
+      preambleSize += count;
+      if (preambleSize < preamble.length) {
+        return header;
       }
-      before = open();
+      header = identifyKey();
     }
-    apply(Objects.requireNonNull(reading), in);
-    return before;
+    apply(Objects.requireNonNull(readStream), in);
+    return header;
   }
 
-  private Bytes open() throws WireException {
-    int size = opening.length - NONCE_BYTES;
+  private Bytes identifyKey() throws WireException {
+    int size = preamble.length - NONCE_BYTES;
     byte[] line = new byte[size];
     for (NetworkKey candidate : keys) {
-      XSalsa20Engine stream = stream(candidate, Arrays.copyOf(opening, NONCE_BYTES));
-      stream.processBytes(opening, NONCE_BYTES, size, line, 0);
+      XSalsa20Engine stream = stream(candidate, Arrays.copyOf(preamble, NONCE_BYTES));
+      stream.processBytes(preamble, NONCE_BYTES, size, line, 0);
       if (Arrays.equals(line, 0, size, FIRST_LINE, 0, size)) {
-        reading = stream;
+        readStream = stream;
         if (key == null) {
-          use(candidate);
+          selectKey(candidate);
         }
         return Bytes.wrap(line);
       }
     }
     throw new WireException(
-        Fault.FOREIGN_NETWORK, "it has none of the keys of this private network");
+        Fault.FOREIGN_NETWORK, "the remote peer has none of the keys of this private network");
   }
 
-  private void use(NetworkKey shared) {
+  private void selectKey(NetworkKey shared) {
     key = shared;
-    writing = stream(shared, nonce.toArray());
+    writeStream = stream(shared, nonce.toArray());
   }
 
   private static XSalsa20Engine stream(NetworkKey key, byte[] nonce) {
@@ -132,7 +137,9 @@ public final class PskCipher {
     return stream;
   }
 
-  /** Buffers of sockets have no array. */
+  /**
+   * Applies the key stream in place. Copies through an array, because socket buffers are direct.
+   */
   private static void apply(XSalsa20Engine stream, ByteBuf bytes) {
     byte[] block = new byte[Math.min(BLOCK, bytes.readableBytes())];
     for (int at = bytes.readerIndex(); at < bytes.writerIndex(); at += block.length) {

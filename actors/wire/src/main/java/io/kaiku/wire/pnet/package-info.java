@@ -1,5 +1,5 @@
 /**
- * Private networks: who has the key takes part (libp2p specs: pnet).
+ * Private networks, which only peers with a pre-shared key can join (libp2p specs: pnet).
  *
  * <p><b>Partly API:</b> {@code NetworkKey}. All other types are internal.
  */

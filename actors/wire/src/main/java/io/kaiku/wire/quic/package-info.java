@@ -1,5 +1,5 @@
 /**
- * What must be said in QUIC before there is a connection (RFC 9000, RFC 9001).
+ * QUIC packets that are sent before a connection exists (RFC 9000, RFC 9001).
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

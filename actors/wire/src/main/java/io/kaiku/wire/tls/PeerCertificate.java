@@ -49,21 +49,22 @@ import org.bouncycastle.asn1.x509.V3TBSCertificateGenerator;
 import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
 
 /**
- * A self-signed certificate whose key an identity vouches for, and that key (libp2p specs: tls,
- * "Peer Authentication"). TLS and QUIC prove with it who we are.
+ * A self-signed certificate with its private key, which authenticates a peer in TLS and QUIC. An
+ * extension contains the peer's identity key and its signature over the certificate's key (libp2p
+ * specs: tls, "Peer Authentication").
  *
- * @param certificate is valid for a hundred years
- * @param key of a curve that every peer knows, P-256
+ * @param certificate the certificate, which is valid for 100 years
+ * @param key the certificate's private key, on the curve P-256, which all peers support
  */
 public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
   private static final String SIGNED_KEY = "1.3.6.1.4.1.53594.1.1";
 
-  /** Names the network that the peer belongs to; others pass over it. */
+  /** The extension that contains the network name. Other implementations ignore it. */
   private static final String NETWORK = "1.3.6.1.4.1.53594.1.52458";
 
   private static final int MAX_NETWORK_BYTES = 64;
 
-  // Where things are in a certificate of version 3, and the tag of its extensions.
+  // Field indexes in a version 3 TBSCertificate, and the tag of its extensions.
   private static final int VALIDITY = 4;
   private static final int PUBLIC_KEY = 6;
   private static final int EXTENSIONS = 3;
@@ -71,23 +72,23 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
   private static final AlgorithmIdentifier ALGORITHM =
       new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
 
-  /** Clocks differ. */
-  private static final Duration BEFORE = Duration.ofDays(1);
+  /** Backdates the validity period to allow for clock skew. */
+  private static final Duration VALID_BEFORE = Duration.ofDays(1);
 
-  private static final Duration AFTER = Duration.ofDays(36_500);
+  private static final Duration VALID_AFTER = Duration.ofDays(36_500);
 
   /**
-   * What a certificate proves.
+   * The identity in a verified certificate.
    *
-   * @param key of the peer
-   * @param network that it says it belongs to; empty if it names none
+   * @param key the peer's identity key
+   * @param network the network name that the peer declared, or empty if it declared none
    */
   public record VerifiedIdentity(PublicKey key, String network) {}
 
   /**
-   * A certificate with a key of its own.
+   * Generates a new key and a certificate for it.
    *
-   * @param network the name of the network that we belong to; empty: none
+   * @param network the local network name, or empty for none
    */
   public static PeerCertificate of(
       Identity identity, String network, Instant now, SecureRandom random) {
@@ -109,15 +110,17 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
       content.setSignature(ALGORITHM);
       content.setIssuer(new X500Name("O=kaiku"));
       content.setSubject(new X500Name("O=kaiku"));
-      content.setStartDate(new Time(Date.from(now.minus(BEFORE))));
-      content.setEndDate(new Time(Date.from(now.plus(AFTER))));
+      content.setStartDate(new Time(Date.from(now.minus(VALID_BEFORE))));
+      content.setEndDate(new Time(Date.from(now.plus(VALID_AFTER))));
       content.setSubjectPublicKeyInfo(SubjectPublicKeyInfo.getInstance(spki.toArray()));
-      Extension identified = extension(SIGNED_KEY, signedKey);
+      Extension identityExtension = extension(SIGNED_KEY, signedKey);
       content.setExtensions(
           new Extensions(
               network.isEmpty()
-                  ? new Extension[] {identified}
-                  : new Extension[] {identified, extension(NETWORK, new DERUTF8String(network))}));
+                  ? new Extension[] {identityExtension}
+                  : new Extension[] {
+                    identityExtension, extension(NETWORK, new DERUTF8String(network))
+                  }));
       ASN1Encodable unsigned = content.generateTBSCertificate();
       Signature signer = Signature.getInstance("SHA256withECDSA", provider);
       signer.initSign(pair.getPrivate(), random);
@@ -128,7 +131,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
               .getEncoded("DER");
       return new PeerCertificate(parse(signed), pair.getPrivate());
     } catch (GeneralSecurityException | IOException e) {
-      throw new IllegalStateException("this Java makes no certificates of P-256", e);
+      throw new IllegalStateException("this JDK cannot create a P-256 certificate", e);
     }
   }
 
@@ -143,31 +146,33 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
   }
 
   /**
-   * Who a peer is that has shown these certificates, and has proved that it has the key of the
-   * first. Libraries read no certificate without an issuer, such as those of rust-libp2p, so that
-   * is done here (RFC 5280, 4.1).
+   * Verifies the certificate chain of a remote peer and returns its identity. The TLS handshake
+   * must separately prove possession of the certificate's key.
    *
-   * @throws WireException if that is not certain
+   * <p>The certificate is parsed here (RFC 5280, section 4.1) because libraries reject certificates
+   * with an empty issuer, which rust-libp2p sends.
+   *
+   * @throws WireException if the chain does not establish an identity
    */
   public static VerifiedIdentity verify(X509Certificate[] chain, Instant now) throws WireException {
     if (chain.length != 1) {
-      throw refused("one certificate proves who a peer is, not " + chain.length);
+      throw invalid("the peer must present exactly one certificate, not " + chain.length);
     }
     try {
-      ASN1Sequence shown = ASN1Sequence.getInstance(chain[0].getEncoded());
-      ASN1Sequence content = ASN1Sequence.getInstance(shown.getObjectAt(0));
-      ASN1Sequence valid = ASN1Sequence.getInstance(content.getObjectAt(VALIDITY));
-      if (now.isBefore(instant(valid, 0)) || now.isAfter(instant(valid, 1))) {
-        throw refused("the certificate is not valid now; do the clocks of both sides agree?");
+      ASN1Sequence certificate = ASN1Sequence.getInstance(chain[0].getEncoded());
+      ASN1Sequence content = ASN1Sequence.getInstance(certificate.getObjectAt(0));
+      ASN1Sequence validity = ASN1Sequence.getInstance(content.getObjectAt(VALIDITY));
+      if (now.isBefore(instant(validity, 0)) || now.isAfter(instant(validity, 1))) {
+        throw invalid("the certificate is not valid now; do the clocks of both sides agree?");
       }
-      byte[] ownKey = encoded(content.getObjectAt(PUBLIC_KEY));
-      checkSignature(shown, ownKey);
+      byte[] certificateKey = encoded(content.getObjectAt(PUBLIC_KEY));
+      checkSignature(certificate, certificateKey);
       Extensions extensions = extensions(content);
       ASN1Sequence signedKey = ASN1Sequence.getInstance(value(extensions, SIGNED_KEY));
       PublicKey key = PublicKey.decode(octets(signedKey, 0));
-      Bytes signed = SIGNED_PREFIX.concat(Bytes.wrap(ownKey));
+      Bytes signed = SIGNED_PREFIX.concat(Bytes.wrap(certificateKey));
       if (signedKey.size() != 2 || !key.verify(signed, octets(signedKey, 1))) {
-        throw refused("the identity key did not sign the certificate's key");
+        throw invalid("the identity key did not sign the certificate's key");
       }
       return new VerifiedIdentity(key, network(extensions));
     } catch (MalformedException
@@ -175,12 +180,12 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
         | IOException
         | IllegalArgumentException
         | IllegalStateException e) {
-      throw refused("the certificate proves nothing: " + e.getMessage());
+      throw invalid("invalid certificate: " + e.getMessage());
     }
   }
 
-  private static Instant instant(ASN1Sequence valid, int index) {
-    return Time.getInstance(valid.getObjectAt(index)).getDate().toInstant();
+  private static Instant instant(ASN1Sequence validity, int index) {
+    return Time.getInstance(validity.getObjectAt(index)).getDate().toInstant();
   }
 
   private static Extensions extensions(ASN1Sequence content) {
@@ -190,9 +195,9 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
     return Extensions.getInstance(last.getExplicitBaseObject());
   }
 
-  private static void checkSignature(ASN1Sequence shown, byte[] ownKey)
+  private static void checkSignature(ASN1Sequence certificate, byte[] certificateKey)
       throws GeneralSecurityException, IOException {
-    String oid = AlgorithmIdentifier.getInstance(shown.getObjectAt(1)).getAlgorithm().getId();
+    String oid = AlgorithmIdentifier.getInstance(certificate.getObjectAt(1)).getAlgorithm().getId();
     String algorithm =
         switch (oid) {
           case "1.2.840.10045.4.3.2" -> "SHA256withECDSA";
@@ -200,24 +205,30 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
           case "1.2.840.10045.4.3.4" -> "SHA512withECDSA";
           case "1.3.101.112" -> "Ed25519";
           case "1.2.840.113549.1.1.11" -> "SHA256withRSA";
-          default -> throw new IllegalArgumentException("it is signed by the algorithm " + oid);
+          default -> throw new IllegalArgumentException("unsupported signature algorithm " + oid);
         };
-    String kind =
+    String keyAlgorithm =
         algorithm.endsWith("ECDSA") ? "EC" : algorithm.endsWith("RSA") ? "RSA" : algorithm;
-    Provider provider = providerOf(kind);
+    Provider provider = providerOf(keyAlgorithm);
     Signature signature = Signature.getInstance(algorithm, provider);
     signature.initVerify(
-        KeyFactory.getInstance(kind, provider).generatePublic(new X509EncodedKeySpec(ownKey)));
-    signature.update(encoded(shown.getObjectAt(0)));
-    if (!signature.verify(ASN1BitString.getInstance(shown.getObjectAt(2)).getOctets())) {
-      throw new IllegalArgumentException("it is not signed by itself");
+        KeyFactory.getInstance(keyAlgorithm, provider)
+            .generatePublic(new X509EncodedKeySpec(certificateKey)));
+    signature.update(encoded(certificate.getObjectAt(0)));
+    if (!signature.verify(ASN1BitString.getInstance(certificate.getObjectAt(2)).getOctets())) {
+      throw new IllegalArgumentException("its self-signature is invalid");
     }
   }
 
-  /** Native code is ten times as fast as Java with P-256, which nearly all certificates have. */
-  private static Provider providerOf(String kind) throws GeneralSecurityException {
-    Provider faster = kind.equals("EC") ? NativeCrypto.ciphers() : null;
-    return faster != null ? faster : KeyFactory.getInstance(kind).getProvider();
+  /**
+   * Returns the provider for a key algorithm. Nearly all certificates use P-256, for which native
+   * code is ten times as fast.
+   */
+  private static Provider providerOf(String keyAlgorithm) throws GeneralSecurityException {
+    Provider nativeProvider = keyAlgorithm.equals("EC") ? NativeCrypto.ciphers() : null;
+    return nativeProvider != null
+        ? nativeProvider
+        : KeyFactory.getInstance(keyAlgorithm).getProvider();
   }
 
   private static byte[] encoded(ASN1Encodable value) throws IOException {
@@ -234,25 +245,28 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
     }
     String name = ASN1UTF8String.getInstance(value(extensions, NETWORK)).getString();
     if (name.getBytes(StandardCharsets.UTF_8).length > MAX_NETWORK_BYTES) {
-      throw new IllegalArgumentException("the name of its network is too long");
+      throw new IllegalArgumentException("its network name is too long");
     }
     return name;
   }
 
-  /** The value of an extension; one that is critical must be known to us. */
+  /**
+   * Returns the value of a required extension. Rejects a certificate with an unknown critical
+   * extension.
+   */
   private static byte[] value(Extensions extensions, String oid) {
     if (extensions.getExtension(new ASN1ObjectIdentifier(oid)) == null) {
       throw new IllegalArgumentException("it has no extension " + oid);
     }
     for (ASN1ObjectIdentifier critical : extensions.getCriticalExtensionOIDs()) {
       if (!critical.getId().equals(SIGNED_KEY)) {
-        throw new IllegalArgumentException("it has an extension that we should know: " + critical);
+        throw new IllegalArgumentException("it has an unknown critical extension: " + critical);
       }
     }
     return extensions.getExtension(new ASN1ObjectIdentifier(oid)).getExtnValue().getOctets();
   }
 
-  private static WireException refused(String why) {
-    return new WireException(Fault.BAD_IDENTITY, "tls: " + why);
+  private static WireException invalid(String detail) {
+    return new WireException(Fault.BAD_IDENTITY, "tls: " + detail);
   }
 }

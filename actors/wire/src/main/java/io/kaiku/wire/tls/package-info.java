@@ -1,5 +1,5 @@
 /**
- * The certificate by which a peer proves its PeerId in TLS and QUIC (specs: tls).
+ * The certificate that authenticates a peer in TLS and QUIC (libp2p specs: tls).
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

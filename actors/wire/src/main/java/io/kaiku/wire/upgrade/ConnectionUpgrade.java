@@ -21,16 +21,17 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns one raw connection into a secured and multiplexed one: security is negotiated, its
- * handshake done, and a muxer agreed on, inside the handshake if both sides can, else by
- * multistream-select over the secured channel (libp2p specs: connections, "Upgrading Connections").
+ * The state machine that upgrades a raw connection to a secured and multiplexed one (libp2p specs:
+ * connections, "Upgrading Connections"). It negotiates a security protocol, runs its handshake and
+ * selects a muxer. The muxer is selected within the handshake if both sides support that, and
+ * otherwise with multistream-select over the secured channel.
  *
- * <p>An initiator with a single security protocol begins its handshake together with the proposal,
- * which saves a round trip. There is no clock in it: the driver gives up at a deadline of its own,
- * and {@link #phase} says how far it came. It belongs to one thread.
+ * <p>An initiator with only one security protocol sends its first handshake message together with
+ * the proposal, which saves a round trip. The class has no clock: the caller enforces the timeout,
+ * and can report the {@link #phase} that was reached. Not thread-safe.
  */
 public final class ConnectionUpgrade {
-  /** How far an upgrade has come; its text fits after "during". */
+  /** The current step of an upgrade. Its text can follow "during" in an error message. */
   public enum Phase {
     SECURITY("the negotiation of a security protocol"),
     HANDSHAKE("the security handshake"),
@@ -50,10 +51,10 @@ public final class ConnectionUpgrade {
   }
 
   /**
-   * What a side can turn a raw connection into.
+   * The protocols that the local peer supports.
    *
-   * @param securities at least one, in order of preference
-   * @param muxers ids of at least one muxer, in order of preference
+   * @param securities at least one security protocol, in order of preference
+   * @param muxers at least one muxer ID, in order of preference
    */
   public record Offer(List<SecurityProtocol> securities, List<String> muxers) {
     public Offer {
@@ -65,22 +66,26 @@ public final class ConnectionUpgrade {
       }
     }
 
-    private boolean secures(String id) {
-      return securities.stream().anyMatch(one -> one.id().equals(id) && one.isAvailable());
+    private boolean supportsSecurity(String id) {
+      return securities.stream()
+          .anyMatch(protocol -> protocol.id().equals(id) && protocol.isAvailable());
     }
 
-    /** The same with one of the security protocols, whose handshake then begins at once. */
+    /**
+     * Returns an offer with only the security protocol at this index, so that its handshake starts
+     * without waiting for the negotiation.
+     */
     public Offer only(int security) {
       return new Offer(List.of(securities.get(security)), muxers);
     }
   }
 
   /**
-   * What an upgrade ended with.
+   * The result of a successful upgrade.
    *
-   * @param security id of the security protocol
-   * @param muxer id of the muxer
-   * @param received plaintext for the muxer that has arrived already, often empty
+   * @param security the ID of the selected security protocol
+   * @param muxer the ID of the selected muxer
+   * @param received plaintext for the muxer that has already been decrypted; often empty
    */
   public record Upgraded(HandshakeResult secured, String security, String muxer, Bytes received) {}
 
@@ -90,16 +95,16 @@ public final class ConnectionUpgrade {
   private final Role role;
   private final Optional<PeerId> expected;
   private Phase phase = Phase.SECURITY;
-  private boolean over;
+  private boolean finished;
   private @Nullable MultistreamNegotiation negotiation;
   private @Nullable Handshake handshake;
   private String security = "";
   private @Nullable HandshakeResult secured;
 
   /**
-   * An upgrade that is to be started.
+   * Creates an upgrade. Call {@link #start} next.
    *
-   * @param expected the only peer that will do; empty if any will
+   * @param expected the required remote peer, or empty to accept any
    */
   public ConnectionUpgrade(Offer offer, Role role, Optional<PeerId> expected) {
     this.offer = offer;
@@ -107,47 +112,52 @@ public final class ConnectionUpgrade {
     this.expected = expected;
   }
 
-  /** Appends what this side says before it has heard anything; called once, first. */
+  /**
+   * Appends this side's initial bytes, if any, to {@code out}. Must be called once, before {@link
+   * #receive}.
+   */
   public void start(List<Bytes> out) {
     List<String> ids = offer.securities().stream().map(SecurityProtocol::id).toList();
-    negotiation = negotiate(ids, offer::secures, out);
+    negotiation = startNegotiation(ids, offer::supportsSecurity, out);
     if (role == Role.INITIATOR && ids.size() == 1) {
-      handshake = begin(offer.securities().getFirst(), out);
+      handshake = startHandshake(offer.securities().getFirst(), out);
     }
   }
 
   /**
-   * Takes received bytes, cut anywhere, and appends the answers.
+   * Consumes received bytes, which may be split at any point, and appends the replies to {@code
+   * out}. Must not be called after it has returned a result or thrown.
    *
-   * <p>All of {@code in} is taken until it is done; then what is left there is ciphertext for the
-   * channel.
+   * <p>All of {@code in} is consumed until the upgrade completes. Any bytes that then remain are
+   * ciphertext for the secure channel.
    *
-   * @param in stays the caller's
-   * @return null until the upgrade has succeeded; not to be called afterwards
-   * @throws WireException when it has failed; what was appended may still be sent, nothing more
+   * @param in remains owned by the caller
+   * @return the result, or null if the upgrade is not complete yet
+   * @throws WireException if the upgrade has failed; only the bytes already in {@code out} may
+   *     still be sent
    */
   public @Nullable Upgraded receive(ByteBuf in, List<Bytes> out) throws WireException {
-    MultistreamNegotiation talking = negotiation;
-    if (over || talking == null) {
-      throw new IllegalStateException("the upgrade is over, or not started yet");
+    MultistreamNegotiation current = negotiation;
+    if (finished || current == null) {
+      throw new IllegalStateException("the upgrade has finished or has not been started");
     }
-    over = true; // unless it goes on
+    finished = true; // stays true if a step throws
     Upgraded upgraded = null;
     if (phase == Phase.SECURITY) {
-      negotiateSecurity(talking, in, out);
+      negotiateSecurity(current, in, out);
     }
     if (phase == Phase.HANDSHAKE) {
-      upgraded = shakeHands(in, out);
+      upgraded = runHandshake(in, out);
     }
     if (phase == Phase.MUXER) {
       upgraded = negotiateMuxer(in, out);
     }
-    over = upgraded != null;
-    phase = over ? Phase.DONE : phase;
+    finished = upgraded != null;
+    phase = finished ? Phase.DONE : phase;
     return upgraded;
   }
 
-  /** Ends it before it has succeeded. */
+  /** Releases the resources of an incomplete upgrade. */
   public void abort() {
     if (secured != null) {
       secured.channel().close();
@@ -156,29 +166,29 @@ public final class ConnectionUpgrade {
     }
   }
 
-  /** How far it has come, or came before it failed. */
+  /** Returns the current phase, or the phase in which the upgrade failed. */
   public Phase phase() {
     return phase;
   }
 
-  /** What has happened if the connection ended now. */
+  /** Returns the exception to report if the connection closes in the current phase. */
   public WireException endedEarly() {
     return new WireException(Fault.ENDED_EARLY, "the connection ended during " + phase);
   }
 
-  private void negotiateSecurity(MultistreamNegotiation talking, ByteBuf in, List<Bytes> out)
+  private void negotiateSecurity(MultistreamNegotiation current, ByteBuf in, List<Bytes> out)
       throws WireException {
     while (in.isReadable()) {
       byte[] chunk = new byte[Math.min(CHUNK, in.readableBytes())];
       in.readBytes(chunk);
-      Selected selected = talking.receive(Bytes.wrap(chunk), out);
+      Selected selected = current.receive(Bytes.wrap(chunk), out);
       if (selected != null) {
         in.readerIndex(in.readerIndex() - selected.rest().size());
         security = selected.protocol();
         phase = Phase.HANDSHAKE;
         if (handshake == null) {
           for (SecurityProtocol protocol : offer.securities()) {
-            handshake = protocol.id().equals(security) ? begin(protocol, out) : handshake;
+            handshake = protocol.id().equals(security) ? startHandshake(protocol, out) : handshake;
           }
         }
         return;
@@ -186,7 +196,7 @@ public final class ConnectionUpgrade {
     }
   }
 
-  private @Nullable Upgraded shakeHands(ByteBuf in, List<Bytes> out) throws WireException {
+  private @Nullable Upgraded runHandshake(ByteBuf in, List<Bytes> out) throws WireException {
     HandshakeResult done = handshake == null ? null : handshake.receive(in, out);
     if (done == null) {
       return null;
@@ -197,57 +207,57 @@ public final class ConnectionUpgrade {
     secured = done;
     phase = Phase.MUXER;
     List<Bytes> lines = new ArrayList<>();
-    negotiation = negotiate(offer.muxers(), offer.muxers()::contains, lines);
+    negotiation = startNegotiation(offer.muxers(), offer.muxers()::contains, lines);
     seal(done, lines, out);
     return null;
   }
 
   private @Nullable Upgraded negotiateMuxer(ByteBuf in, List<Bytes> out) throws WireException {
-    HandshakeResult way = secured;
-    MultistreamNegotiation talking = negotiation;
-    if (way == null || talking == null) {
+    HandshakeResult result = secured;
+    MultistreamNegotiation current = negotiation;
+    if (result == null || current == null) {
       throw new IllegalStateException("a muxer is negotiated over a secured channel only");
     }
-    for (Bytes text = way.channel().open(in, out);
+    for (Bytes text = result.channel().open(in, out);
         text != null;
-        text = way.channel().open(in, out)) {
+        text = result.channel().open(in, out)) {
       List<Bytes> lines = new ArrayList<>();
       Selected selected;
       try {
-        selected = talking.receive(text, lines);
+        selected = current.receive(text, lines);
       } finally {
-        seal(way, lines, out);
+        seal(result, lines, out);
       }
       if (selected != null) {
-        return new Upgraded(way, security, selected.protocol(), selected.rest());
+        return new Upgraded(result, security, selected.protocol(), selected.rest());
       }
     }
     return null;
   }
 
-  private static void seal(HandshakeResult way, List<Bytes> lines, List<Bytes> out)
+  private static void seal(HandshakeResult result, List<Bytes> lines, List<Bytes> out)
       throws WireException {
     if (!lines.isEmpty()) {
       ByteBuf sealed = Unpooled.buffer();
-      way.channel().seal(lines, sealed);
+      result.channel().seal(lines, sealed);
       out.add(Bytes.wrap(sealed.array(), sealed.arrayOffset(), sealed.readableBytes()));
     }
   }
 
-  private Handshake begin(SecurityProtocol protocol, List<Bytes> out) {
-    Handshake begun = protocol.newHandshake(role, expected, offer.muxers());
-    begun.start(out);
-    return begun;
+  private Handshake startHandshake(SecurityProtocol protocol, List<Bytes> out) {
+    Handshake started = protocol.newHandshake(role, expected, offer.muxers());
+    started.start(out);
+    return started;
   }
 
-  private MultistreamNegotiation negotiate(
-      List<String> protocols, Predicate<String> speaks, List<Bytes> out) {
-    MultistreamNegotiation begun =
+  private MultistreamNegotiation startNegotiation(
+      List<String> protocols, Predicate<String> supports, List<Bytes> out) {
+    MultistreamNegotiation started =
         switch (role) {
           case INITIATOR -> new MultistreamInitiator(protocols);
-          case RESPONDER -> new MultistreamResponder(speaks);
+          case RESPONDER -> new MultistreamResponder(supports);
         };
-    begun.start(out);
-    return begun;
+    started.start(out);
+    return started;
   }
 }

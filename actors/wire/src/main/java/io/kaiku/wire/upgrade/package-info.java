@@ -1,5 +1,6 @@
 /**
- * From a raw connection to a secured, multiplexed one (libp2p specs: connections, "Upgrading").
+ * Upgrades a raw connection to a secured and multiplexed one (libp2p specs: connections,
+ * "Upgrading").
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

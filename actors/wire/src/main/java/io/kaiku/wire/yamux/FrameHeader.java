@@ -3,10 +3,11 @@ package io.kaiku.wire.yamux;
 import io.kaiku.kernel.bytes.Bytes;
 
 /**
- * The twelve bytes that begin every frame, big endian: version, type, flags, stream id, length.
- * Yamux, "Framing".
+ * The 12-byte header of a Yamux frame: version, type, flags, stream ID and length, in big-endian
+ * order (Yamux, "Framing").
  *
- * <p>The first four bytes are handled as one int, the head, so that a header costs no object.
+ * <p>The first four bytes are passed around as one int, called the head, so that parsing allocates
+ * nothing.
  */
 final class FrameHeader {
   static final int SIZE = 12;
@@ -22,7 +23,7 @@ final class FrameHeader {
   static final int RST = 8;
   static final int ALL_FLAGS = SYN | ACK | FIN | RST;
 
-  /** The id of the session itself, which pings and go-aways carry. */
+  /** The stream ID that denotes the session itself, used by Ping and Go Away frames. */
   static final int SESSION = 0;
 
   private FrameHeader() {}

@@ -6,18 +6,21 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Chooses what is transmitted next: control frames, then window updates and openings, then data,
- * one frame of each substream in turn.
+ * Decides which frames a Yamux session transmits next: first control frames, then window updates
+ * and stream openings, then data. Substreams with data take turns, one frame each (round robin).
  */
 final class FrameScheduler {
-  /** Data is not cut shorter than this to fit what is left of a transmission. */
-  private static final int MIN_CUT = 4 * 1024;
+  /** A Data frame is not shortened below this size to fill the remainder of a batch. */
+  private static final int MIN_SPLIT_SIZE = 4 * 1024;
 
   private static final int STALE_SLACK = 64;
 
   private final YamuxSession session;
 
-  /** Frames without payload, as bytes: a peer may provoke thousands of them. */
+  /**
+   * The queued control frames. They are stored encoded, because a remote peer can trigger
+   * thousands.
+   */
   private byte[] control = new byte[0];
 
   private int controlFrom;
@@ -29,10 +32,10 @@ final class FrameScheduler {
     this.session = session;
   }
 
-  boolean isWaiting() {
+  boolean hasPendingFrames() {
     return hasControl()
         || (!session.isEnded()
-            && (session.rtt.isWanted() || !updates.isEmpty() || !senders.isEmpty()));
+            && (session.rtt.isPingRequested() || !updates.isEmpty() || !senders.isEmpty()));
   }
 
   int waitingStreams() {
@@ -43,7 +46,7 @@ final class FrameScheduler {
     return controlTo > controlFrom;
   }
 
-  /** Queues a frame without payload; false when too many wait. */
+  /** Queues a control frame. Returns false if the queue is full. */
   boolean control(int type, int flags, int streamId, int length) {
     int waiting = controlTo - controlFrom;
     if (waiting >= session.config.limits().maxControlFrames() * FrameHeader.SIZE) {
@@ -67,25 +70,20 @@ final class FrameScheduler {
     controlTo = 0;
   }
 
-  /**
-   * Sees to it that an opening, an acknowledgement or a window update of this substream is sent.
-   */
+  /** Schedules the substream's pending SYN, ACK or window update. */
   void queueUpdate(YamuxStream stream) {
     if (!stream.queuedForUpdate) {
       stream.queuedForUpdate = true;
-      forgetEnded(updates);
+      removeEnded(updates);
       updates.add(stream);
     }
   }
 
-  /**
-   * Sees to it that data or the end of data of this substream is sent, when there is any and the
-   * peer has room.
-   */
+  /** Schedules the substream if it has a pending FIN, or has data and send credit. */
   void queueData(YamuxStream stream) {
-    if (!stream.queuedForData && (stream.canSendData() || stream.owesFin())) {
+    if (!stream.queuedForData && (stream.canSendData() || stream.isFinPending())) {
       stream.queuedForData = true;
-      forgetEnded(senders);
+      removeEnded(senders);
       senders.add(stream);
     }
   }
@@ -100,7 +98,7 @@ final class FrameScheduler {
       left = transmitUpdates(left, out, nowNanos);
       left = transmitData(left, maxBytes, out);
     }
-    session.shrunk();
+    session.releaseUnusedMemory();
     return maxBytes - left;
   }
 
@@ -117,7 +115,7 @@ final class FrameScheduler {
   }
 
   private int transmitPing(int left, List<Bytes> out, long nowNanos) {
-    if (!session.rtt.isWanted() || left < FrameHeader.SIZE) {
+    if (!session.rtt.isPingRequested() || left < FrameHeader.SIZE) {
       return left;
     }
     int value = session.rtt.send(nowNanos);
@@ -140,7 +138,10 @@ final class FrameScheduler {
     return left;
   }
 
-  /** An opening or acknowledgement alone rides on data instead, if data is about to be sent. */
+  /**
+   * Returns whether to send a Window Update. A pending SYN or ACK needs none if a Data frame is
+   * about to carry the flag.
+   */
   private static boolean needsUpdate(YamuxStream stream, long nowNanos) {
     return stream.isUpdateDue(nowNanos) || (stream.openingFlags != 0 && !stream.canSendData());
   }
@@ -163,7 +164,7 @@ final class FrameScheduler {
       YamuxStream stream = senders.element();
       int wanted = sendable(stream);
       int size = Math.min(wanted, left - FrameHeader.SIZE);
-      if (size < wanted && size < MIN_CUT && left != maxBytes) {
+      if (size < wanted && size < MIN_SPLIT_SIZE && left != maxBytes) {
         break;
       }
       senders.remove();
@@ -184,11 +185,12 @@ final class FrameScheduler {
   /**
    * Sends one Data frame and returns its size.
    *
-   * <p>FIN has a frame to itself: there are peers that heed only the first flag that they know, and
-   * js-libp2p heeds flags before the payload, which it drops if FIN ends the substream.
+   * <p>FIN is always sent in a frame of its own. Some implementations process only the first flag
+   * that they recognize, and js-libp2p processes flags before the payload, which it drops if the
+   * FIN ends the substream.
    */
   private int send(YamuxStream stream, int size, List<Bytes> out) {
-    boolean finishes = stream.owesFin() && stream.openingFlags == 0;
+    boolean finishes = stream.isFinPending() && stream.openingFlags == 0;
     if (size == 0 && !finishes && stream.openingFlags == 0) {
       return 0;
     }
@@ -196,7 +198,7 @@ final class FrameScheduler {
     out.add(FrameHeader.of(FrameHeader.DATA, flags, stream.wireId(), size));
     stream.take(size, out);
     session.queuedBytes -= size;
-    if (stream.resumesWriter()) {
+    if (stream.tryResumeWriter()) {
       session.emit(new YamuxEvent.Writable(stream));
     }
     if (finishes) {
@@ -213,10 +215,10 @@ final class FrameScheduler {
   }
 
   /**
-   * Drops substreams that ended while the transport was blocked, so that they are never more than
-   * those that are open.
+   * Removes substreams that ended while the transport was blocked, so that the queue's size stays
+   * proportional to the number of open substreams.
    */
-  private void forgetEnded(ArrayDeque<YamuxStream> queue) {
+  private void removeEnded(ArrayDeque<YamuxStream> queue) {
     if (queue.size() >= 2 * session.streams() + STALE_SLACK) {
       queue.removeIf(YamuxStream::isEnded);
     }

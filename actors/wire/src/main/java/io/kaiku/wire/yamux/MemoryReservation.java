@@ -1,16 +1,19 @@
 package io.kaiku.wire.yamux;
 
 /**
- * What one session holds of the memory that it shares with others: for its unread bytes, or for as
- * much as its windows have grown, since so much may arrive at any moment; and for what it has
- * queued.
+ * One session's reservation in the shared {@link ReceiveBudget}. It covers the bytes queued for
+ * sending, plus the larger of the unread bytes and the total window growth, because that much data
+ * may arrive at any time.
  */
 public final class MemoryReservation {
-  /** Bytes that every session may hold unasked, so that control protocols work under any load. */
+  /**
+   * The bytes that each session may buffer without a reservation, so that control protocols work
+   * under any load.
+   */
   static final int FREE = 16 * 1024;
 
   private static final int STEP = 64 * 1024;
-  private static final int KEPT = 1024 * 1024;
+  private static final int MAX_SURPLUS = 1024 * 1024;
 
   private final ReceiveBudget budget;
   private final long maxGrown;
@@ -18,71 +21,74 @@ public final class MemoryReservation {
   private long grown;
 
   /**
-   * Memory of which nothing is held.
+   * Creates an empty reservation.
    *
-   * @param maxGrown by how much all windows of the session together may grow, in bytes
+   * @param maxGrown the limit on the total growth of the session's windows, in bytes
    */
   public MemoryReservation(ReceiveBudget budget, long maxGrown) {
     this.budget = budget;
     this.maxGrown = maxGrown;
   }
 
-  /** Makes room for so many bytes of each kind; false if there is none. */
+  /** Extends the reservation to cover these totals. Returns false if the budget is exhausted. */
   public boolean tryReserve(long unread, long queued) {
-    return reserve(wanted(grown, unread, queued));
+    return reserve(required(grown, unread, queued));
   }
 
-  /** So many bytes are held now: gives back what is not needed any more. */
+  /** Releases the part of the reservation that these totals no longer need. */
   public void releaseUnused(long unread, long queued) {
-    long wanted = wanted(grown, unread, queued);
-    if (wanted < reserved && (unread + queued <= FREE || reserved - wanted > KEPT)) {
-      budget.release(reserved - wanted);
-      reserved = wanted;
+    long required = required(grown, unread, queued);
+    if (required < reserved && (unread + queued <= FREE || reserved - required > MAX_SURPLUS)) {
+      budget.release(reserved - required);
+      reserved = required;
     }
   }
 
-  /** Makes room for windows to grow; returns by how much they may, which may be nothing. */
-  int grow(int most, long unread, long queued) {
-    int bytes = (int) Math.min(most, maxGrown - grown);
+  /**
+   * Reserves memory for window growth of up to {@code maxBytes}. Returns the growth allowed,
+   * possibly 0.
+   */
+  int grow(int maxBytes, long unread, long queued) {
+    int bytes = (int) Math.min(maxBytes, maxGrown - grown);
     if (bytes == 0) {
       return 0;
     }
-    long wanted = wanted(grown + bytes, unread, queued);
-    if (wanted > reserved) {
-      if (!budget.reserveGrowth(wanted - reserved, reserved)) {
+    long required = required(grown + bytes, unread, queued);
+    if (required > reserved) {
+      if (!budget.reserveGrowth(required - reserved, reserved)) {
         return 0;
       }
-      reserved = wanted;
+      reserved = required;
     }
     grown += bytes;
     return bytes;
   }
 
-  /** Windows that had grown by so much are gone. */
-  void ungrow(int bytes) {
+  /** Removes the window growth of a substream that has ended. */
+  void releaseGrowth(int bytes) {
     grown -= bytes;
   }
 
-  /** The session has ended. */
+  /** Releases the whole reservation. */
   public void close() {
     budget.release(reserved);
     reserved = 0;
     grown = 0;
   }
 
-  private static long wanted(long grown, long unread, long queued) {
+  private static long required(long grown, long unread, long queued) {
     long held = Math.max(grown, unread) + queued;
     return Math.max(grown, (Math.max(0, held - FREE) + STEP - 1) / STEP * STEP);
   }
 
-  private boolean reserve(long wanted) {
-    if (wanted <= reserved) {
+  private boolean reserve(long required) {
+    if (required <= reserved) {
       return true;
     }
-    if (!budget.reserve(wanted - reserved, reserved)) {
+    if (!budget.reserve(required - reserved, reserved)) {
       return false;
     }
-    reserved = wanted;
+    reserved = required;
     return true;
   }
 }

@@ -1,24 +1,25 @@
 package io.kaiku.wire.yamux;
 
 /**
- * Memory that many sessions share for what arrived and was not consumed: each of them bounds its
- * peer, this bounds all peers together. Implementations are thread-safe.
+ * A memory budget that many sessions share for their buffered data. Each session limits what one
+ * remote peer can make it buffer; this budget limits the total for all peers. Implementations must
+ * be thread-safe.
  */
 public interface ReceiveBudget {
   /**
-   * Takes bytes, all or none of them.
+   * Reserves all of the bytes or none.
    *
-   * @param held what the session that asks has taken and not given back
-   * @return whether it may have them
+   * @param held the bytes that the calling session has already reserved
+   * @return whether the bytes were reserved
    */
   boolean reserve(long bytes, long held);
 
   /**
-   * Takes bytes by which a window is to grow, which may be held for long: some are left for what
-   * comes and goes.
+   * Reserves bytes to enlarge a receive window. Such reservations are long-lived, so the
+   * implementation keeps part of the budget for {@link #reserve}.
    */
   boolean reserveGrowth(long bytes, long held);
 
-  /** Gives bytes back. */
+  /** Releases reserved bytes. */
   void release(long bytes);
 }

@@ -5,14 +5,15 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Received bytes of one substream that wait for a reader.
+ * Buffers the received bytes of one substream until they are read.
  *
- * <p>A slice pins the whole chunk that it was cut from. Short slices are therefore copied together
- * and long ones that are less than half of their chunk are copied out, so that what waits holds at
- * most a small multiple of its size in memory, however a peer cuts its frames.
+ * <p>A slice retains the whole array from which it was cut. Short slices are therefore copied into
+ * shared segments, and long slices are compacted if they use less than half of their array. Memory
+ * use stays within a small multiple of the buffered size, however the remote peer splits its
+ * frames.
  */
 public final class ReceiveBuffer {
-  private static final int SHORT = 8 * 1024;
+  private static final int COPY_THRESHOLD = 8 * 1024;
   private static final int LARGEST_SEGMENT = 16 * 1024;
   private static final int SMALLEST_SEGMENT = 256;
 
@@ -21,17 +22,17 @@ public final class ReceiveBuffer {
   private int segmentSize;
   private int size;
 
-  /** Adds bytes behind those that wait. */
+  /** Appends bytes to the buffer. */
   public void add(Bytes data) {
     size += data.size();
-    if (data.size() >= SHORT) {
+    if (data.size() >= COPY_THRESHOLD) {
       sealSegment();
       chunks.add(2 * data.size() < data.array().length ? data.compact() : data);
       return;
     }
     int at = 0;
     while (at < data.size()) {
-      byte[] target = room(data.size() - at);
+      byte[] target = writableSegment(data.size() - at);
       int count = Math.min(target.length - segmentSize, data.size() - at);
       data.slice(at, at + count).copyTo(target, segmentSize);
       segmentSize += count;
@@ -39,7 +40,9 @@ public final class ReceiveBuffer {
     }
   }
 
-  /** Removes the first bytes that wait, a chunk of any size, or returns null when none do. */
+  /**
+   * Removes and returns the next chunk, which may have any size, or null if the buffer is empty.
+   */
   public @Nullable Bytes poll() {
     if (chunks.isEmpty()) {
       sealSegment();
@@ -49,7 +52,7 @@ public final class ReceiveBuffer {
     return first;
   }
 
-  /** Drops everything that waits and returns how many bytes that were. */
+  /** Discards all bytes and returns their number. */
   public int clear() {
     int dropped = size;
     chunks.clear();
@@ -59,13 +62,13 @@ public final class ReceiveBuffer {
     return dropped;
   }
 
-  /** Bytes that wait. */
+  /** Returns the number of buffered bytes. */
   public int size() {
     return size;
   }
 
-  /** The segment that is being filled, with room for at least one byte. */
-  private byte[] room(int wanted) {
+  /** Returns the current segment, after ensuring that it has space for at least one byte. */
+  private byte[] writableSegment(int wanted) {
     byte[] current = segment;
     if (current != null && segmentSize < current.length) {
       return current;

@@ -1,27 +1,24 @@
 package io.kaiku.wire.yamux;
 
 /**
- * What the peer may send on one substream. Yamux, "Flow Control".
+ * The auto-tuned receive window of one substream (Yamux, "Flow Control").
  *
- * <p>The window is the sum of three parts: the credit that the peer has left, the bytes that
- * arrived and are unread, and the bytes that are owed, which the application has consumed and the
- * peer has not heard of. An update pays what is owed. It is sent before the peer runs dry, in steps
- * that are small against the window, because what is owed is not in flight; a peer that has run dry
- * hears of whatever is consumed once a second, because there are peers that give up on a write
- * after five.
+ * <p>The window is the sum of three parts: the credit that the remote peer has left, the bytes that
+ * were received but are unread, and the bytes that the application has consumed but that have not
+ * been credited yet. A window update credits the last part. Uncredited bytes reduce throughput, so
+ * updates are sent in steps that are small relative to the window. If the remote peer is low on
+ * credit, any consumed bytes are credited after one second, because some implementations fail a
+ * write after five seconds without an update.
  *
- * <p>A window doubles when half of it was consumed within two round trips, which means that the
- * window, and neither the network nor the application, limits the peer. It never shrinks.
+ * <p>The window doubles when half of it is consumed within two round trips, which shows that the
+ * window limits throughput and not the network or the application. It never shrinks.
  */
 final class ReceiveWindow {
   private static final int MIN_STEP = 128 * 1024;
-  private static final int DRY_STEP = 64 * 1024;
-  private static final long DRY_WAIT_NANOS = 1_000_000_000L;
+  private static final int LOW_CREDIT_STEP = 64 * 1024;
+  private static final long LOW_CREDIT_DELAY_NANOS = 1_000_000_000L;
 
-  /**
-   * Shorter round trips are taken for this, because event loops that are busy add as much to any of
-   * them.
-   */
+  /** The lower bound for the round-trip time, because a busy event loop adds this much delay. */
   private static final long MIN_RTT_NANOS = 1_000_000L;
 
   private int size = YamuxConfig.INITIAL_WINDOW;
@@ -36,8 +33,8 @@ final class ReceiveWindow {
     epochNanos = nowNanos;
   }
 
-  /** Takes a Data frame of so many bytes, at most {@link #credit}. */
-  void announced(int bytes) {
+  /** Accounts for a Data frame, whose size must not exceed {@link #credit}. */
+  void onDataFrame(int bytes) {
     credit -= bytes;
     unread += bytes;
   }
@@ -50,22 +47,25 @@ final class ReceiveWindow {
     unread -= bytes;
   }
 
-  /** So much was received that an update will soon be due. */
+  /** Returns whether over a quarter of the window is in use, so that an update will soon be due. */
   boolean isBusy() {
     return credit < size - size / 4;
   }
 
   boolean isUpdateDue(long nowNanos) {
-    int owed = owed();
-    return owed >= Math.max(MIN_STEP, size / 16)
-        || (owed > 0 && credit < size / 4 && (owed >= DRY_STEP || waited(nowNanos)));
+    int uncredited = uncredited();
+    return uncredited >= Math.max(MIN_STEP, size / 16)
+        || (uncredited > 0
+            && credit < size / 4
+            && (uncredited >= LOW_CREDIT_STEP || lowCreditDelayElapsed(nowNanos)));
   }
 
   /**
-   * Pays what is owed, with a window that has grown by so much; returns what the peer is granted.
+   * Credits the consumed bytes and enlarges the window by {@code growth}. Returns the delta to send
+   * in the window update.
    */
   int update(long nowNanos, int growth) {
-    int granted = owed() + growth;
+    int granted = uncredited() + growth;
     size += growth;
     credit += granted;
     updatedNanos = nowNanos;
@@ -73,44 +73,49 @@ final class ReceiveWindow {
   }
 
   /**
-   * By how much it should grow with the update that follows: as much again if it limits the peer.
+   * Returns how much the window should grow with the next update: by its current size if it limits
+   * throughput, up to {@code maxSize}.
    */
   int wantedGrowth(long nowNanos, long rttNanos, int maxSize) {
-    epochBytes += owed();
+    epochBytes += uncredited();
     if (epochBytes < size / 2) {
       return 0;
     }
-    boolean limits = rttNanos > 0 && nowNanos - epochNanos < 2 * Math.max(rttNanos, MIN_RTT_NANOS);
+    boolean windowLimited =
+        rttNanos > 0 && nowNanos - epochNanos < 2 * Math.max(rttNanos, MIN_RTT_NANOS);
     epochBytes = 0;
     epochNanos = nowNanos;
-    return limits ? Math.min(size, maxSize - size) : 0;
+    return windowLimited ? Math.min(size, maxSize - size) : 0;
   }
 
-  /** By how much it exceeds its first size. */
+  /** Returns how much the window has grown beyond its initial size. */
   int grown() {
     return size - YamuxConfig.INITIAL_WINDOW;
   }
 
-  /** In bytes; it grows and never shrinks. */
+  /** Returns the window size in bytes. */
   int size() {
     return size;
   }
 
-  /** Bytes that the peer may still send. */
+  /** Returns the number of bytes that the remote peer may still send. */
   int credit() {
     return credit;
   }
 
-  /** Bytes received, or announced by a frame's header, that were not yet consumed. */
+  /**
+   * Returns the number of bytes that were received or declared in a frame header, but not yet
+   * consumed.
+   */
   int unread() {
     return unread;
   }
 
-  private int owed() {
+  private int uncredited() {
     return size - credit - unread;
   }
 
-  private boolean waited(long nowNanos) {
-    return nowNanos - updatedNanos >= DRY_WAIT_NANOS;
+  private boolean lowCreditDelayElapsed(long nowNanos) {
+    return nowNanos - updatedNanos >= LOW_CREDIT_DELAY_NANOS;
   }
 }

@@ -1,18 +1,18 @@
 package io.kaiku.wire.yamux;
 
 /**
- * Our pings and the round-trip time that they measure; at most one is in flight, and who asks for
- * another joins it.
+ * Estimates the round-trip time (RTT) from Yamux pings. At most one ping is in flight, and
+ * concurrent requests share it.
  *
- * <p>The estimate follows a shorter time at once and a longer one slowly, because queues lengthen
- * pings and must not lengthen windows.
+ * <p>The estimate adopts a shorter sample immediately and moves slowly towards a longer one,
+ * because queueing delay inflates samples and must not enlarge the receive windows.
  */
 final class RttEstimator {
   private static final long MAX_AGE_NANOS = 10_000_000_000L;
 
-  private boolean wanted;
+  private boolean requested;
   private boolean inFlight;
-  private boolean givenUp;
+  private boolean markedLost;
   private int opaque;
   private int lost;
   private long unansweredNanos;
@@ -20,46 +20,46 @@ final class RttEstimator {
   private long measuredNanos;
   private long rttNanos;
 
-  /** Asks for a ping with the next transmission. */
+  /** Requests a ping with the next transmission, unless one is already in flight. */
   void request() {
-    wanted = !inFlight || givenUp;
+    requested = !inFlight || markedLost;
   }
 
-  /** Whoever asks from now on gets a ping of his own: the one in flight seems to be lost. */
-  void giveUp() {
-    givenUp = true;
+  /** Marks the ping in flight as lost, so that the next request sends a new one. */
+  void markLost() {
+    markedLost = true;
   }
 
-  /** Asks for a ping if the estimate is missing or old. */
+  /** Requests a ping if there is no estimate or it is stale. */
   void refresh(long nowNanos) {
     if (rttNanos == 0 || nowNanos - measuredNanos > MAX_AGE_NANOS) {
       request();
     }
   }
 
-  boolean isWanted() {
-    return wanted;
+  boolean isPingRequested() {
+    return requested;
   }
 
-  /** The opaque value of a ping that leaves now. */
+  /** Records that a ping is being sent and returns its opaque value. */
   int send(long nowNanos) {
-    wanted = false;
+    requested = false;
     if (inFlight) {
       lost++;
     } else {
       unansweredNanos = nowNanos;
     }
     inFlight = true;
-    givenUp = false;
+    markedLost = false;
     sentNanos = nowNanos;
     return ++opaque;
   }
 
   /**
-   * The round trip in nanoseconds, at least 1, that an answer ends; 0 when it answers a ping that
-   * was given up, -1 when it answers none.
+   * Handles a ping response. Returns the RTT sample in nanoseconds (at least 1), 0 if the ping had
+   * been marked as lost, or -1 if no such ping was sent.
    */
-  long answered(int value, long nowNanos) {
+  long onResponse(int value, long nowNanos) {
     if (!inFlight || value != opaque) {
       return opaque - value > 0 && opaque - value <= lost ? 0 : -1;
     }
@@ -71,12 +71,12 @@ final class RttEstimator {
     return sample;
   }
 
-  /** The estimate in nanoseconds, 0 when nothing was measured. */
+  /** Returns the estimate in nanoseconds, or 0 before the first sample. */
   long rttNanos() {
     return rttNanos;
   }
 
-  /** For how long no ping was answered, 0 when none is in flight. */
+  /** Returns the time since the oldest unanswered ping was sent, or 0 if none is in flight. */
   long waitingNanos(long nowNanos) {
     return inFlight ? nowNanos - unansweredNanos : 0;
   }

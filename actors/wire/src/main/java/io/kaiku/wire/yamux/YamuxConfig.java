@@ -1,23 +1,20 @@
 package io.kaiku.wire.yamux;
 
 /**
- * The limits and sizes of a Yamux session. A combination that cannot work cannot be constructed.
+ * The limits and sizes of a Yamux session. The constructors reject invalid combinations.
  *
- * @param sending what waits and how it is cut
- * @param windows how far receive windows grow
- * @param limits what a peer may make us hold
+ * @param sending the frame size and send queue sizes
+ * @param windows the limits on receive window growth
+ * @param limits the limits on the resources that a remote peer can use
  */
 public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
-  /**
-   * Bytes that each side may send on a new substream before it hears of a larger window. Yamux,
-   * "Flow Control".
-   */
+  /** The initial window of a substream in each direction, in bytes (Yamux, "Flow Control"). */
   public static final int INITIAL_WINDOW = 256 * 1024;
 
   private static final int KIB = 1024;
   private static final int MIB = 1024 * KIB;
 
-  /** What Kaiku uses when nothing is configured. */
+  /** Returns the default configuration. */
   public static YamuxConfig defaults() {
     return new YamuxConfig(Sending.defaults(), Windows.defaults(), Limits.defaults());
   }
@@ -25,21 +22,21 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
   public YamuxConfig {
     require(
         limits.maxUnreadBytes >= windows.connectionBudget + INITIAL_WINDOW,
-        "maxUnreadBytes is at least connectionBudget + 262,144, or granted windows could not be"
-            + " used");
+        "maxUnreadBytes must be at least connectionBudget + 262,144, or granted windows could not"
+            + " be used");
   }
 
   /**
-   * What waits to be sent, and how it is cut.
+   * The frame size and send queue sizes.
    *
-   * @param maxFramePayload bytes of payload in a Data frame of ours; with its header, the default
-   *     fills one Noise message (65,519 bytes of plaintext) exactly
-   * @param streamQueueBytes bytes that wait in one substream before its writer is told to pause
-   * @param connectionQueueBytes bytes that wait in all substreams together before each may only
-   *     queue 16 KiB
+   * @param maxFramePayload the maximum payload of an outbound Data frame. With its header, the
+   *     default exactly fills one Noise message (65,519 bytes of plaintext).
+   * @param streamQueueBytes the queued bytes at which a substream stops being writable
+   * @param connectionQueueBytes the total queued bytes above which each substream may queue only 16
+   *     KiB
    */
   public record Sending(int maxFramePayload, int streamQueueBytes, long connectionQueueBytes) {
-    /** 65,507 bytes a frame, 256 KiB a substream, 16 MiB a connection. */
+    /** Returns 65,507 bytes per frame, 256 KiB per substream and 16 MiB per connection. */
     public static Sending defaults() {
       return new Sending(65_519 - FrameHeader.SIZE, 256 * KIB, 16L * MIB);
     }
@@ -47,21 +44,22 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
     public Sending {
       require(
           maxFramePayload >= 1 && maxFramePayload <= INITIAL_WINDOW,
-          "maxFramePayload is 1 to 262,144 bytes");
+          "maxFramePayload must be 1 to 262,144 bytes");
       require(
-          streamQueueBytes >= 1 && connectionQueueBytes >= 1, "queue sizes are at least 1 byte");
+          streamQueueBytes >= 1 && connectionQueueBytes >= 1,
+          "queue sizes must be at least 1 byte");
     }
   }
 
   /**
-   * How far receive windows grow.
+   * The limits on receive window growth.
    *
-   * @param maxStreamWindow bytes to which the window of one substream may grow
-   * @param connectionBudget bytes by which the windows of all substreams together may exceed their
-   *     initial size
+   * @param maxStreamWindow the maximum window of one substream, in bytes
+   * @param connectionBudget the maximum total by which all windows may exceed their initial size,
+   *     in bytes
    */
   public record Windows(int maxStreamWindow, long connectionBudget) {
-    /** 16 MiB a substream, 64 MiB a connection. */
+    /** Returns 16 MiB per substream and 64 MiB per connection. */
     public static Windows defaults() {
       return new Windows(16 * MIB, 64L * MIB);
     }
@@ -69,22 +67,21 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
     public Windows {
       require(
           maxStreamWindow >= INITIAL_WINDOW && maxStreamWindow <= 128 * MIB,
-          "maxStreamWindow is 262,144 bytes (which the specification fixes) to 128 MiB");
-      require(connectionBudget >= 0, "connectionBudget is not negative");
+          "maxStreamWindow must be 262,144 bytes (which the specification fixes) to 128 MiB");
+      require(connectionBudget >= 0, "connectionBudget must not be negative");
     }
   }
 
   /**
-   * What a peer may make us hold.
+   * The limits on the resources that a remote peer can use.
    *
-   * @param ackBacklog substreams that one side has opened and the other has not yet acknowledged,
-   *     each way
-   * @param maxInboundStreams substreams that the peer may have open
-   * @param maxOutboundStreams substreams that we may have open; peers in the field end the session
-   *     above 512
-   * @param maxControlFrames replies and resets that wait for the transport; beyond, the peer is not
-   *     reading and the session ends
-   * @param maxUnreadBytes payload received and not yet consumed, over all substreams; a substream
+   * @param ackBacklog the maximum number of unacknowledged substreams in each direction
+   * @param maxInboundStreams the maximum number of open inbound substreams
+   * @param maxOutboundStreams the maximum number of open outbound substreams; some implementations
+   *     close the session above 512
+   * @param maxControlFrames the maximum number of queued replies and resets. Exceeding it shows
+   *     that the remote peer is not reading, and closes the session.
+   * @param maxUnreadBytes the maximum unconsumed payload of all substreams together; a substream
    *     that would exceed it is reset
    */
   public record Limits(
@@ -93,22 +90,26 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
       int maxOutboundStreams,
       int maxControlFrames,
       long maxUnreadBytes) {
-    /** 256 unacknowledged, 1,000 inbound, 512 outbound, 8,192 control frames, 128 MiB unread. */
+    /**
+     * Returns a backlog of 256, 1,000 inbound and 512 outbound substreams, 8,192 control frames and
+     * 128 MiB unread.
+     */
     public static Limits defaults() {
       return new Limits(256, 1_000, 512, 8_192, 128L * MIB);
     }
 
     public Limits {
-      require(ackBacklog >= 1, "ackBacklog is at least 1");
-      require(maxInboundStreams >= 0 && maxOutboundStreams >= 0, "stream limits are not negative");
+      require(ackBacklog >= 1, "ackBacklog must be at least 1");
+      require(
+          maxInboundStreams >= 0 && maxOutboundStreams >= 0, "stream limits must not be negative");
       require(
           maxControlFrames >= 1 && maxControlFrames <= 1 << 20,
-          "maxControlFrames is 1 to 1,048,576");
+          "maxControlFrames must be 1 to 1,048,576");
     }
   }
 
-  private static void require(boolean holds, String rule) {
-    if (!holds) {
+  private static void require(boolean condition, String rule) {
+    if (!condition) {
       throw new IllegalArgumentException("Yamux settings: " + rule);
     }
   }

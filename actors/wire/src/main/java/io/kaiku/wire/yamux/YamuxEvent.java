@@ -3,67 +3,55 @@ package io.kaiku.wire.yamux;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.End;
 
-/** What a session tells its driver, in the order in which it happened. */
+/** An event that a {@link YamuxSession} reports to its caller. Events are delivered in order. */
 public sealed interface YamuxEvent {
   /**
-   * The peer opened a substream: the driver answers with {@link YamuxStream#accept} or {@link
-   * YamuxStream#reset}.
-   *
-   * @param stream the new substream
+   * The remote peer opened a substream. The caller must {@link YamuxStream#accept} or {@link
+   * YamuxStream#reset} it.
    */
   record Opened(YamuxStream stream) implements YamuxEvent {}
 
   /**
-   * Bytes arrived; the driver calls {@link YamuxStream#consumed} when the application has taken
-   * them.
+   * Data has arrived. The caller must call {@link YamuxStream#consumed} once the application has
+   * consumed it.
    *
-   * @param stream where
-   * @param data at least one byte, a slice of the chunk that was received; queue it in a {@link
-   *     ReceiveBuffer}, which does not pin the whole chunk for a few bytes
+   * @param data a non-empty slice of the received chunk. Queue it in a {@link ReceiveBuffer}, so
+   *     that a few bytes do not retain the whole chunk.
    */
   record Received(YamuxStream stream, Bytes data) implements YamuxEvent {}
 
-  /**
-   * The peer will write no more on this substream.
-   *
-   * @param stream where
-   */
+  /** The remote peer closed its sending direction of the substream (FIN). */
   record RemoteFinished(YamuxStream stream) implements YamuxEvent {}
 
-  /**
-   * A substream whose writer was told to pause takes bytes again.
-   *
-   * @param stream where
-   */
+  /** The substream's send queue was full and now accepts data again. */
   record Writable(YamuxStream stream) implements YamuxEvent {}
 
   /**
-   * The last event of a substream. When both sides had finished, or the session has ended, bytes
-   * that arrived before may still be consumed.
+   * The substream has ended, and has no further events. Data that arrived earlier may still be
+   * consumed if the substream ended normally or together with its session.
    *
-   * @param stream which
-   * @param end how it ended
-   * @param lost whether the session ended below it
+   * @param lost whether the substream ended because the session did
    */
   record Ended(YamuxStream stream, End end, boolean lost) implements YamuxEvent {}
 
-  /** An {@link YamuxSession#open} that was refused for want of room would succeed now. */
+  /** A call of {@link YamuxSession#open} that failed because of a limit would now succeed. */
   record CanOpen() implements YamuxEvent {}
 
   /**
-   * A ping was answered.
+   * The remote peer responded to a ping.
    *
-   * @param rttNanos from the ping's transmission to its answer
+   * @param rttNanos the time from sending the ping to receiving its response
    */
   record PingAcknowledged(long rttNanos) implements YamuxEvent {}
 
-  /** The peer takes no more substreams and lets those that are open finish. */
+  /**
+   * The remote peer sent a normal Go Away: it accepts no new substreams, but lets open ones finish.
+   */
   record GoingAway() implements YamuxEvent {}
 
   /**
-   * The last event of the session: transmit what is left, then close the connection.
-   *
-   * @param end how it ended
+   * The session has ended, and has no further events. The caller must transmit the remaining frames
+   * and then close the connection.
    */
   record SessionEnded(End end) implements YamuxEvent {}
 }

@@ -21,30 +21,32 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One side of a Yamux session: decrypted bytes and commands go in, frames and events come out.
- * Yamux, whole.
+ * One side of a Yamux session, as a state machine without I/O or a clock (libp2p specs: yamux). It
+ * consumes decrypted bytes and method calls, and produces frames and events.
  *
- * <p>It belongs to one thread, the connection's event loop, and holds no clock. After any calls of
- * a turn the driver polls {@link #pollEvent} until it returns null, and while {@link
- * #wantsTransmit} and the transport is writable it takes frames with {@link #transmit}. Commands
- * may be given while events are polled. Everything that a peer can make it hold is bounded by
- * {@link YamuxConfig}.
+ * <p>The session is confined to the connection's event loop. After each batch of calls, the caller
+ * must call {@link #pollEvent} until it returns null, and call {@link #transmit} while {@link
+ * #wantsTransmit} is true and the transport is writable. Other methods may be called while events
+ * are being polled. {@link YamuxConfig} bounds all memory that the remote peer can cause it to use.
  *
- * <p>Every header is judged before any state changes. What no honest peer sends ends the session
- * with a go-away of "protocol error". Frames for substreams that are gone are read and dropped,
- * because they may have crossed our reset.
+ * <p>Each header is validated before any state changes. A frame that a conforming peer never sends
+ * ends the session with a Go Away (protocol error). Frames for unknown substreams are discarded,
+ * because they may have been sent before the remote peer received a reset.
  */
 public final class YamuxSession {
-  /** What a peer did that is against the rules, or more than it may, while the session went on. */
+  /**
+   * A protocol or limit violation by the remote peer that does not end the session. The constants'
+   * names appear in metrics.
+   */
   public enum Violation {
     /** An inbound substream was reset because a limit was reached. */
-    REFUSED_SUBSTREAM("it opened more substreams than it may"),
-    /** A substream was reset because data came after its end. */
-    DATA_AFTER_END("it sent data on a substream that it had ended"),
-    /** A substream was reset because too many bytes were unread already. */
-    UNREAD_LIMIT("more bytes are unread than one connection may hold"),
-    /** An answer to no ping. */
-    UNASKED_PONG("it answered a ping that was not sent");
+    REFUSED_SUBSTREAM("the remote peer exceeded the limit on inbound substreams"),
+    /** A substream was reset because data arrived after its FIN. */
+    DATA_AFTER_END("the remote peer sent data on a substream after its FIN"),
+    /** A substream was reset because the limit on unread bytes was reached. */
+    UNREAD_LIMIT("the connection reached its limit on unread bytes"),
+    /** A ping response matched no ping. */
+    UNASKED_PONG("the remote peer responded to a ping that was not sent");
 
     private final String text;
 
@@ -52,7 +54,7 @@ public final class YamuxSession {
       this.text = text;
     }
 
-    /** One sentence for the log. */
+    /** Returns a description for the log. */
     @Override
     public String toString() {
       return text;
@@ -74,10 +76,10 @@ public final class YamuxSession {
   /** Payload written and not yet transmitted. */
   long queuedBytes;
 
-  private final FrameScheduler outbound;
+  private final FrameScheduler scheduler;
   private final Map<Integer, YamuxStream> streams = new HashMap<>();
   private final ArrayDeque<YamuxEvent> events = new ArrayDeque<>(0);
-  private final Map<Violation, Long> offences = new EnumMap<>(Violation.class);
+  private final Map<Violation, Long> violations = new EnumMap<>(Violation.class);
   private final int peerParity;
   private long nextId;
   private int inbound;
@@ -93,27 +95,30 @@ public final class YamuxSession {
   private @Nullable YamuxStream receiving;
   private boolean finFollows;
 
-  /** Frames whose header arrived. */
+  /** The number of frame headers received. */
   long framesReceived;
 
-  /** Payload dropped because its substream was gone. */
+  /** The payload bytes that were discarded because their substream no longer exists. */
   long drainedBytes;
 
   /**
-   * Creates a session over a connection that both sides have just secured; the initiator is the
-   * client of the specification.
+   * Creates a session on a newly secured connection. The initiator is the client in the terms of
+   * the specification.
    *
-   * @param shared memory that it shares with other sessions
+   * @param shared the memory budget that is shared with other sessions
    */
   public YamuxSession(Role role, YamuxConfig config, ReceiveBudget shared) {
     this.config = config;
     this.memory = new MemoryReservation(shared, config.windows().connectionBudget());
-    this.outbound = new FrameScheduler(this);
+    this.scheduler = new FrameScheduler(this);
     this.nextId = role == Role.INITIATOR ? 1 : 2;
     this.peerParity = role == Role.INITIATOR ? 0 : 1;
   }
 
-  /** Takes the next bytes of the connection, at any cut; events hold slices of them. */
+  /**
+   * Consumes the next bytes of the connection, which may be split at any point. Events may contain
+   * slices of the chunk.
+   */
   public void receive(Bytes chunk, long nowNanos) {
     int size = chunk.size();
     int at = 0;
@@ -121,16 +126,16 @@ public final class YamuxSession {
       if (payloadLeft > 0) {
         int end = at + (int) Math.min(payloadLeft, size - at);
         payloadLeft -= end - at;
-        payload(chunk.slice(at, end), payloadLeft == 0);
+        onPayload(chunk.slice(at, end), payloadLeft == 0);
         at = end;
       } else if (partialSize == 0 && size - at >= FrameHeader.SIZE) {
-        header(chunk, at, nowNanos);
+        onHeader(chunk, at, nowNanos);
         at += FrameHeader.SIZE;
       } else {
         partialHeader[partialSize++] = chunk.at(at++);
         if (partialSize == FrameHeader.SIZE) {
           partialSize = 0;
-          header(Bytes.wrap(partialHeader), 0, nowNanos);
+          onHeader(Bytes.wrap(partialHeader), 0, nowNanos);
         }
       }
     }
@@ -138,148 +143,156 @@ public final class YamuxSession {
   }
 
   /**
-   * Appends whole frames of at most {@code maxBytes} (at least 13) to {@code out} and returns their
-   * size, 0 when there is nothing to send.
+   * Appends complete frames to {@code out} and returns their total size, or 0 if there is nothing
+   * to send.
    *
-   * <p>A multiple of 65,519, the plaintext of a Noise message, fits the default frames.
+   * @param maxBytes the limit on the total size, at least 13. With the default frame size, a
+   *     multiple of 65,519 (the plaintext of a Noise message) is filled exactly.
    */
   public int transmit(int maxBytes, List<Bytes> out, long nowNanos) {
     if (maxBytes <= FrameHeader.SIZE) {
       throw new IllegalArgumentException("no frame fits " + maxBytes + " bytes; offer at least 13");
     }
-    int size = outbound.transmit(maxBytes, out, nowNanos);
+    int size = scheduler.transmit(maxBytes, out, nowNanos);
     endIfDrained();
     return size;
   }
 
-  /** Tells whether {@link #transmit} may have frames. */
+  /** Returns whether {@link #transmit} may have frames to send. */
   public boolean wantsTransmit() {
-    return outbound.isWaiting();
+    return scheduler.hasPendingFrames();
   }
 
-  /** The next event, or null. */
+  /** Returns the next event, or null if there is none. */
   public @Nullable YamuxEvent pollEvent() {
     YamuxEvent event = events.poll();
-    while (event != null && !isWanted(event)) {
+    while (event != null && !shouldReport(event)) {
       event = events.poll();
     }
     return event;
   }
 
   /**
-   * Opens a substream, which can be written to at once; the peer hears of it with the next
-   * transmission.
+   * Opens a substream, which is writable immediately. Its SYN is sent with the next transmission.
    *
-   * @return null when a limit is reached: {@link YamuxEvent.CanOpen} follows, unless the session
-   *     {@link #canOpenStreams} no more
+   * @return the substream, or null if a limit has been reached. In that case {@link
+   *     YamuxEvent.CanOpen} follows later, unless {@link #canOpenStreams} is false.
    */
   public @Nullable YamuxStream open(long nowNanos) {
     if (!canOpenStreams()) {
       return null;
     }
-    if (!hasRoom()) {
+    if (!hasOutboundCapacity()) {
       openRefused = true;
       return null;
     }
     YamuxStream stream = new YamuxStream(this, (int) nextId, Direction.OUTBOUND, nowNanos);
     nextId += 2;
     add(stream);
-    outbound.queueUpdate(stream);
+    scheduler.queueUpdate(stream);
     return stream;
   }
 
-  /** Whether substreams may be opened at all: the peer has not gone away. */
+  /**
+   * Returns false if no substream can be opened again, because the session has ended, the remote
+   * peer has sent Go Away, or the stream IDs are exhausted.
+   */
   public boolean canOpenStreams() {
     return !isEnded() && !peerGoingAway && nextId <= MAX_ID;
   }
 
   /**
-   * Sends a ping, or joins the one in flight; {@link YamuxEvent.PingAcknowledged} follows. Yamux,
-   * "Type Field".
+   * Sends a ping, unless one is already in flight. The response is reported as {@link
+   * YamuxEvent.PingAcknowledged} (Yamux, "Type Field").
    */
   public void ping() {
     rtt.request();
   }
 
-  /** Counts the ping in flight as lost: the next {@link #ping} sends another. */
+  /** Marks the ping in flight as lost, so that the next {@link #ping} sends a new one. */
   public void markPingLost() {
-    rtt.giveUp();
+    rtt.markLost();
   }
 
-  /** How long our pings have been unanswered in nanoseconds, 0 when none is in flight. */
+  /**
+   * Returns the nanoseconds since the oldest unanswered ping was sent, or 0 if none is in flight.
+   */
   public long pingWaitingNanos(long nowNanos) {
     return rtt.waitingNanos(nowNanos);
   }
 
   /**
-   * Ends the session and every substream at once; a go-away with the code is left to transmit.
+   * Ends the session and all substreams immediately, and queues a Go Away for transmission.
    *
-   * @param code what the peer is told
-   * @param detail one sentence for our log
+   * @param code the error code to send in the Go Away
+   * @param detail a description for the local log
    */
   public void close(ErrorCode code, String detail) {
     terminate(new End(End.By.US, code, detail), (int) code.value());
   }
 
-  /** Tells that the connection below is gone; everything that is still open ends. */
+  /** Ends the session and all substreams because the underlying connection has closed. */
   public void transportClosed(String detail) {
     endWith(new End(peerGoingAway ? End.By.PEER : End.By.NETWORK, ErrorCode.NO_ERROR, detail));
-    outbound.clearControl();
+    scheduler.clearControl();
   }
 
   /**
-   * Tells whether it has ended, so that nothing more is received; {@link YamuxEvent.SessionEnded}
-   * says why.
+   * Returns whether the session has ended and ignores further input. {@link
+   * YamuxEvent.SessionEnded} has the reason.
    */
   public boolean isEnded() {
     return end != null;
   }
 
-  /** Substreams that are open. */
+  /** Returns the number of open substreams. */
   public int streams() {
     return streams.size();
   }
 
-  /** The round-trip time by our pings, 0 when not measured. */
+  /** Returns the estimated round-trip time, or 0 before the first measurement. */
   public long rttNanos() {
     return rtt.rttNanos();
   }
 
-  /** What offences were committed since the last time that this was asked, and how often. */
+  /** Returns the number of violations of each kind since the last call, and resets the counts. */
   public Map<Violation, Long> drainViolations() {
-    if (offences.isEmpty()) {
+    if (violations.isEmpty()) {
       return Collections.emptyMap();
     }
-    Map<Violation, Long> taken = new EnumMap<>(offences);
-    offences.clear();
-    return taken;
+    Map<Violation, Long> drained = new EnumMap<>(violations);
+    violations.clear();
+    return drained;
   }
 
-  /** Substreams that are queued for transmission, those that have ended since included. */
+  /**
+   * Returns the number of substreams that are scheduled for transmission, including any that have
+   * since ended.
+   */
   int waitingStreams() {
-    return outbound.waitingStreams();
+    return scheduler.waitingStreams();
   }
 
-  // What substreams ask for.
+  // Operations that YamuxStream delegates to the session.
 
   void accept(YamuxStream stream) {
     if (stream.direction() == Direction.INBOUND && !stream.acknowledged && !stream.isEnded()) {
       acknowledge(stream);
       stream.openingFlags = ACK;
-      outbound.queueUpdate(stream);
+      scheduler.queueUpdate(stream);
     }
   }
 
   void write(YamuxStream stream) {
     accept(stream);
-    outbound.queueData(stream);
+    scheduler.queueData(stream);
   }
 
   void reset(YamuxStream stream, ErrorCode code, String detail) {
     if (stream.isEnded()) {
       return;
     }
-    ended(stream, new End(End.By.US, code, detail));
+    endStream(stream, new End(End.By.US, code, detail));
     if ((stream.openingFlags & SYN) == 0) {
       reply(FrameHeader.WINDOW_UPDATE, RST, stream.wireId(), (int) code.value());
     }
@@ -291,20 +304,23 @@ public final class YamuxSession {
     }
     stream.window.consumed(bytes);
     unreadBytes -= bytes;
-    shrunk();
+    releaseUnusedMemory();
     if (!stream.isEnded() && stream.isUpdateDue(nowNanos)) {
-      outbound.queueUpdate(stream);
+      scheduler.queueUpdate(stream);
     }
   }
 
-  /** So much is queued that each substream may only queue a little more. */
-  boolean isCrowded() {
+  /**
+   * Returns whether the send queues or the memory budget are so full that each substream may queue
+   * only a little.
+   */
+  boolean isCongested() {
     return queuedBytes >= config.sending().connectionQueueBytes()
         || !memory.tryReserve(unreadBytes, queuedBytes);
   }
 
-  /** Something was consumed or sent. */
-  void shrunk() {
+  /** Releases reserved memory after data has been consumed or sent. */
+  void releaseUnusedMemory() {
     if (!isEnded()) {
       memory.releaseUnused(unreadBytes, queuedBytes);
     }
@@ -314,9 +330,9 @@ public final class YamuxSession {
     events.add(event);
   }
 
-  // What arrives.
+  // Inbound frames.
 
-  private void payload(Bytes slice, boolean last) {
+  private void onPayload(Bytes slice, boolean last) {
     YamuxStream stream = receiving;
     if (stream == null || stream.isEnded()) {
       drainedBytes += slice.size();
@@ -324,49 +340,49 @@ public final class YamuxSession {
     }
     emit(new YamuxEvent.Received(stream, slice));
     if (last && finFollows) {
-      remoteFinished(stream);
+      onRemoteFin(stream);
     }
   }
 
-  private void header(Bytes from, int at, long nowNanos) {
+  private void onHeader(Bytes from, int at, long nowNanos) {
     framesReceived++;
     int head = from.beInt(at);
     int id = from.beInt(at + 4);
     int length = from.beInt(at + 8);
     int flags = FrameHeader.flags(head);
     if (FrameHeader.version(head) != 0) {
-      violated("a frame of version " + FrameHeader.version(head) + "; only 0 exists");
+      failWithProtocolError("a frame of version " + FrameHeader.version(head) + "; only 0 exists");
       return;
     }
     if ((flags & ~FrameHeader.ALL_FLAGS) != 0) {
-      violated("a frame with unknown flags 0x" + Integer.toHexString(flags));
+      failWithProtocolError("a frame with unknown flags 0x" + Integer.toHexString(flags));
       return;
     }
     long size = Integer.toUnsignedLong(length);
     switch (FrameHeader.type(head)) {
       case FrameHeader.DATA -> {
         payloadLeft = size;
-        data(flags, id, size, nowNanos);
+        onData(flags, id, size, nowNanos);
       }
-      case FrameHeader.WINDOW_UPDATE -> windowUpdate(flags, id, size, nowNanos);
-      case FrameHeader.PING -> ping(flags, id, length, nowNanos);
-      case FrameHeader.GO_AWAY -> goAway(id, size);
-      default -> violated("a frame of unknown type " + FrameHeader.type(head));
+      case FrameHeader.WINDOW_UPDATE -> onWindowUpdate(flags, id, size, nowNanos);
+      case FrameHeader.PING -> onPing(flags, id, length, nowNanos);
+      case FrameHeader.GO_AWAY -> onGoAway(id, size);
+      default -> failWithProtocolError("a frame of unknown type " + FrameHeader.type(head));
     }
   }
 
-  private void data(int flags, int id, long length, long nowNanos) {
+  private void onData(int flags, int id, long length, long nowNanos) {
     receiving = null;
-    YamuxStream known = streams.get(id);
+    YamuxStream existing = streams.get(id);
     boolean opens = has(flags, SYN);
-    if (!isLegal(opens, id, known)) {
+    if (!checkStreamId(opens, id, existing)) {
       return;
     }
-    if (length > creditOf(known, opens)) {
-      violated(length + " bytes of data beyond the window of " + name(id));
+    if (length > creditOf(existing, opens)) {
+      failWithProtocolError(length + " bytes of data beyond the window of " + name(id));
       return;
     }
-    YamuxStream stream = opens ? admit(id, flags, nowNanos) : known;
+    YamuxStream stream = opens ? admit(id, flags, nowNanos) : existing;
     if (stream == null) {
       return;
     }
@@ -376,17 +392,17 @@ public final class YamuxSession {
     }
     acknowledgedByPeer(stream);
     boolean finishes = has(flags, FIN);
-    if (length > 0 && announced(stream, (int) length, nowNanos)) {
+    if (length > 0 && reservePayload(stream, (int) length, nowNanos)) {
       receiving = stream;
       finFollows = finishes;
     } else if (length == 0 && finishes) {
-      remoteFinished(stream);
+      onRemoteFin(stream);
     }
   }
 
   /**
-   * The most that a Data frame may carry; on a substream that is gone, what a window can ever have
-   * granted.
+   * Returns the maximum valid length of a Data frame. For an unknown substream, this is the largest
+   * window that could have been granted.
    */
   private long creditOf(@Nullable YamuxStream stream, boolean opens) {
     if (opens) {
@@ -395,19 +411,19 @@ public final class YamuxSession {
     return stream == null ? config.windows().maxStreamWindow() : stream.window.credit();
   }
 
-  private void windowUpdate(int flags, int id, long length, long nowNanos) {
-    YamuxStream known = streams.get(id);
+  private void onWindowUpdate(int flags, int id, long length, long nowNanos) {
+    YamuxStream existing = streams.get(id);
     boolean opens = has(flags, SYN);
-    if (!isLegal(opens, id, known)) {
+    if (!checkStreamId(opens, id, existing)) {
       return;
     }
     boolean resets = has(flags, RST);
-    long before = opens ? YamuxConfig.INITIAL_WINDOW : known == null ? 0 : known.sendCredit;
+    long before = opens ? YamuxConfig.INITIAL_WINDOW : existing == null ? 0 : existing.sendCredit;
     if (!resets && before + length > MAX_CREDIT) {
-      violated("a window of more than 2^32-1 bytes for " + name(id));
+      failWithProtocolError("a window of more than 2^32-1 bytes for " + name(id));
       return;
     }
-    YamuxStream stream = opens ? admit(id, flags, nowNanos) : known;
+    YamuxStream stream = opens ? admit(id, flags, nowNanos) : existing;
     if (stream == null) {
       return;
     }
@@ -417,28 +433,31 @@ public final class YamuxSession {
     }
     acknowledgedByPeer(stream);
     stream.sendCredit += length;
-    outbound.queueData(stream);
+    scheduler.queueData(stream);
     if (has(flags, FIN)) {
-      remoteFinished(stream);
+      onRemoteFin(stream);
     }
   }
 
   /**
-   * Checks the id of a substream's frame: not the session's, and when it opens one of the peer's
-   * parity and not in use.
+   * Validates the stream ID of a frame. It must not be the session's ID, and for a SYN it must have
+   * the remote peer's parity and be unused.
    */
-  private boolean isLegal(boolean opens, int id, @Nullable YamuxStream known) {
+  private boolean checkStreamId(boolean opens, int id, @Nullable YamuxStream existing) {
     if (id == FrameHeader.SESSION) {
-      violated("a substream's frame with the session's id");
+      failWithProtocolError("a substream frame with the session's id");
     } else if (opens && (id & 1) != peerParity) {
-      violated("the opening of " + name(id) + ", whose id is ours to open");
-    } else if (opens && known != null) {
-      violated("the opening of " + name(id) + ", which is open");
+      failWithProtocolError("a SYN for " + name(id) + ", whose id has the wrong parity");
+    } else if (opens && existing != null) {
+      failWithProtocolError("a SYN for " + name(id) + ", which is already open");
     }
     return !isEnded();
   }
 
-  /** Takes a new substream, or refuses it with a reset, or ignores it when it is reset already. */
+  /**
+   * Creates an inbound substream. Returns null if the frame also has RST, or if a limit has been
+   * reached, in which case a reset is queued.
+   */
   private @Nullable YamuxStream admit(int id, int flags, long nowNanos) {
     if (has(flags, RST)) {
       return null;
@@ -456,22 +475,22 @@ public final class YamuxSession {
     return stream;
   }
 
-  /** Any frame of the peer's acknowledges a substream that we opened. */
+  /** Treats any frame from the remote peer as the acknowledgement of an outbound substream. */
   private void acknowledgedByPeer(YamuxStream stream) {
     if (stream.direction() == Direction.OUTBOUND && !stream.acknowledged) {
       acknowledge(stream);
-      tellMayOpen();
+      notifyCanOpen();
     }
   }
 
   /**
-   * Makes room for a payload that follows; without room or right, resets its substream and returns
-   * false.
+   * Reserves memory for the payload that follows. If the payload follows a FIN or exceeds a limit,
+   * resets the substream and returns false.
    */
-  private boolean announced(YamuxStream stream, int length, long nowNanos) {
+  private boolean reservePayload(YamuxStream stream, int length, long nowNanos) {
     if (stream.remoteFinished) {
       count(Violation.DATA_AFTER_END);
-      reset(stream, ErrorCode.PROTOCOL_VIOLATION, "the peer sent data after it had finished");
+      reset(stream, ErrorCode.PROTOCOL_VIOLATION, "the peer sent data after its FIN");
       return false;
     }
     long unread = unreadBytes + length;
@@ -480,12 +499,12 @@ public final class YamuxSession {
       reset(
           stream,
           ErrorCode.RESOURCE_LIMIT_EXCEEDED,
-          "the session holds "
+          "the receive buffers are full, with "
               + unreadBytes
-              + " unread bytes, and there is no room for more; consume them or raise the limits");
+              + " unread bytes on this connection; read faster or raise the limits");
       return false;
     }
-    stream.window.announced(length);
+    stream.window.onDataFrame(length);
     unreadBytes = unread;
     if (stream.window.isBusy()) {
       rtt.refresh(nowNanos);
@@ -493,7 +512,7 @@ public final class YamuxSession {
     return true;
   }
 
-  private void remoteFinished(YamuxStream stream) {
+  private void onRemoteFin(YamuxStream stream) {
     if (!stream.remoteFinished) {
       stream.remoteFinished = true;
       emit(new YamuxEvent.RemoteFinished(stream));
@@ -502,29 +521,29 @@ public final class YamuxSession {
   }
 
   private void resetByPeer(YamuxStream stream, ErrorCode code) {
-    ended(stream, new End(End.By.PEER, code, ""));
+    endStream(stream, new End(End.By.PEER, code, ""));
   }
 
-  private void ping(int flags, int id, int value, long nowNanos) {
+  private void onPing(int flags, int id, int value, long nowNanos) {
     if (id != FrameHeader.SESSION) {
-      violated("a ping with the id of " + name(id));
+      failWithProtocolError("a ping with the id of " + name(id));
     } else if (flags == SYN) {
       reply(FrameHeader.PING, ACK, FrameHeader.SESSION, value);
     } else if (flags == ACK) {
-      long rttNanos = rtt.answered(value, nowNanos);
+      long rttNanos = rtt.onResponse(value, nowNanos);
       if (rttNanos > 0) {
         emit(new YamuxEvent.PingAcknowledged(rttNanos));
       } else if (rttNanos < 0) {
         count(Violation.UNASKED_PONG);
       }
     } else {
-      violated("a ping that is neither request nor answer");
+      failWithProtocolError("a ping that is neither request nor response");
     }
   }
 
-  private void goAway(int id, long code) {
+  private void onGoAway(int id, long code) {
     if (id != FrameHeader.SESSION) {
-      violated("a go-away with the id of " + name(id));
+      failWithProtocolError("a go-away with the id of " + name(id));
     } else if (code != NORMAL_TERMINATION) {
       endWith(new End(End.By.PEER, ErrorCode.ofWire(code), ""));
     } else if (!peerGoingAway) {
@@ -533,9 +552,9 @@ public final class YamuxSession {
     }
   }
 
-  // The substreams that are open, and how they end.
+  // Substream accounting and termination.
 
-  private boolean hasRoom() {
+  private boolean hasOutboundCapacity() {
     return unacknowledgedOutbound < config.limits().ackBacklog()
         && streams.size() - inbound < config.limits().maxOutboundStreams();
   }
@@ -558,54 +577,55 @@ public final class YamuxSession {
     }
   }
 
-  private void tellMayOpen() {
-    if (openRefused && !isEnded() && hasRoom()) {
+  private void notifyCanOpen() {
+    if (openRefused && !isEnded() && hasOutboundCapacity()) {
       openRefused = false;
       emit(new YamuxEvent.CanOpen());
     }
   }
 
-  /** Both sides have finished writing. */
+  /** Ends the substream if both sides have sent FIN. */
   void endIfFinished(YamuxStream stream) {
     if (stream.finSent && stream.remoteFinished) {
-      ended(stream, End.FINISHED);
+      endStream(stream, End.FINISHED);
     }
   }
 
-  private void ended(YamuxStream stream, End how) {
-    release(stream, how, false);
-    tellMayOpen();
+  private void endStream(YamuxStream stream, End reason) {
+    release(stream, reason, false);
+    notifyCanOpen();
   }
 
-  private void release(YamuxStream stream, End how, boolean lost) {
+  private void release(YamuxStream stream, End reason, boolean lost) {
     streams.remove(stream.wireId());
     inbound -= stream.direction() == Direction.INBOUND ? 1 : 0;
     if (!stream.acknowledged) {
       countUnacknowledged(stream, -1);
     }
-    queuedBytes -= stream.end(how, lost);
+    queuedBytes -= stream.end(reason, lost);
     if (stream.isReset()) {
       unreadBytes -= stream.window.unread();
     }
-    memory.ungrow(stream.window.grown());
+    memory.releaseGrowth(stream.window.grown());
     memory.releaseUnused(unreadBytes, queuedBytes);
-    emit(new YamuxEvent.Ended(stream, how, lost));
+    emit(new YamuxEvent.Ended(stream, reason, lost));
   }
 
   /**
-   * Queues a frame without payload; a peer that provokes more of them than it reads loses the
-   * session.
+   * Queues a control frame. Closes the session if the remote peer triggers replies faster than it
+   * reads them.
    */
   private void reply(int type, int flags, int id, int length) {
-    if (!isEnded() && !outbound.control(type, flags, id, length)) {
+    if (!isEnded() && !scheduler.control(type, flags, id, length)) {
       close(
           ErrorCode.RESOURCE_LIMIT_EXCEEDED,
-          config.limits().maxControlFrames() + " replies wait for a peer that does not read them");
+          config.limits().maxControlFrames()
+              + " control frames are queued because the peer does not read them");
     }
   }
 
-  /** Ends the session because the peer broke the protocol. */
-  private void violated(String detail) {
+  /** Ends the session because the remote peer violated the protocol. */
+  private void failWithProtocolError(String detail) {
     terminate(
         new End(End.By.US, ErrorCode.PROTOCOL_VIOLATION, "the peer sent " + detail),
         PROTOCOL_ERROR);
@@ -613,56 +633,56 @@ public final class YamuxSession {
 
   private void endIfDrained() {
     if (peerGoingAway && streams.isEmpty()) {
-      String detail = "the peer went away and all substreams have ended";
+      String detail = "the peer sent go-away and all substreams have ended";
       endWith(new End(End.By.PEER, ErrorCode.NO_ERROR, detail));
     }
   }
 
-  private void terminate(End how, int goAwayCode) {
+  private void terminate(End reason, int goAwayCode) {
     if (!isEnded()) {
-      outbound.clearControl();
-      outbound.control(FrameHeader.GO_AWAY, 0, FrameHeader.SESSION, goAwayCode);
-      endWith(how);
+      scheduler.clearControl();
+      scheduler.control(FrameHeader.GO_AWAY, 0, FrameHeader.SESSION, goAwayCode);
+      endWith(reason);
     }
   }
 
-  private void endWith(End how) {
+  private void endWith(End reason) {
     if (isEnded()) {
       return;
     }
-    end = how;
+    end = reason;
     List<YamuxStream> open = new ArrayList<>(streams.values());
     open.sort(Comparator.comparingLong(YamuxStream::id));
-    open.forEach(stream -> release(stream, how, true));
+    open.forEach(stream -> release(stream, reason, true));
     memory.close();
-    emit(new YamuxEvent.SessionEnded(how));
+    emit(new YamuxEvent.SessionEnded(reason));
   }
 
   /**
-   * Forgets events of substreams that were reset before the driver heard of them, or that it has
-   * reset itself; what it will not read counts as consumed.
+   * Returns whether to report an event. Suppresses the events of substreams that were reset before
+   * the caller learned of them, or that the caller has reset. Suppressed data counts as consumed.
    */
-  private boolean isWanted(YamuxEvent event) {
+  private boolean shouldReport(YamuxEvent event) {
     return switch (event) {
-      case YamuxEvent.Opened(YamuxStream stream) -> stream.introduce();
+      case YamuxEvent.Opened(YamuxStream stream) -> stream.markReported();
       case YamuxEvent.Received(YamuxStream stream, Bytes data) -> {
-        if (!stream.isHeard()) {
+        if (!stream.reportsEvents()) {
           consumed(stream, data.size(), 0);
         }
-        yield stream.isHeard();
+        yield stream.reportsEvents();
       }
-      case YamuxEvent.RemoteFinished(YamuxStream stream) -> stream.isHeard();
-      case YamuxEvent.Writable(YamuxStream stream) -> stream.isHeard();
-      case YamuxEvent.Ended ended -> ended.stream().known;
-      case YamuxEvent.CanOpen mayOpen -> true;
-      case YamuxEvent.PingAcknowledged ponged -> true;
+      case YamuxEvent.RemoteFinished(YamuxStream stream) -> stream.reportsEvents();
+      case YamuxEvent.Writable(YamuxStream stream) -> stream.reportsEvents();
+      case YamuxEvent.Ended ended -> ended.stream().reported;
+      case YamuxEvent.CanOpen canOpen -> true;
+      case YamuxEvent.PingAcknowledged acknowledged -> true;
       case YamuxEvent.GoingAway goingAway -> true;
       case YamuxEvent.SessionEnded ended -> true;
     };
   }
 
-  private void count(Violation offence) {
-    offences.merge(offence, 1L, Long::sum);
+  private void count(Violation violation) {
+    violations.merge(violation, 1L, Long::sum);
   }
 
   private static boolean has(int flags, int flag) {

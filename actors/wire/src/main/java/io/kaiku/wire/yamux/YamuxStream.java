@@ -10,18 +10,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One substream of a {@link YamuxSession}: full duplex, half-closable, resettable with a code.
+ * A substream of a {@link YamuxSession}. It is bidirectional, can be half-closed, and can be reset
+ * with an error code.
  *
- * <p>It is used on the thread of its session only. Commands do nothing once it has ended.
+ * <p>It may be used only on the session's thread. Its methods have no effect after it has ended.
  */
 public final class YamuxStream implements MuxStream {
   private static final int MAX_QUEUED_CHUNKS = 4_096;
-  private static final int CROWDED_QUEUE_BYTES = 16 * 1024;
+  private static final int CONGESTED_QUEUE_BYTES = 16 * 1024;
 
   final ReceiveWindow window;
   long sendCredit = YamuxConfig.INITIAL_WINDOW;
 
-  /** SYN or ACK, until a frame has carried it. */
+  /** The SYN or ACK flag that still has to be sent, or 0. */
   int openingFlags;
 
   boolean acknowledged;
@@ -30,24 +31,27 @@ public final class YamuxStream implements MuxStream {
   boolean queuedForUpdate;
   boolean queuedForData;
 
-  /** The driver polled the event that announced it, or opened it itself. */
-  boolean known;
+  /**
+   * Whether the session's caller knows of this substream, having opened it or polled its {@code
+   * Opened} event.
+   */
+  boolean reported;
 
   private final YamuxSession session;
   private final int id;
   private final Direction direction;
 
-  /** What waits for the peer's window and the transport. */
+  /** The data that is waiting for send credit and for the transport. */
   private final ArrayDeque<Bytes> queue = new ArrayDeque<>(1);
 
   private int queuedBytes;
   private boolean finishing;
   private boolean writerPaused;
 
-  /** Its events are no longer wanted, except for its end. */
-  private boolean silenced;
+  /** Whether the substream was reset locally, so that only its end is still reported. */
+  private boolean resetLocally;
 
-  /** The session has ended below it. */
+  /** Whether the substream ended because the session did. */
   private boolean lost;
 
   private @Nullable End end;
@@ -58,43 +62,43 @@ public final class YamuxStream implements MuxStream {
     this.id = id;
     this.direction = direction;
     this.window = new ReceiveWindow(nowNanos);
-    this.known = direction == Direction.OUTBOUND;
+    this.reported = direction == Direction.OUTBOUND;
     this.openingFlags = direction == Direction.OUTBOUND ? FrameHeader.SYN : 0;
   }
 
-  /** Its number in the session, 1 to 2^32-1; odd when the session's client opened it. */
+  /** Returns the stream ID, from 1 to 2^32-1. Substreams that the client opened have odd IDs. */
   @Override
   public long id() {
     return Integer.toUnsignedLong(id);
   }
 
-  /** Who opened it. */
   @Override
   public Direction direction() {
     return direction;
   }
 
-  /** Says who hears what happens to it, in place of whoever did. */
   @Override
   public void setReceiver(Receiver newReceiver) {
     receiver = newReceiver;
   }
 
-  /** Who hears its events, for the driver. */
+  /** Returns the receiver to which the session's caller dispatches this substream's events. */
   public @Nullable Receiver receiver() {
     return receiver;
   }
 
-  /** Acknowledges an inbound substream, with its first data if that follows in the same turn. */
+  /**
+   * Acknowledges an inbound substream. If data is written before the next transmission, its first
+   * frame carries the ACK.
+   */
   public void accept() {
     session.accept(this);
   }
 
   /**
-   * Queues bytes for the other side, and acknowledges an inbound substream.
+   * {@inheritDoc}
    *
-   * @return {@link #isWritable}
-   * @throws IllegalStateException after {@link #closeWrite}, or when it is not writable
+   * <p>Also acknowledges an inbound substream.
    */
   @Override
   public boolean write(Bytes data) {
@@ -106,7 +110,7 @@ public final class YamuxStream implements MuxStream {
           "substream "
               + id()
               + (finishing
-                  ? " is finished; nothing can be written to it"
+                  ? " is closed for writing"
                   : " is not writable; wait for its Writable event"));
     }
     if (data.size() > 0) {
@@ -119,15 +123,11 @@ public final class YamuxStream implements MuxStream {
     return !writerPaused;
   }
 
-  /** Whether {@link #write} may be called; when it may again, the receiver hears it. */
   @Override
   public boolean isWritable() {
     return !writerPaused && !finishing && !isEnded();
   }
 
-  /**
-   * Writes no more: the other side sees the end after what is queued. Yamux, "Closing a stream".
-   */
   @Override
   public void closeWrite() {
     if (!isEnded()) {
@@ -136,33 +136,27 @@ public final class YamuxStream implements MuxStream {
     }
   }
 
-  /**
-   * Ends both directions at once and says why; what is queued is dropped. Yamux, "Closing a
-   * stream".
-   */
   @Override
   public void reset(ErrorCode code) {
-    silenced = true;
+    resetLocally = true;
     session.reset(this, code, "");
   }
 
   /**
-   * Credits the peer for bytes that the application has taken.
+   * {@inheritDoc}
    *
-   * @throws IllegalArgumentException for more than has arrived
+   * @throws IllegalArgumentException if more bytes are reported than were received
    */
   @Override
   public void consumed(int bytes, long nowNanos) {
     session.consumed(this, bytes, nowNanos);
   }
 
-  /** Whether it has ended. */
   @Override
   public boolean isEnded() {
     return end != null;
   }
 
-  /** Bytes written that were not yet transmitted. */
   @Override
   public int queuedBytes() {
     return queuedBytes;
@@ -177,47 +171,53 @@ public final class YamuxStream implements MuxStream {
     return id;
   }
 
-  /** Drops what is queued, and returns how many bytes that were. */
-  int end(End how, boolean withSession) {
+  /** Marks the substream as ended, discards its queued bytes and returns their number. */
+  int end(End reason, boolean withSession) {
     int dropped = queuedBytes;
-    end = how;
+    end = reason;
     lost = withSession;
     queue.clear();
     queuedBytes = 0;
     return dropped;
   }
 
-  /** Whether it has ended before everything had arrived. */
+  /** Returns whether the substream ended abnormally. */
   boolean isReset() {
     return end != null && !end.finished();
   }
 
-  /** Tells the driver of it, unless it was reset before that; it is unheard of for ever then. */
-  boolean introduce() {
-    known = lost || !isReset();
-    return known;
+  /**
+   * Decides whether to report a new inbound substream. One that has already been reset is never
+   * reported.
+   */
+  boolean markReported() {
+    reported = lost || !isReset();
+    return reported;
   }
 
-  boolean isHeard() {
-    return known && !silenced;
+  boolean reportsEvents() {
+    return reported && !resetLocally;
   }
 
-  /** A window update is due, and the peer may still write. */
+  /** Returns whether a window update is due and the remote peer can still send. */
   boolean isUpdateDue(long nowNanos) {
     return !remoteFinished && window.isUpdateDue(nowNanos);
   }
 
-  /** Data waits and the peer has room for it. */
+  /** Returns whether there is queued data and send credit. */
   boolean canSendData() {
     return queuedBytes > 0 && sendCredit > 0;
   }
 
-  /** The end of our data waits to be told. */
-  boolean owesFin() {
+  /** Returns whether all data has been sent and the FIN is next. */
+  boolean isFinPending() {
     return finishing && !finSent && queuedBytes == 0;
   }
 
-  /** Moves so many bytes, of which the peer has granted as many, to {@code out} as slices. */
+  /**
+   * Moves {@code count} bytes from the queue to {@code out} without copying. The send credit must
+   * cover them.
+   */
   void take(int count, List<Bytes> out) {
     queuedBytes -= count;
     sendCredit -= count;
@@ -234,8 +234,11 @@ public final class YamuxStream implements MuxStream {
     }
   }
 
-  /** True once for a paused writer whose queue has become half empty. */
-  boolean resumesWriter() {
+  /**
+   * Makes a paused substream writable again if its queue is at most half full. Returns whether it
+   * did.
+   */
+  boolean tryResumeWriter() {
     if (!writerPaused
         || 2L * queuedBytes > session.config.sending().streamQueueBytes()
         || isQueueFull()) {
@@ -248,6 +251,6 @@ public final class YamuxStream implements MuxStream {
   private boolean isQueueFull() {
     return queuedBytes >= session.config.sending().streamQueueBytes()
         || queue.size() >= MAX_QUEUED_CHUNKS
-        || (queuedBytes >= CROWDED_QUEUE_BYTES && session.isCrowded());
+        || (queuedBytes >= CONGESTED_QUEUE_BYTES && session.isCongested());
   }
 }

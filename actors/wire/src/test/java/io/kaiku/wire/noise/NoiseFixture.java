@@ -78,7 +78,7 @@ final class NoiseFixture {
     }
 
     NoisePayload vouched(Identity by) {
-      return NoisePayload.vouching(by, "", staticKeys.publicKey());
+      return NoisePayload.create(by, "", staticKeys.publicKey());
     }
   }
 

@@ -88,7 +88,7 @@ class NoiseFuzzTest {
   }
 
   private static Bytes payload(Peer peer, SplittableRandom random) {
-    Bytes good = peer.vouched(NoiseFixture.identity(9)).offering(NoiseFixture.MUXERS).encode();
+    Bytes good = peer.vouched(NoiseFixture.identity(9)).withMuxers(NoiseFixture.MUXERS).encode();
     return switch (random.nextInt(3)) {
       case 0 -> mutated(good, random);
       case 1 -> nonsense(random.nextInt(12_000), random);

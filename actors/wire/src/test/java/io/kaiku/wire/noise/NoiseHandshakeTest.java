@@ -70,8 +70,7 @@ class NoiseHandshakeTest {
         meet(
             ours,
             Optional.empty(),
-            peer ->
-                NoisePayload.vouching(PEER, "production", peer.staticKeys.publicKey()).encode());
+            peer -> NoisePayload.create(PEER, "production", peer.staticKeys.publicKey()).encode());
     assertThat(named.network()).isEqualTo("production");
     assertThat(meet(ours, Optional.empty(), peer -> peer.vouched(PEER).encode()).network())
         .isEmpty();

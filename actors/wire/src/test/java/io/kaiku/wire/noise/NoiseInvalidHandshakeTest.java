@@ -78,7 +78,7 @@ class NoiseInvalidHandshakeTest {
         bad(
             "a signature over another static key",
             Fault.BAD_IDENTITY,
-            p -> NoisePayload.vouching(PEER, "", Bytes.wrap(new byte[32])).encode()),
+            p -> NoisePayload.create(PEER, "", Bytes.wrap(new byte[32])).encode()),
         bad("an empty signature", Fault.BAD_IDENTITY, p -> payload(Bytes.EMPTY)),
         bad(
             "a flipped bit in the signature",
@@ -107,7 +107,7 @@ class NoiseInvalidHandshakeTest {
             Fault.MALFORMED_HANDSHAKE,
             p ->
                 p.vouched(PEER)
-                    .offering(Stream.generate(() -> "/m").limit(1_000).toList())
+                    .withMuxers(Stream.generate(() -> "/m").limit(1_000).toList())
                     .encode()));
   }
 
