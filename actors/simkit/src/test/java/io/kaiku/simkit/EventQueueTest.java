@@ -12,7 +12,7 @@ class EventQueueTest {
   private record Entry(long atMs, int sequence) {}
 
   @Test
-  void ordersByTimeThenInsertionAcrossTurnsOfTheWheel() {
+  void ordersByTimeThenInsertion() {
     SeedRunner.each(20, EventQueueTest::agreesWithSorting);
   }
 
@@ -29,8 +29,8 @@ class EventQueueTest {
           taken.add(next);
         }
       } else {
-        long far = random.nextInt(4) == 0 ? 50_000 : 500;
-        var entry = new Entry(queue.nowMs() + random.nextLong(far), i);
+        long maxDelayMs = random.nextInt(4) == 0 ? 50_000 : 500;
+        var entry = new Entry(queue.nowMs() + random.nextLong(maxDelayMs), i);
         queue.add(entry.atMs(), entry);
         expected.add(entry);
       }
@@ -44,7 +44,7 @@ class EventQueueTest {
   }
 
   @Test
-  void whatIsLateCountsAsNow() {
+  void pastTimesAreTreatedAsNow() {
     var queue = new EventQueue<String>();
     assertThat(queue.pollUntil(1_000)).isNull();
     assertThat(queue.nowMs()).isEqualTo(1_000);
@@ -56,7 +56,7 @@ class EventQueueTest {
   }
 
   @Test
-  void doesNotGoBeyondTheTimeAskedFor() {
+  void doesNotAdvanceBeyondTheRequestedTime() {
     var queue = new EventQueue<String>();
     queue.add(10_000, "later");
     assertThat(queue.pollUntil(9_999)).isNull();

@@ -22,13 +22,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SimNetworkTest {
-  /** Floods each new word to every neighbour, waits a random while first, and obeys a few words. */
-  private static final class Parrot implements Machine<String, String, String, String> {
+  /**
+   * Floods each new word to all neighbours after a random delay. A few words are commands instead.
+   */
+  private static final class Flooder implements Machine<String, String, String, String> {
     private final RandomGenerator random;
     private final Map<PeerId, Direction> up = new LinkedHashMap<>();
-    private final Set<String> heard = new LinkedHashSet<>();
+    private final Set<String> seen = new LinkedHashSet<>();
 
-    Parrot(RandomGenerator random) {
+    Flooder(RandomGenerator random) {
       this.random = random;
     }
 
@@ -36,8 +38,8 @@ class SimNetworkTest {
     public void handle(
         In<String, String, String> in, long nowMs, Outbox<String, String, String> out) {
       switch (in) {
-        case In.Do<String, String, String>(var word) -> hear(word, out);
-        case In.Received<String, String, String>(var from, var word) -> hear(word, out);
+        case In.Do<String, String, String>(var word) -> onWord(word, out);
+        case In.Received<String, String, String>(var from, var word) -> onWord(word, out);
         case In.Fired<String, String, String>(var word) ->
             up.keySet().forEach(peer -> out.send(peer, word));
         case In.PeerUp<String, String, String>(var peer, var link) ->
@@ -48,35 +50,35 @@ class SimNetworkTest {
       }
     }
 
-    private void hear(String word, Outbox<String, String, String> out) {
-      if (!heard.add(word)) {
+    private void onWord(String word, Outbox<String, String, String> out) {
+      if (!seen.add(word)) {
         return;
       }
       out.emit(word);
       switch (word) {
-        case "hang up" ->
+        case "disconnect" ->
             up.keySet().forEach(peer -> out.drop(peer, new Reason(ErrorCode.NO_ERROR, "bye")));
-        case "throw" -> throw new IllegalStateException("as told");
+        case "throw" -> throw new IllegalStateException("requested failure");
         case "dial" -> out.dial(SimPeer.numbered(0));
         default -> out.after(random.nextLong(20), word);
       }
     }
   }
 
-  private final List<Parrot> parrots = new ArrayList<>();
+  private final List<Flooder> flooders = new ArrayList<>();
 
   private SimNetwork<String, String, String, String> network(long seed) {
     return SimNetwork.seeded(
         seed,
         (self, random) -> {
-          var parrot = new Parrot(random);
-          parrots.add(parrot);
-          return parrot;
+          var flooder = new Flooder(random);
+          flooders.add(flooder);
+          return flooder;
         });
   }
 
-  private long heard(String word) {
-    return parrots.stream().filter(parrot -> parrot.heard.contains(word)).count();
+  private long countSeen(String word) {
+    return flooders.stream().filter(flooder -> flooder.seen.contains(word)).count();
   }
 
   private long run(long seed) {
@@ -96,7 +98,7 @@ class SimNetworkTest {
   }
 
   @Test
-  void theSameSeedRunsTheSameWay() {
+  void sameSeedGivesTheSameTrace() {
     assertThat(run(1)).isEqualTo(run(1));
     assertThat(run(1)).isNotEqualTo(run(2));
   }
@@ -107,7 +109,7 @@ class SimNetworkTest {
     var network = network(3).add(200).wire(Topology.randomRegular(degree));
     network.command(network.peer(0), "hello");
     network.runForMs(60_000);
-    assertThat(heard("hello")).isEqualTo(200);
+    assertThat(countSeen("hello")).isEqualTo(200);
     assertThat(network.peers()).allMatch(peer -> peer.neighbours().size() <= degree);
   }
 
@@ -141,45 +143,45 @@ class SimNetworkTest {
   }
 
   @Test
-  void theNeighboursOfAKilledPeerNoticeAndARestartedOneBeginsAfresh() {
+  void neighboursDetectAKilledPeerAndRestartCreatesANewMachine() {
     var network = network(1).detectAfterMs(1_000).add(3).wire(Topology.star());
     network.runForMs(10);
     network.kill(network.peer(0));
     network.runForMs(999);
-    assertThat(parrots.get(1).up).hasSize(1);
+    assertThat(flooders.get(1).up).hasSize(1);
     network.runForMs(1);
-    assertThat(parrots.get(1).up).isEmpty();
+    assertThat(flooders.get(1).up).isEmpty();
     assertThat(network.peer(0).alive()).isFalse();
 
     network.restart(network.peer(0));
     network.runForMs(10);
-    assertThat(parrots).hasSize(4);
-    assertThat(parrots.get(3).up).hasSize(2).containsValue(Direction.OUTBOUND);
-    assertThat(parrots.get(1).up).containsValue(Direction.INBOUND);
+    assertThat(flooders).hasSize(4);
+    assertThat(flooders.get(3).up).hasSize(2).containsValue(Direction.OUTBOUND);
+    assertThat(flooders.get(1).up).containsValue(Direction.INBOUND);
   }
 
   @Test
-  void aRestartBeforeTheDeathWasNoticedIsSeenAsDownAndUp() {
+  void restartBeforeDetectionIsReportedAsDownThenUp() {
     var network = network(1).detectAfterMs(1_000).add(2).wire(Topology.star());
     network.runForMs(10);
     network.kill(network.peer(0));
     network.restart(network.peer(0));
     network.runForMs(2_000);
-    assertThat(parrots.get(1).up).hasSize(1);
-    assertThat(parrots.get(2).up).hasSize(1);
+    assertThat(flooders.get(1).up).hasSize(1);
+    assertThat(flooders.get(2).up).hasSize(1);
   }
 
   @Test
-  void aRelaunchedMachineAndItsNeighboursAreToldOfLinksThatLivedOn() {
+  void relaunchReportsOpenLinksToBothSides() {
     var network = network(1).latency(Latency.constant(100)).add(3).wire(Topology.star());
     network.command(network.peer(1), "hello");
     network.runForMs(50);
     network.relaunch(network.peer(0));
-    assertThat(parrots.get(3).up).hasSize(2).containsValue(Direction.INBOUND);
-    assertThat(parrots.get(1).up).hasSize(1);
+    assertThat(flooders.get(3).up).hasSize(2).containsValue(Direction.INBOUND);
+    assertThat(flooders.get(1).up).hasSize(1);
     network.runForMs(1_000);
-    assertThat(parrots.get(0).heard).isEmpty();
-    assertThat(parrots.get(3).heard).containsExactly("hello");
+    assertThat(flooders.get(0).seen).isEmpty();
+    assertThat(flooders.get(3).seen).containsExactly("hello");
   }
 
   @Test
@@ -189,14 +191,14 @@ class SimNetworkTest {
     network.partition(peer -> peer.index() < 5);
     network.command(network.peer(0), "left");
     network.runForMs(1_000);
-    assertThat(heard("left")).isEqualTo(5);
+    assertThat(countSeen("left")).isEqualTo(5);
     assertThat(network.connect(network.peer(0), network.peer(9))).isFalse();
 
     network.heal();
     network.command(network.peer(9), "right");
     network.runForMs(1_000);
-    assertThat(heard("right")).isEqualTo(10);
-    assertThat(parrots).allMatch(parrot -> parrot.up.size() == 9);
+    assertThat(countSeen("right")).isEqualTo(10);
+    assertThat(flooders).allMatch(flooder -> flooder.up.size() == 9);
   }
 
   @Test
@@ -205,21 +207,21 @@ class SimNetworkTest {
     network.command(network.peer(1), "dial");
     network.runForMs(10);
     assertThat(network.peer(0).neighbours()).containsExactly(network.peer(1).id());
-    network.command(network.peer(0), "hang up");
+    network.command(network.peer(0), "disconnect");
     network.runForMs(10);
     assertThat(network.peer(1).neighbours()).isEmpty();
-    assertThat(parrots).allMatch(parrot -> parrot.up.isEmpty());
+    assertThat(flooders).allMatch(flooder -> flooder.up.isEmpty());
     assertThat(network.stats().drops()).isEqualTo(1);
   }
 
   @Test
-  void messagesUnderWayDieWithTheirLink() {
+  void messagesInFlightAreLostWhenTheLinkCloses() {
     var network = network(1).latency(Latency.constant(100)).add(2).wire(Topology.star());
     network.command(network.peer(0), "hello");
     network.after(60, () -> network.disconnect(network.peer(0), network.peer(1)));
     network.runForMs(1_000);
     assertThat(network.stats().cut()).isEqualTo(1);
-    assertThat(heard("hello")).isEqualTo(1);
+    assertThat(countSeen("hello")).isEqualTo(1);
   }
 
   @Test
@@ -229,14 +231,14 @@ class SimNetworkTest {
     assertThatThrownBy(() -> network.runForMs(100))
         .isInstanceOf(SimFailure.class)
         .hasMessageContaining("seed 77, at 40 ms")
-        .hasMessageContaining("as told")
+        .hasMessageContaining("requested failure")
         .hasMessageContaining("-Dkaiku.sim.seed=77");
   }
 
   @Test
   void invariantsAreCheckedWhileTheNetworkRuns() {
     var network = network(8).add(5).wire(Topology.full());
-    network.always(1, () -> assertThat(heard("secret")).isLessThan(3));
+    network.always(1, () -> assertThat(countSeen("secret")).isLessThan(3));
     network.command(network.peer(0), "secret");
     assertThatThrownBy(() -> network.runForMs(100)).hasMessageContaining("seed 8");
   }
@@ -245,34 +247,34 @@ class SimNetworkTest {
   void runUntilStopsAtTheConditionOrTheDeadline() {
     var network = network(1).add(3).wire(Topology.line());
     network.command(network.peer(0), "hello");
-    assertThat(network.runUntil(() -> heard("hello") == 3, 1_000)).isTrue();
+    assertThat(network.runUntil(() -> countSeen("hello") == 3, 1_000)).isTrue();
     assertThat(network.nowMs()).isLessThan(100);
-    assertThat(network.runUntil(() -> heard("hello") == 4, 1_000)).isFalse();
+    assertThat(network.runUntil(() -> countSeen("hello") == 4, 1_000)).isFalse();
   }
 
   @Test
-  void seedsNameTheOneThatFails() {
+  void seedRunnerReportsTheFailingSeed() {
     assertThatThrownBy(() -> SeedRunner.each(5, seed -> assertThat(seed).isLessThan(4)))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("seed 4");
   }
 
   @Test
-  void aQuestionIsAnsweredOrFails() {
-    var heard = new ArrayList<String>();
+  void aRequestReceivesAResponseOrFails() {
+    var seen = new ArrayList<String>();
     SimNetwork<PeerId, String, String, String> network =
         SimNetwork.seeded(
             1,
             (self, random) ->
                 (in, nowMs, out) -> {
                   switch (in) {
-                    case In.Do<PeerId, String, String>(var whom) -> out.ask(whom, 7, "who?");
-                    case In.Asked<PeerId, String, String>(var from, long number, var question) ->
-                        out.reply(number, "me");
-                    case In.Answered<PeerId, String, String>(long number, var answer) ->
-                        heard.add(number + " " + answer);
+                    case In.Do<PeerId, String, String>(var target) -> out.ask(target, 7, "ping");
+                    case In.Asked<PeerId, String, String>(var from, long number, var request) ->
+                        out.reply(number, "pong");
+                    case In.Answered<PeerId, String, String>(long number, var response) ->
+                        seen.add(number + " " + response);
                     case In.Failed<PeerId, String, String>(long number, var why) ->
-                        heard.add(number + " failed at " + nowMs);
+                        seen.add(number + " failed at " + nowMs);
                     default -> {}
                   }
                 });
@@ -281,15 +283,15 @@ class SimNetworkTest {
 
     network.command(network.peer(0), network.peer(1).id());
     network.runForMs(100);
-    assertThat(heard).containsExactly("7 me");
+    assertThat(seen).containsExactly("7 pong");
 
     network.command(network.peer(0), network.peer(2).id());
     network.runForMs(100);
-    assertThat(heard).containsExactly("7 me", "7 failed at 110");
+    assertThat(seen).containsExactly("7 pong", "7 failed at 110");
 
     network.loss((message, random) -> true);
     network.command(network.peer(0), network.peer(1).id());
     network.runForMs(1_000);
-    assertThat(heard).containsExactly("7 me", "7 failed at 110", "7 failed at 700");
+    assertThat(seen).containsExactly("7 pong", "7 failed at 110", "7 failed at 700");
   }
 }

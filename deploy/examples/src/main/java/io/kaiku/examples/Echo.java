@@ -7,20 +7,22 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** A protocol is a flow: what a peer sends comes back, under back-pressure from end to end. */
+/**
+ * A custom protocol, written as a Pekko flow, that echoes its input with end-to-end back-pressure.
+ */
 public final class Echo {
   static final String PROTOCOL = "/echo/1.0.0";
 
   private Echo() {}
 
-  /** Serves the protocol. */
+  /** Starts a peer that serves the echo protocol. */
   static Peer serve(String listen) {
     Peer peer = Peer.builder().listen(listen).startBlocking();
     peer.handle(PROTOCOL, caller -> Flow.of(ByteString.class));
     return peer;
   }
 
-  /** Sends a text and receives it. */
+  /** Sends a text to the server at the address and returns the echo. */
   static CompletionStage<String> call(Peer peer, Multiaddr address, String text) {
     return peer.connect(address)
         .thenCompose(

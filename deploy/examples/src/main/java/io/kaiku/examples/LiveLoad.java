@@ -10,14 +10,15 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Shows the load of a machine as it changes. An old value is worth nothing, so it goes by datagram.
+ * Streams a machine's load average to other peers. It uses datagrams, because an outdated value is
+ * not worth retransmitting.
  */
 public final class LiveLoad {
   static final String PROTOCOL = "/load/1.0.0";
 
   private LiveLoad() {}
 
-  /** Tells it ten times a second to whoever follows. */
+  /** Sends the load ten times per second to each peer that opens the protocol. */
   static Registration show(Peer peer) {
     return peer.acceptDatagrams(
         follower ->
@@ -27,11 +28,11 @@ public final class LiveLoad {
         PROTOCOL);
   }
 
-  /** The newest values of another peer; who is too slow for all of them misses the older ones. */
+  /** Returns the load values of a remote peer. A slow consumer skips older values. */
   static Source<String, ?> follow(Peer peer, Multiaddr address) {
     return Source.completionStageSource(
             peer.connect(address)
-                .thenCompose(shown -> peer.openDatagrams(shown, PROTOCOL))
+                .thenCompose(server -> peer.openDatagrams(server, PROTOCOL))
                 .thenApply(PeerDatagrams::source))
         .map(ByteString::utf8String);
   }
@@ -40,7 +41,9 @@ public final class LiveLoad {
     return "load " + ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage();
   }
 
-  /** Shows the load of this machine, or with an address that of the peer there. */
+  /**
+   * Without arguments, serves this machine's load. With a multiaddr, prints the load of that peer.
+   */
   public static void main(String[] args) {
     Peer peer = Peer.builder().listen("/ip4/0.0.0.0/udp/0/quic-v1").startBlocking();
     if (args.length == 0) {

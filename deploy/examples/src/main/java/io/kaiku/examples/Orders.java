@@ -4,7 +4,9 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 
-/** A service that tells what it sells, and hears what others sell. The README shows it. */
+/**
+ * A service that publishes its orders and prints the orders of all services. The README quotes it.
+ */
 public final class Orders {
   private Orders() {}
 
@@ -29,7 +31,10 @@ public final class Orders {
 
   // end
 
-  /** Runs a service: its data centre, where it listens as host:port, and its seeds. */
+  /**
+   * Runs the service. The arguments are its data centre, its listen address as host:port, and any
+   * seeds.
+   */
   public static void main(String[] args) {
     sell(args[0], args[1], java.util.Arrays.copyOfRange(args, 2, args.length));
   }

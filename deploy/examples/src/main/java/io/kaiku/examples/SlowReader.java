@@ -10,18 +10,21 @@ import io.kaiku.streams.topic.Subscription;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A reader that is slower than its topic keeps what is newest, and knows how much it missed. */
+/**
+ * A subscriber that is slower than its topic. It keeps the newest events and counts those that it
+ * missed.
+ */
 final class SlowReader implements EventHandler<String> {
   final AtomicLong read = new AtomicLong();
   final AtomicLong missed = new AtomicLong();
   private final Semaphore permits;
 
-  /** Reads an event for each permit. */
+  /** Creates a reader that handles one event per permit. */
   SlowReader(Semaphore permits) {
     this.permits = permits;
   }
 
-  /** Subscribes with room for ten events. */
+  /** Subscribes with a buffer of ten events. */
   Subscription subscribe(EventBus bus, String topic) {
     Buffer ten = Buffer.of(Overflow.DROP_OLDEST).withEvents(10);
     return bus.topic(topic, Codec.utf8()).subscribe(ten, this);

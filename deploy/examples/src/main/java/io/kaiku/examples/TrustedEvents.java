@@ -4,9 +4,12 @@ import io.kaiku.streams.codec.Codec;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Kryo between services that trust one another: only what is registered is ever made. */
+/**
+ * Kryo serialization between services that trust each other. Only registered classes are
+ * deserialized.
+ */
 final class TrustedEvents {
-  /** What is in stock. */
+  /** The event type: a list of the items in stock. */
   static final class Stock {
     List<Item> items = new ArrayList<>();
   }
@@ -15,7 +18,7 @@ final class TrustedEvents {
 
   private TrustedEvents() {}
 
-  /** The same classes in the same order at every service. */
+  /** Returns the codec. Every service must register the same classes in the same order. */
   static Codec<Stock> codec() {
     return Codec.kryo(Stock.class)
         .register(Stock.class, Item.class, ArrayList.class)

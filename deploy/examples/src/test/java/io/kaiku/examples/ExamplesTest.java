@@ -21,14 +21,14 @@ import org.junit.jupiter.api.Test;
 class ExamplesTest {
 
   @Test
-  void ordersAreHeardInOtherDataCentres() {
+  void ordersReachOtherDataCentres() {
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     PrintStream stdout = System.out;
     System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
     try (EventBus eu = Orders.sell("eu", "127.0.0.1:0");
         EventBus us = Orders.sell("us", "127.0.0.1:0", address(eu.peer()))) {
       assertThat(us.id()).isNotEqualTo(eu.id());
-      until(
+      awaitCondition(
           () ->
               printed.toString(StandardCharsets.UTF_8).contains("us sold Order[id=42, cents=1999]")
                   && printed.toString(StandardCharsets.UTF_8).contains("received by 1 peer in eu"));
@@ -38,23 +38,23 @@ class ExamplesTest {
   }
 
   @Test
-  void whatIsSentComesBack() {
+  void echoReturnsItsInput() {
     try (Peer server = Echo.serve("127.0.0.1:0");
         Peer client = Peer.builder().listen().startBlocking()) {
-      String back = done(Echo.call(client, server.addresses().getFirst(), "hello"));
+      String echoed = await(Echo.call(client, server.addresses().getFirst(), "hello"));
 
-      assertThat(back).isEqualTo("hello");
+      assertThat(echoed).isEqualTo("hello");
     }
   }
 
   @Test
-  void aLoadIsFollowedLive() {
-    try (Peer shown = Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1").startBlocking();
+  void loadValuesAreStreamed() {
+    try (Peer server = Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1").startBlocking();
         Peer follower = Peer.builder().listen().startBlocking()) {
-      LiveLoad.show(shown);
+      LiveLoad.show(server);
       List<String> loads =
-          done(
-              LiveLoad.follow(follower, shown.addresses().getFirst())
+          await(
+              LiveLoad.follow(follower, server.addresses().getFirst())
                   .take(3)
                   .runWith(Sink.seq(), follower.system()));
 
@@ -63,7 +63,7 @@ class ExamplesTest {
   }
 
   @Test
-  void aSlowReaderKnowsWhatItMissed() {
+  void slowReaderCountsMissedEvents() {
     Semaphore permits = new Semaphore(0);
     SlowReader reader = new SlowReader(permits);
     try (EventBus eu = EventBus.builder().listen("127.0.0.1:0").startBlocking();
@@ -71,18 +71,18 @@ class ExamplesTest {
             EventBus.builder().listen("127.0.0.1:0").seeds(address(eu.peer())).startBlocking();
         var subscription = reader.subscribe(us, "ticks")) {
       for (int i = 0; i < 100; i++) {
-        done(eu.topic("ticks", Codec.utf8()).publish("tick " + i));
+        await(eu.topic("ticks", Codec.utf8()).publish("tick " + i));
       }
-      until(() -> subscription.counts().offered() == 100);
+      awaitCondition(() -> subscription.counts().offered() == 100);
       permits.release(100);
-      until(() -> reader.read.get() + reader.missed.get() == 100);
+      awaitCondition(() -> reader.read.get() + reader.missed.get() == 100);
 
       assertThat(reader.missed.get()).isGreaterThanOrEqualTo(89);
     }
   }
 
   @Test
-  void kryoMakesWhatIsRegistered() {
+  void kryoRoundTripsRegisteredClasses() {
     TrustedEvents.Stock stock = new TrustedEvents.Stock();
     stock.items.add(new TrustedEvents.Item("book", 7));
     Codec<TrustedEvents.Stock> codec = TrustedEvents.codec();
@@ -94,11 +94,11 @@ class ExamplesTest {
     return peer.addresses().getFirst().toString();
   }
 
-  private static <T> T done(CompletionStage<T> stage) {
+  private static <T> T await(CompletionStage<T> stage) {
     return stage.toCompletableFuture().orTimeout(60, TimeUnit.SECONDS).join();
   }
 
-  private static void until(BooleanSupplier condition) {
+  private static void awaitCondition(BooleanSupplier condition) {
     long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
     while (!condition.getAsBoolean()) {
       assertThat(System.nanoTime() - endNanos).isNegative();
@@ -106,7 +106,7 @@ class ExamplesTest {
     }
   }
 
-  /** Lets others have the processor; how long does not matter, the condition decides. */
+  /** Pauses briefly between two checks of a condition. */
   private static void pause() {
     try {
       boolean never = new CountDownLatch(1).await(1, TimeUnit.MILLISECONDS);

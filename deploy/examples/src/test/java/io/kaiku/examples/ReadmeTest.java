@@ -7,15 +7,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-/** The README shows code that is compiled. */
+/** Checks that the code in the README matches the compiled example. */
 class ReadmeTest {
-  private static final Path HERE = Path.of("").toAbsolutePath();
+  private static final Path MODULE_DIRECTORY = Path.of("").toAbsolutePath();
 
   @Test
-  void theSnippetIsTheExample() throws IOException {
-    String source = Files.readString(HERE.resolve("src/main/java/io/kaiku/examples/Orders.java"));
+  void snippetMatchesTheExample() throws IOException {
+    String source =
+        Files.readString(MODULE_DIRECTORY.resolve("src/main/java/io/kaiku/examples/Orders.java"));
     String snippet = between(source, "  // snippet\n", "  // end\n").indent(-2).strip();
-    String readme = Files.readString(HERE.resolve("../../README.md"));
+    String readme = Files.readString(MODULE_DIRECTORY.resolve("../../README.md"));
 
     assertThat(between(readme, "```java\n", "```").strip()).isEqualTo(snippet);
     assertThat(snippet.lines().filter(line -> !line.isBlank())).hasSizeLessThanOrEqualTo(15);

@@ -15,20 +15,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The events PREFIX-0 to PREFIX-(COUNT-1) of one publisher.
+ * A batch of events from one publisher, with the payloads PREFIX-0 to PREFIX-(COUNT-1).
  *
- * @param author the PeerId that signs them; null: they are unsigned
+ * @param author the peer ID that signs the events, or null if they are unsigned
  */
 record Burst(String topic, String prefix, int count, @Nullable String author) {
-  private static final int NAMED = 5;
+  private static final int MAX_LISTED_MISSING = 5;
   private static final int RATE_PER_S = 300;
 
-  /** Lets a foreign peer publish them. */
-  void publishedBy(PeerProcess foreign) {
+  /** Commands a foreign peer to publish the events. */
+  void publishFrom(PeerProcess foreign) {
     foreign.command("burst " + topic + " " + count + " " + prefix + " " + RATE_PER_S);
   }
 
-  /** Waits until the foreign peer says that all are published. */
+  /** Waits until the foreign peer reports that it has published all events. */
   void awaitPublished(PeerProcess foreign) {
     var burst = foreign.await("burst", is("burst"));
     if (burst.path("failed").asInt() > 0) {
@@ -36,53 +36,53 @@ record Burst(String topic, String prefix, int count, @Nullable String author) {
     }
   }
 
-  /** The events as lines of text. */
+  /** Returns the payloads, one per line. */
   byte[] lines() {
     return names().collect(Collectors.joining("\n", "", "\n")).getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Waits until a peer has heard all of them, and fails if one came twice or wrong. */
-  void awaitAll(PeerProcess hearer) {
+  /** Waits until the subscriber has received all events, and then calls {@link #check}. */
+  void awaitAll(PeerProcess subscriber) {
     Set<String> missing = names().collect(Collectors.toCollection(LinkedHashSet::new));
     int seen = 0;
     while (!missing.isEmpty()) {
-      var news = hearer.eventsFrom(seen, PeerProcess.PATIENCE);
-      if (news.isEmpty()) {
-        throw hearer.failed(
+      var newEvents = subscriber.eventsFrom(seen, PeerProcess.TIMEOUT);
+      if (newEvents.isEmpty()) {
+        throw subscriber.failed(
             String.format(
                 Locale.ROOT,
-                "misses %d of %d events: %s%s",
+                "is missing %d of %d events: %s%s",
                 missing.size(),
                 count,
-                missing.stream().limit(NAMED).collect(Collectors.joining(", ")),
-                missing.size() > NAMED ? ", …" : ""));
+                missing.stream().limit(MAX_LISTED_MISSING).collect(Collectors.joining(", ")),
+                missing.size() > MAX_LISTED_MISSING ? ", …" : ""));
       }
-      seen += news.size();
-      news.forEach(event -> missing.remove(event.path("data").asText()));
+      seen += newEvents.size();
+      newEvents.forEach(event -> missing.remove(event.path("data").asText()));
     }
-    check(hearer);
+    check(subscriber);
   }
 
-  /** Checks what a peer has heard of them: each once, with its topic, size and author. */
-  void check(PeerProcess hearer) {
-    Map<String, Integer> times = new LinkedHashMap<>();
-    for (var event : hearer.events(this::isOne)) {
+  /** Checks that each event received so far arrived once, with the right topic, size and author. */
+  void check(PeerProcess subscriber) {
+    Map<String, Integer> deliveries = new LinkedHashMap<>();
+    for (var event : subscriber.events(this::belongsToBurst)) {
       var data = event.path("data").asText();
-      if (times.merge(data, 1, Integer::sum) > 1) {
-        throw hearer.failed("heard twice: " + event);
+      if (deliveries.merge(data, 1, Integer::sum) > 1) {
+        throw subscriber.failed("received a duplicate: " + event);
       }
       if (event.path("bytes").asInt() != data.length()
           || !event.path("topic").asText().equals(topic)) {
-        throw hearer.failed("heard wrong: " + event);
+        throw subscriber.failed("received an event with the wrong topic or size: " + event);
       }
       var from = event.path("from");
       if (author == null ? !from.isNull() : !from.asText().equals(author)) {
-        throw hearer.failed("should hear it from " + author + ": " + event);
+        throw subscriber.failed("received an event whose author is not " + author + ": " + event);
       }
     }
   }
 
-  private boolean isOne(JsonNode event) {
+  private boolean belongsToBurst(JsonNode event) {
     return is("message").test(event) && event.path("data").asText().startsWith(prefix + "-");
   }
 

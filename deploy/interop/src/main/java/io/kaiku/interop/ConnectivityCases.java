@@ -7,109 +7,120 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * Ping, identify, echo and {@code kaiku listen} with one foreign peer, dialed by us or by it.
+ * Ping, identify, echo and {@code kaiku listen} cases with one foreign peer, with either side
+ * dialing.
  *
- * @param where the one listens whom the other dials
- * @param security what connections of the foreign peer are secured with over TCP
+ * @param listenAddress the address on which the dialed peer listens
+ * @param security the security protocol that the foreign peer uses over TCP
  */
-record ConnectivityCases(String where, String security) {
+record ConnectivityCases(String listenAddress, String security) {
   private static final int PINGS = 5;
 
   private PeerProcess listener(String language) {
     return PeerProcess.shared(
-        language + where + security,
-        () -> PeerProcess.foreignListener(language, "--listen", where, "--security", security));
+        language + listenAddress + security,
+        () ->
+            PeerProcess.foreignListener(
+                language, "--listen", listenAddress, "--security", security));
   }
 
-  String wePing(String language) {
-    var them = listener(language);
-    try (var us = PeerProcess.ours("ping", them.address(), "--count", "" + PINGS, "--json")) {
-      var pongs = us.awaitCount("pong", PINGS, is("pong"));
-      us.awaitSuccess();
+  String kaikuPings(String language) {
+    var foreign = listener(language);
+    try (var kaiku =
+        PeerProcess.kaiku("ping", foreign.address(), "--count", "" + PINGS, "--json")) {
+      var pongs = kaiku.awaitCount("pong", PINGS, is("pong"));
+      kaiku.awaitSuccess();
       for (var pong : pongs) {
         if (!(pong.path("rttMillis").asDouble() > 0)) {
-          throw us.failed("measured nothing: " + pong);
+          throw kaiku.failed("reported no round-trip time: " + pong);
         }
       }
       return "rttMillis " + pongs.getLast().path("rttMillis").asText();
     }
   }
 
-  String weIdentify(String language) {
-    var them = listener(language);
-    try (var us = PeerProcess.ours("identify", them.address(), "--json")) {
-      var answer = us.await("identify", is("identify"));
-      us.awaitSuccess();
-      if (!answer.path("peerId").asText().equals(them.peerId())
-          || !contains(answer.path("protocols"), StdioEcho.PROTOCOL)
-          || answer.path("addresses").isEmpty()
-          || !answer
+  String kaikuIdentifies(String language) {
+    var foreign = listener(language);
+    try (var kaiku = PeerProcess.kaiku("identify", foreign.address(), "--json")) {
+      var response = kaiku.await("identify", is("identify"));
+      kaiku.awaitSuccess();
+      if (!response.path("peerId").asText().equals(foreign.peerId())
+          || !contains(response.path("protocols"), StdioEcho.PROTOCOL)
+          || response.path("addresses").isEmpty()
+          || !response
               .path("observedAddress")
               .asText()
-              .startsWith(where.substring(0, where.indexOf("/0") + 1))
-          || answer.path("signedRecord").asBoolean() != signsRecords(language)) {
-        throw us.failed("identified " + answer);
+              .startsWith(listenAddress.substring(0, listenAddress.indexOf("/0") + 1))
+          || response.path("signedRecord").asBoolean() != signsRecords(language)) {
+        throw kaiku.failed("identified " + response);
       }
-      return answer.path("agentVersion").asText();
+      return response.path("agentVersion").asText();
     }
   }
 
-  String weEcho(String language) {
-    return StdioEcho.through(listener(language).address());
+  String kaikuSendsEcho(String language) {
+    return StdioEcho.sendAndVerify(listener(language).address());
   }
 
-  String theyPing(String language) {
-    return "rttMillis " + theirs(language, "ping").path("rttMillis");
+  String foreignPings(String language) {
+    return "rttMillis " + probeKaiku(language, "ping").path("rttMillis");
   }
 
-  String theyIdentify(String language) {
-    var result = theirs(language, "identify");
+  String foreignIdentifies(String language) {
+    var result = probeKaiku(language, "identify");
     if (!contains(result.path("protocols"), StdioEcho.PROTOCOL)
         || result.path("listenAddrs").isEmpty()
         || result.path("signedRecord").asBoolean() != signsRecords(language)) {
-      throw new InteropException("they identified us as " + result);
+      throw new InteropException("unexpected identify result from the foreign peer: " + result);
     }
     return result.path("agentVersion").asText();
   }
 
-  String theyEcho(String language) {
-    return echoed(theirs(language, "echo", "--bytes", "" + StdioEcho.BYTES));
+  String foreignSendsEcho(String language) {
+    return verifyEcho(probeKaiku(language, "echo", "--bytes", "" + StdioEcho.BYTES));
   }
 
-  /** An echo of theirs goes through the standard input and output of {@code kaiku listen}. */
-  String theyEchoThroughListen(String language) {
-    return echoed(
-        StdioEcho.mirrored(
-            address -> tried(language, address, "echo", "--bytes", "" + StdioEcho.BYTES)));
+  /**
+   * The foreign peer's echo passes through the standard input and output of {@code kaiku listen}.
+   */
+  String foreignSendsEchoToListen(String language) {
+    return verifyEcho(
+        StdioEcho.withEchoListener(
+            address -> runProbe(language, address, "echo", "--bytes", "" + StdioEcho.BYTES)));
   }
 
-  private static String echoed(JsonNode result) {
+  private static String verifyEcho(JsonNode result) {
     if (result.path("bytes").asInt() != StdioEcho.BYTES) {
-      throw new InteropException("not all came back: " + result);
+      throw new InteropException("the echo is incomplete: " + result);
     }
     return result.path("bytes").asText() + " B, sha256 " + result.path("sha256").asText();
   }
 
-  /** The result of what a foreign peer tries with us. */
-  private JsonNode theirs(String language, String... probe) {
-    var us =
-        PeerProcess.shared("ours" + where, () -> PeerProcess.ourNode("--echo", "--listen", where));
-    return tried(language, us.address(), probe);
+  /** Has a foreign peer run a probe against a Kaiku node, and returns its result. */
+  private JsonNode probeKaiku(String language, String... probe) {
+    var kaiku =
+        PeerProcess.shared(
+            "ours" + listenAddress,
+            () -> PeerProcess.kaikuNode("--echo", "--listen", listenAddress));
+    return runProbe(language, kaiku.address(), probe);
   }
 
-  private JsonNode tried(String language, String address, String... probe) {
+  private JsonNode runProbe(String language, String address, String... probe) {
     var dial = join(List.of("dial", address), probe);
-    try (var them = PeerProcess.foreign(language, join(List.of(dial), "--security", security))) {
-      var result = them.await("result", is("result"));
+    try (var foreign = PeerProcess.foreign(language, join(List.of(dial), "--security", security))) {
+      var result = foreign.await("result", is("result"));
       if (!result.path("ok").asBoolean()) {
-        throw them.failed("says " + result);
+        throw foreign.failed("reported " + result);
       }
-      them.awaitSuccess();
+      foreign.awaitSuccess();
       return result;
     }
   }
 
-  /** Signed peer records of rust-libp2p have a form of their own; see the README. */
+  /**
+   * Returns false for rust-libp2p, whose signed peer records use a different domain and payload
+   * type.
+   */
   private static boolean signsRecords(String language) {
     return !language.equals("rust");
   }

@@ -1,5 +1,6 @@
 package io.kaiku.interop;
 
+import static io.kaiku.interop.PeerProcess.about;
 import static io.kaiku.interop.PeerProcess.is;
 import static io.kaiku.interop.PeerProcess.join;
 
@@ -9,16 +10,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** A DHT of our peers and foreign ones, in which each finds what the others have. */
+/**
+ * Kademlia cases, in which Kaiku and foreign peers look up each other's values, providers and
+ * addresses.
+ */
 final class DhtCases {
   static final String[] SERVER = {"--dht", "server"};
   static final String[] CLIENT = {"--dht", "client"};
-  static final String[] OUR_SERVER = {"--dht", "server", "--dht-open", "text"};
+  static final String[] KAIKU_SERVER = {"--dht", "server", "--dht-open", "text"};
 
-  /** Servers of each foreign language in the large network, and ours. */
-  private static final int MANY = 9;
+  /** The number of servers per foreign implementation in the mixed network. */
+  private static final int SERVERS_PER_LANGUAGE = 9;
 
-  private static final int OURS = 3;
+  private static final int KAIKU_SERVERS = 3;
 
   private static final int ATTEMPTS = 5;
   private static final Duration RETRY_PAUSE = Duration.ofSeconds(1);
@@ -26,86 +30,91 @@ final class DhtCases {
   private DhtCases() {}
 
   /**
-   * All servers are foreign, and each of our commands is a new client, so every result has passed
-   * through the foreign implementation. There are two, because js runs no query without a
-   * neighbour.
+   * All servers are foreign, and each {@code kaiku dht} command is a new client, so every result
+   * has passed through the foreign implementation. There are two servers because js-libp2p runs no
+   * query without a neighbour.
    */
-  static String theyServe(String language) {
+  static String withForeignServers(String language) {
     try (var server = PeerProcess.foreignListener(language, SERVER);
         var other = PeerProcess.foreignListener(language, joining(SERVER, List.of(server)))) {
       other.await("a connection", is("identified"));
-      patiently(() -> ask(server, "put", "/text/ours", "from us"));
-      told(server, "dht-get /text/ours", "value", "from us");
-      told(other, "dht-put /text/theirs from them", "ok", "true");
-      patiently(() -> found(server, "value", "from them", "get", "/text/theirs"));
+      retry(() -> runKaiku(server, "put", "/text/ours", "from us"));
+      awaitForeignResult(server, "dht-get /text/ours", "value", "from us");
+      awaitForeignResult(other, "dht-put /text/theirs from them", "ok", "true");
+      retry(() -> assertKaikuResult(server, "value", "from them", "get", "/text/theirs"));
       try (var provider = command(server, "provide", "song", "--listen", PeerProcess.LOCAL)) {
         provider.await("provided", is("provided"));
-        told(server, "dht-find-providers song", "providers", provider.peerId());
-        patiently(() -> found(server, "peerId", provider.peerId(), "find-providers", "song"));
+        awaitForeignResult(server, "dht-find-providers song", "providers", provider.peerId());
+        retry(
+            () -> assertKaikuResult(server, "peerId", provider.peerId(), "find-providers", "song"));
       }
-      patiently(
-          () -> found(server, "addresses", listenAddress(other), "find-peer", other.peerId()));
-      return "values, providers and peers from their servers";
+      retry(
+          () ->
+              assertKaikuResult(
+                  server, "addresses", transportAddress(other), "find-peer", other.peerId()));
+      return "values, providers and peers from foreign servers";
     }
   }
 
-  /** Our node is the only server that holds records; two foreign clients meet only through it. */
-  static String weServe(String language) {
-    try (var server = PeerProcess.ourNode(OUR_SERVER);
+  /**
+   * A Kaiku node is the only server that stores records, and two foreign clients exchange them
+   * through it.
+   */
+  static String withKaikuServer(String language) {
+    try (var server = PeerProcess.kaikuNode(KAIKU_SERVER);
         var writer = PeerProcess.foreignListener(language, joining(CLIENT, List.of(server)));
         var reader = PeerProcess.foreignListener(language, joining(CLIENT, List.of(server)))) {
       writer.await("a connection", is("identified"));
       reader.await("a connection", is("identified"));
       // go and js report success even if no server was reached, so writes are repeated, too.
-      patiently(
+      retry(
           () -> {
-            told(writer, "dht-put /text/theirs from them", "ok", "true");
-            told(reader, "dht-get /text/theirs", "value", "from them");
-            told(writer, "dht-provide song", "ok", "true");
-            told(reader, "dht-find-providers song", "providers", writer.peerId());
+            awaitForeignResult(writer, "dht-put /text/theirs from them", "ok", "true");
+            awaitForeignResult(reader, "dht-get /text/theirs", "value", "from them");
+            awaitForeignResult(writer, "dht-provide song", "ok", "true");
+            awaitForeignResult(reader, "dht-find-providers song", "providers", writer.peerId());
           });
       try (var other = PeerProcess.foreignListener(language, joining(SERVER, List.of(server)))) {
         server.await("a connection", is("connected").and(about(other)));
-        told(reader, "dht-find-peer " + other.peerId(), "addresses", listenAddress(other));
+        awaitForeignResult(
+            reader, "dht-find-peer " + other.peerId(), "addresses", transportAddress(other));
       }
-      return "values, providers and peers from our server";
+      return "values, providers and peers from a Kaiku server";
     }
   }
 
-  private static Predicate<JsonNode> about(PeerProcess peer) {
-    String id = peer.peerId();
-    return event -> event.path("peerId").asText().equals(id);
-  }
-
   /** Returns the address of a peer without its PeerId. */
-  private static String listenAddress(PeerProcess peer) {
+  private static String transportAddress(PeerProcess peer) {
     return peer.address().substring(0, peer.address().indexOf("/p2p/"));
   }
 
-  /** A few of ours among many foreign ones, thirty servers with three languages. */
+  /** Runs a few Kaiku servers among many foreign ones: 30 in total with three implementations. */
   static String mixed(List<String> languages) {
     var all = new ArrayList<PeerProcess>();
     try {
-      all.add(PeerProcess.ourNode(OUR_SERVER));
-      for (int number = 0; number < MANY; number++) {
+      all.add(PeerProcess.kaikuNode(KAIKU_SERVER));
+      for (int number = 0; number < SERVERS_PER_LANGUAGE; number++) {
         for (var language : languages) {
           all.add(PeerProcess.foreignListener(language, joining(SERVER, all)));
         }
       }
       var newest = List.copyOf(all.subList(all.size() - languages.size(), all.size()));
-      for (int number = 1; number < OURS; number++) {
-        all.add(PeerProcess.ourNode(joining(OUR_SERVER, all)));
+      for (int number = 1; number < KAIKU_SERVERS; number++) {
+        all.add(PeerProcess.kaikuNode(joining(KAIKU_SERVER, all)));
       }
       all.forEach(PeerProcess::peerId);
-      for (var them : newest) {
-        exchange(all.getLast(), them);
-        find(all.getFirst(), them, all.get(1));
+      for (var foreign : newest) {
+        exchange(all.getLast(), foreign);
+        find(all.getFirst(), foreign, all.get(1));
       }
-      // Without our servers, the values can only come from foreign ones.
+      // Without the Kaiku servers, the values can come only from foreign ones.
       all.getFirst().close();
-      all.subList(all.size() - OURS + 1, all.size()).forEach(PeerProcess::close);
-      for (var them : newest) {
-        patiently(() -> found(them, "value", "from us", "get", "/text/ours-" + them.peerId()));
+      all.subList(all.size() - KAIKU_SERVERS + 1, all.size()).forEach(PeerProcess::close);
+      for (var foreign : newest) {
+        retry(
+            () ->
+                assertKaikuResult(
+                    foreign, "value", "from us", "get", "/text/ours-" + foreign.peerId()));
       }
       return all.size() + " servers";
     } finally {
@@ -113,34 +122,42 @@ final class DhtCases {
     }
   }
 
-  /** Each knows one other at first, somewhere in the middle of those that are there. */
+  /** Adds a seed to the options, taken from the middle of the peers that are already running. */
   static String[] joining(String[] options, List<PeerProcess> others) {
     return join(List.of(options), "--seed", others.get(others.size() / 2).address());
   }
 
-  /** Each finds what the other one stores and provides. */
-  private static void exchange(PeerProcess us, PeerProcess them) {
-    var name = them.peerId();
-    patiently(() -> ask(us, "put", "/text/ours-" + name, "from us"));
-    told(them, "dht-get /text/ours-" + name, "value", "from us");
-    told(them, "dht-put /text/theirs-" + name + " from them", "ok", "true");
-    patiently(() -> found(us, "value", "from them", "get", "/text/theirs-" + name));
-    told(them, "dht-provide " + name, "ok", "true");
-    patiently(() -> found(us, "peerId", name, "find-providers", name));
-    try (var providing = command(us, "provide", "ours-" + name)) {
+  /** Checks that each side finds the values and provider records that the other publishes. */
+  private static void exchange(PeerProcess kaiku, PeerProcess foreign) {
+    var name = foreign.peerId();
+    retry(() -> runKaiku(kaiku, "put", "/text/ours-" + name, "from us"));
+    awaitForeignResult(foreign, "dht-get /text/ours-" + name, "value", "from us");
+    awaitForeignResult(foreign, "dht-put /text/theirs-" + name + " from them", "ok", "true");
+    retry(() -> assertKaikuResult(kaiku, "value", "from them", "get", "/text/theirs-" + name));
+    awaitForeignResult(foreign, "dht-provide " + name, "ok", "true");
+    retry(() -> assertKaikuResult(kaiku, "peerId", name, "find-providers", name));
+    try (var providing = command(kaiku, "provide", "ours-" + name)) {
       providing.await("provided", is("provided"));
-      told(them, "dht-find-providers ours-" + name, "providers", providing.peerId());
+      awaitForeignResult(
+          foreign, "dht-find-providers ours-" + name, "providers", providing.peerId());
     }
   }
 
-  /** Each finds a third one. */
-  private static void find(PeerProcess us, PeerProcess them, PeerProcess third) {
-    told(them, "dht-find-peer " + third.peerId(), "addresses", "/ip4/127.0.0.1/tcp/");
-    patiently(() -> found(us, "addresses", "/ip4/127.0.0.1/tcp/", "find-peer", third.peerId()));
+  /** Checks that each side finds the address of a third peer. */
+  private static void find(PeerProcess kaiku, PeerProcess foreign, PeerProcess third) {
+    awaitForeignResult(
+        foreign, "dht-find-peer " + third.peerId(), "addresses", "/ip4/127.0.0.1/tcp/");
+    retry(
+        () ->
+            assertKaikuResult(
+                kaiku, "addresses", "/ip4/127.0.0.1/tcp/", "find-peer", third.peerId()));
   }
 
-  /** Peers say that they have told others before these have heard it. */
-  static void patiently(Runnable attempt) {
+  /**
+   * Retries an attempt, because a peer may report a write as complete before the servers have
+   * stored it.
+   */
+  static void retry(Runnable attempt) {
     for (int left = ATTEMPTS; ; left--) {
       try {
         attempt.run();
@@ -154,41 +171,46 @@ final class DhtCases {
   }
 
   /** Runs a {@code kaiku dht} command, and fails unless a field of its result contains the text. */
-  static void found(PeerProcess seed, String field, String text, String... what) {
-    var answer = ask(seed, what);
-    if (!answer.path(field).toString().contains(text)) {
-      throw new InteropException("kaiku dht " + String.join(" ", what) + " prints " + answer);
+  static void assertKaikuResult(PeerProcess seed, String field, String text, String... arguments) {
+    var response = runKaiku(seed, arguments);
+    if (!response.path(field).toString().contains(text)) {
+      throw new InteropException(
+          "kaiku dht " + String.join(" ", arguments) + " printed " + response);
     }
   }
 
-  /** The first thing that one of our commands says, as a client of the seed. */
-  private static JsonNode ask(PeerProcess seed, String... what) {
-    try (var command = command(seed, what)) {
-      var answer = command.await("an answer", is("ready").negate());
+  /** Runs a {@code kaiku dht} command as a client of the seed, and returns its first result. */
+  private static JsonNode runKaiku(PeerProcess seed, String... arguments) {
+    try (var command = command(seed, arguments)) {
+      var response = command.await("a result", is("ready").negate());
       command.awaitSuccess();
-      return answer;
+      return response;
     }
   }
 
-  static PeerProcess command(PeerProcess seed, String... what) {
-    return PeerProcess.ours(
-        join(List.of("dht"), join(List.of(what), "--seed", seed.address(), "--json")));
+  static PeerProcess command(PeerProcess seed, String... arguments) {
+    return PeerProcess.kaiku(
+        join(List.of("dht"), join(List.of(arguments), "--seed", seed.address(), "--json")));
   }
 
-  /** Gives a command to a foreign peer until its answer has something, and returns that answer. */
-  static JsonNode told(PeerProcess them, String line, String field, String text) {
+  /**
+   * Sends a command to a foreign peer until a field of its response contains the text, and returns
+   * that response.
+   */
+  static JsonNode awaitForeignResult(PeerProcess foreign, String line, String field, String text) {
     var op = line.substring(0, line.indexOf(' '));
-    Predicate<JsonNode> isAnswer = event -> event.path("op").asText().equals(op);
-    patiently(
+    Predicate<JsonNode> isResponse = event -> event.path("op").asText().equals(op);
+    retry(
         () -> {
-          int before = them.events(isAnswer).size();
-          them.command(line);
-          var answer = them.awaitCount("an answer to " + line, before + 1, isAnswer).getLast();
-          if (!answer.path(field).toString().contains(text)) {
-            them.eventsFrom(Integer.MAX_VALUE, RETRY_PAUSE);
-            throw them.failed("answers " + line + " with " + answer);
+          int before = foreign.events(isResponse).size();
+          foreign.command(line);
+          var response =
+              foreign.awaitCount("a response to " + line, before + 1, isResponse).getLast();
+          if (!response.path(field).toString().contains(text)) {
+            foreign.eventsFrom(Integer.MAX_VALUE, RETRY_PAUSE);
+            throw foreign.failed("responded to " + line + " with " + response);
           }
         });
-    return them.events(isAnswer).getLast();
+    return foreign.events(isResponse).getLast();
   }
 }

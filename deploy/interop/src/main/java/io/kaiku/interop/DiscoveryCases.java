@@ -1,84 +1,92 @@
 package io.kaiku.interop;
 
+import static io.kaiku.interop.PeerProcess.about;
 import static io.kaiku.interop.PeerProcess.is;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.function.Predicate;
 
-/** Peers that know nobody find one another: on a LAN, and at a rendezvous point. */
+/** Discovery cases for peers without seeds: mDNS and rendezvous. */
 final class DiscoveryCases {
-  private static final String ANYWHERE = "/ip4/0.0.0.0/tcp/0";
+  private static final String ALL_INTERFACES = "/ip4/0.0.0.0/tcp/0";
 
-  /** Where our peers are listed that are of no network. */
+  /** The rendezvous namespace of Kaiku peers that have no network name. */
   private static final String NAMESPACE = "kaiku";
 
   private DiscoveryCases() {}
 
-  /** They hear us, and we hear them: they only print whom they find, so we are who dials. */
+  /**
+   * Each side discovers the other with mDNS. Kaiku dials, because the foreign peers only print what
+   * they find.
+   */
   static String onLan(String language) {
     try (var lan = new VirtualLan();
-        var us =
-            PeerProcess.by(lan.on(1), "kaiku", "node", "--json", "--lan", "--listen", ANYWHERE);
-        var them =
-            PeerProcess.by(
-                lan.on(2),
+        var kaiku =
+            PeerProcess.startWrapped(
+                lan.execPrefix(1), "kaiku", "node", "--json", "--lan", "--listen", ALL_INTERFACES);
+        var foreign =
+            PeerProcess.startWrapped(
+                lan.execPrefix(2),
                 "interop/peer",
                 language,
                 "listen",
                 "--lan",
                 "on",
                 "--listen",
-                ANYWHERE)) {
-      us.await("a connection", is("connected").and(of(them)));
-      var found = them.await("us on the LAN", is("found").and(of(us)));
+                ALL_INTERFACES)) {
+      kaiku.await("a connection", is("connected").and(about(foreign)));
+      var found = foreign.await("the Kaiku peer on the LAN", is("found").and(about(kaiku)));
       return found.path("addresses").path(0).asText();
     }
   }
 
-  /** Two of ours meet at a point of theirs. */
-  static String atTheirPoint(String language) {
+  /** Two Kaiku peers discover each other through a foreign rendezvous point. */
+  static String withForeignRendezvous(String language) {
     try (var point = PeerProcess.foreignListener(language, "--rendezvous", "server");
-        var one = PeerProcess.ourNode("--rendezvous", point.address())) {
-      point.await("a registration", is("listed").and(of(one)));
-      Predicate<JsonNode> leaver;
-      try (var other = PeerProcess.ourNode("--rendezvous", point.address())) {
-        one.await("a connection", is("connected").and(of(other)));
-        point.await("a registration", is("listed").and(of(other)));
-        leaver = of(other);
+        var one = PeerProcess.kaikuNode("--rendezvous", point.address())) {
+      point.await("a registration", is("listed").and(about(one)));
+      Predicate<JsonNode> aboutOther;
+      try (var other = PeerProcess.kaikuNode("--rendezvous", point.address())) {
+        one.await("a connection", is("connected").and(about(other)));
+        point.await("a registration", is("listed").and(about(other)));
+        aboutOther = about(other);
       }
-      point.await("a goodbye", is("unlisted").and(leaver));
-      return "two of ours";
+      point.await("an unregistration", is("unlisted").and(aboutOther));
+      return "two Kaiku peers";
     }
   }
 
-  /** One of theirs and one of ours meet at a point of ours. */
-  static String atOurPoint(String language) {
-    try (var point = PeerProcess.ourNode("--rendezvous-point");
-        var them =
+  /** A foreign peer and a Kaiku peer discover each other through a Kaiku rendezvous point. */
+  static String withKaikuRendezvous(String language) {
+    try (var point = PeerProcess.kaikuNode("--rendezvous-point");
+        var foreign =
             PeerProcess.foreignListener(
                 language, "--rendezvous", "client", "--seed", point.address())) {
-      them.await("a connection", is("connected"));
-      them.command("meet-register " + point.peerId() + " " + NAMESPACE);
-      long ttlSeconds = them.await("a registration", is("registered")).path("ttl").asLong();
-      them.command("meet-discover " + point.peerId() + " " + NAMESPACE);
-      expect(them, them.awaitCount("an answer", 1, is("discovered")).getLast(), them);
-      try (var us = PeerProcess.ourNode("--rendezvous", point.address())) {
-        us.await("a connection", is("connected").and(of(them)));
-        them.command("meet-discover " + point.peerId() + " " + NAMESPACE);
-        expect(them, them.awaitCount("an answer", 2, is("discovered")).getLast(), us);
+      foreign.await("a connection", is("connected"));
+      foreign.command("meet-register " + point.peerId() + " " + NAMESPACE);
+      long ttlSeconds = foreign.await("a registration", is("registered")).path("ttl").asLong();
+      foreign.command("meet-discover " + point.peerId() + " " + NAMESPACE);
+      assertDiscoveredOnly(
+          foreign,
+          foreign.awaitCount("a discovery response", 1, is("discovered")).getLast(),
+          foreign);
+      try (var kaiku = PeerProcess.kaikuNode("--rendezvous", point.address())) {
+        kaiku.await("a connection", is("connected").and(about(foreign)));
+        foreign.command("meet-discover " + point.peerId() + " " + NAMESPACE);
+        assertDiscoveredOnly(
+            foreign,
+            foreign.awaitCount("a discovery response", 2, is("discovered")).getLast(),
+            kaiku);
       }
-      return "for " + ttlSeconds + " s, and by its cookie only who is new";
+      return "registered for " + ttlSeconds + " s; the cookie returns only new peers";
     }
   }
 
-  private static void expect(PeerProcess asker, JsonNode answer, PeerProcess found) {
-    var peers = answer.path("peerIds");
+  private static void assertDiscoveredOnly(
+      PeerProcess client, JsonNode response, PeerProcess found) {
+    var peers = response.path("peerIds");
     if (peers.size() != 1 || !peers.path(0).asText().equals(found.peerId())) {
-      throw asker.failed("was told of " + peers + ", not only of " + found.peerId());
+      throw client.failed("discovered " + peers + " instead of only " + found.peerId());
     }
-  }
-
-  private static Predicate<JsonNode> of(PeerProcess peer) {
-    return event -> event.path("peerId").asText().equals(peer.peerId());
   }
 }

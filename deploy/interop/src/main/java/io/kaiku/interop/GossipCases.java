@@ -16,136 +16,142 @@ import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Events each way with one foreign peer, and in a mesh of us and several. */
+/** Gossipsub cases: events in both directions with one foreign peer, and in a mesh with several. */
 final class GossipCases {
   private static final String TOPIC = "interop";
   private static final String[] SAME_KEY = {"--key-seed", "7"};
-  private static final Duration ASK_AGAIN = Duration.ofMillis(100);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
   private final int messages;
-  private final String where;
+  private final String listenAddress;
   private final String security;
 
   /**
-   * Events over one kind of connections.
+   * Creates the cases for one transport and security protocol.
    *
-   * @param messages how many go each way
-   * @param where peers listen
-   * @param security what connections of foreign peers are secured with over TCP
+   * @param messages the number of events to send in each direction
+   * @param listenAddress the address on which the peers listen
+   * @param security the security protocol that the foreign peers use over TCP
    */
-  GossipCases(int messages, String where, String security) {
+  GossipCases(int messages, String listenAddress, String security) {
     this.messages = messages;
-    this.where = where;
+    this.listenAddress = listenAddress;
     this.security = security;
   }
 
   /** {@code kaiku sub} and {@code kaiku pub} dial a foreign peer. */
-  String weDial(String language, String policy) {
-    try (var them = foreign(language, policy)) {
-      try (var us =
-          PeerProcess.ours("sub", TOPIC, "--json", "--policy", policy, "--seed", them.address())) {
-        awaitMesh(them, us.peerId());
-        publishThere(burst("theirs", policy, them), them, us);
+  String kaikuDials(String language, String policy) {
+    try (var foreign = startForeign(language, policy)) {
+      try (var kaiku =
+          PeerProcess.kaiku(
+              "sub", TOPIC, "--json", "--policy", policy, "--seed", foreign.address())) {
+        awaitMesh(foreign, kaiku.peerId());
+        publishFromForeign(burst("theirs", policy, foreign), foreign, kaiku);
       }
-      publish(them.address(), policy, List.of(them));
+      publish(foreign.address(), policy, List.of(foreign));
     }
-    return bothWays();
+    return summary();
   }
 
-  /** A foreign peer dials our node, through which another of ours publishes. */
-  String theyDial(String language, String policy) {
-    try (var us = ourNode(policy);
-        var them = foreign(language, policy, "--seed", us.address())) {
-      awaitMesh(them, us.peerId());
-      publishThere(burst("theirs", policy, them), them, us);
-      publish(us.address(), policy, List.of(us, them));
+  /** A foreign peer dials a Kaiku node, and {@code kaiku pub} publishes through that node. */
+  String foreignDials(String language, String policy) {
+    try (var kaiku = kaikuNode(policy);
+        var foreign = startForeign(language, policy, "--seed", kaiku.address())) {
+      awaitMesh(foreign, kaiku.peerId());
+      publishFromForeign(burst("theirs", policy, foreign), foreign, kaiku);
+      publish(kaiku.address(), policy, List.of(kaiku, foreign));
     }
-    return bothWays();
+    return summary();
   }
 
-  /** All foreign peers and ours, each connected with each; our node is the seed. */
+  /** Connects all foreign peers and a Kaiku node, which is the seed, in a full mesh. */
   String mesh(List<String> languages, String policy) {
-    try (var us = ourNode(policy)) {
-      Map<String, PeerProcess> them = new LinkedHashMap<>();
+    try (var kaiku = kaikuNode(policy)) {
+      Map<String, PeerProcess> foreign = new LinkedHashMap<>();
       try {
-        List<String> seeds = new ArrayList<>(List.of("--seed", us.address()));
+        List<String> seeds = new ArrayList<>(List.of("--seed", kaiku.address()));
         for (var language : languages) {
-          var peer = foreign(language, policy, seeds.toArray(String[]::new));
-          them.put(language, peer);
+          var peer = startForeign(language, policy, seeds.toArray(String[]::new));
+          foreign.put(language, peer);
           seeds.addAll(List.of("--seed", peer.address()));
         }
-        exchange(us, them, policy);
+        exchange(kaiku, foreign, policy);
       } finally {
-        them.values().forEach(PeerProcess::close);
+        foreign.values().forEach(PeerProcess::close);
       }
     }
-    return messages + " events of each, each once at every other";
+    return messages + " events per peer, delivered once to every other peer";
   }
 
   /**
-   * Our node has a foreign peer as its seed, which is killed amid its events and comes back with
-   * the same key at the same address: our node must find it again.
+   * The foreign seed of a Kaiku node is killed while it publishes, and restarts with the same key
+   * and address. The Kaiku node must reconnect.
    */
-  String weDialAgain(String language) {
-    var first = foreign(language, "sign", SAME_KEY);
+  String kaikuRedials(String language) {
+    var first = startForeign(language, "sign", SAME_KEY);
     try (first;
-        var us = PeerProcess.ourNode("--topic", TOPIC, "--seed", first.address())) {
+        var kaiku = PeerProcess.kaikuNode("--topic", TOPIC, "--seed", first.address())) {
       var address = first.address();
-      killAmidEvents(first, us);
-      try (var again = back(language, address)) {
-        return heardAgain(again, us);
+      killWhilePublishing(first, kaiku);
+      try (var restarted = restartForeign(language, address)) {
+        return verifyAfterRestart(restarted, kaiku);
       }
     }
   }
 
-  /** The same with our node as the seed, which must take the other in again. */
-  String theyDialAgain(String language) {
-    try (var us = PeerProcess.ourNode("--topic", TOPIC)) {
-      var first = foreign(language, "sign", join(List.of(SAME_KEY), "--seed", us.address()));
+  /**
+   * A foreign peer is killed while it publishes, restarts, and dials its Kaiku seed, which must
+   * accept it again.
+   */
+  String foreignRedials(String language) {
+    try (var kaiku = PeerProcess.kaikuNode("--topic", TOPIC)) {
+      var first =
+          startForeign(language, "sign", join(List.of(SAME_KEY), "--seed", kaiku.address()));
       try (first) {
         var address = first.address();
-        killAmidEvents(first, us);
-        try (var again = back(language, address, "--seed", us.address())) {
-          return heardAgain(again, us);
+        killWhilePublishing(first, kaiku);
+        try (var restarted = restartForeign(language, address, "--seed", kaiku.address())) {
+          return verifyAfterRestart(restarted, kaiku);
         }
       }
     }
   }
 
-  /** A foreign peer dials our node in a private network, and strangers dial both. */
+  /** A foreign peer dials a Kaiku node in a private network, while non-members dial both. */
   String withNetworkKey(String language) {
     var key = newFile();
-    try (var made = PeerProcess.ours("key", "network", key)) {
+    try (var made = PeerProcess.kaiku("key", "network", key)) {
       made.awaitSuccess();
     }
-    try (var us = PeerProcess.ourNode("--topic", TOPIC, "--network-key", key);
-        var them = foreign(language, "sign", "--psk", key, "--seed", us.address())) {
-      awaitMesh(them, us.peerId());
-      return withStrangers(
+    try (var kaiku = PeerProcess.kaikuNode("--topic", TOPIC, "--network-key", key);
+        var foreign = startForeign(language, "sign", "--psk", key, "--seed", kaiku.address())) {
+      awaitMesh(foreign, kaiku.peerId());
+      return withOutsiders(
           language,
-          List.of(us, them),
+          List.of(kaiku, foreign),
           () -> {
-            publishThere(burst("theirs", "sign", them), them, us);
-            publish(us.address(), "sign", List.of(us, them), "--network-key", key);
-            return bothWays();
+            publishFromForeign(burst("theirs", "sign", foreign), foreign, kaiku);
+            publish(kaiku.address(), "sign", List.of(kaiku, foreign), "--network-key", key);
+            return summary();
           });
     }
   }
 
-  /** Our node dials a foreign peer, the only one on its list; strangers dial our node. */
-  String withList(String language) {
+  /** A Kaiku node dials the only peer on its member list, while non-members dial the Kaiku node. */
+  String withMemberList(String language) {
     var members = newFile();
-    try (var them = foreign(language, "sign")) {
-      Files.writeString(Path.of(members), them.peerId());
-      try (var us =
-          PeerProcess.ourNode("--topic", TOPIC, "--members", members, "--seed", them.address())) {
-        awaitMesh(them, us.peerId());
-        return withStrangers(
+    try (var foreign = startForeign(language, "sign")) {
+      Files.writeString(Path.of(members), foreign.peerId());
+      try (var kaiku =
+          PeerProcess.kaikuNode(
+              "--topic", TOPIC, "--members", members, "--seed", foreign.address())) {
+        awaitMesh(foreign, kaiku.peerId());
+        return withOutsiders(
             language,
-            List.of(us),
+            List.of(kaiku),
             () -> {
-              publishThere(burst("theirs", "sign", them), them, us);
-              return messages + " events of the member, each once";
+              publishFromForeign(burst("theirs", "sign", foreign), foreign, kaiku);
+              return messages + " events from the member, delivered once";
             });
       }
     } catch (IOException e) {
@@ -153,32 +159,35 @@ final class GossipCases {
     }
   }
 
-  /** Members exchange events while a foreign peer and one of ours try to join, and hear nothing. */
-  private static String withStrangers(
-      String language, List<PeerProcess> closed, Supplier<String> exchange) {
+  /**
+   * Runs the exchange while a foreign and a Kaiku non-member try to join. Neither may receive
+   * anything.
+   */
+  private static String withOutsiders(
+      String language, List<PeerProcess> members, Supplier<String> exchange) {
     List<String> seeds = new ArrayList<>(List.of("--topic", TOPIC));
-    closed.forEach(member -> seeds.addAll(List.of("--seed", member.address())));
-    try (var ours = PeerProcess.ourNode(seeds.toArray(String[]::new));
-        var theirs = PeerProcess.foreignListener(language, "--topic", TOPIC)) {
-      closed.forEach(member -> theirs.command("dial " + member.address()));
-      theirs.awaitCount("answer", closed.size(), is("dialed").or(is("error")));
-      ours.peerId();
+    members.forEach(member -> seeds.addAll(List.of("--seed", member.address())));
+    try (var kaikuOutsider = PeerProcess.kaikuNode(seeds.toArray(String[]::new));
+        var foreignOutsider = PeerProcess.foreignListener(language, "--topic", TOPIC)) {
+      members.forEach(member -> foreignOutsider.command("dial " + member.address()));
+      foreignOutsider.awaitCount("dial result", members.size(), is("dialed").or(is("error")));
+      kaikuOutsider.peerId();
       var exchanged = exchange.get();
-      for (var stranger : List.of(ours, theirs)) {
-        var heard = stranger.events(is("identified").or(is("subscribed")).or(is("message")));
-        if (!heard.isEmpty()) {
-          throw stranger.failed("is no member, and hears " + heard.getFirst());
+      for (var outsider : List.of(kaikuOutsider, foreignOutsider)) {
+        var received = outsider.events(is("identified").or(is("subscribed")).or(is("message")));
+        if (!received.isEmpty()) {
+          throw outsider.failed("is not a member but received " + received.getFirst());
         }
       }
-      return exchanged + "; strangers hear nothing";
+      return exchanged + "; non-members receive nothing";
     }
   }
 
   private static String newFile() {
     try {
-      var folder = Files.createTempDirectory("kaiku-interop");
-      var file = folder.resolve("file");
-      folder.toFile().deleteOnExit();
+      var directory = Files.createTempDirectory("kaiku-interop");
+      var file = directory.resolve("file");
+      directory.toFile().deleteOnExit();
       file.toFile().deleteOnExit();
       return file.toString();
     } catch (IOException e) {
@@ -186,63 +195,69 @@ final class GossipCases {
     }
   }
 
-  private static PeerProcess back(String language, String address, String... more) {
+  private static PeerProcess restartForeign(String language, String address, String... options) {
     int end = address.indexOf("/p2p/");
     return PeerProcess.foreign(
         language,
         join(
             List.of("listen", "--listen", address.substring(0, end), "--topic", TOPIC),
-            join(List.of(SAME_KEY), more)));
+            join(List.of(SAME_KEY), options)));
   }
 
-  private void killAmidEvents(PeerProcess them, PeerProcess us) {
-    awaitMesh(them, us.peerId());
-    burst("before", "sign", them).publishedBy(them);
-    us.await("message", is("message"));
-    them.kill();
+  private void killWhilePublishing(PeerProcess foreign, PeerProcess kaiku) {
+    awaitMesh(foreign, kaiku.peerId());
+    burst("before", "sign", foreign).publishFrom(foreign);
+    kaiku.await("message", is("message"));
+    foreign.kill();
   }
 
-  private String heardAgain(PeerProcess again, PeerProcess us) {
-    again.peerId();
+  private String verifyAfterRestart(PeerProcess restarted, PeerProcess kaiku) {
+    restarted.peerId();
     long startNanos = System.nanoTime();
-    awaitMesh(again, us.peerId());
+    awaitMesh(restarted, kaiku.peerId());
     long millis = (System.nanoTime() - startNanos) / 1_000_000;
-    publishThere(burst("again", "sign", again), again, us);
-    publish(us.address(), "sign", List.of(us, again));
-    return "in the mesh " + millis + " ms after its restart; " + bothWays();
+    publishFromForeign(burst("again", "sign", restarted), restarted, kaiku);
+    publish(kaiku.address(), "sign", List.of(kaiku, restarted));
+    return "in the mesh " + millis + " ms after its restart; " + summary();
   }
 
-  private void exchange(PeerProcess us, Map<String, PeerProcess> them, String policy) {
-    var everybody = new ArrayList<>(them.values());
-    everybody.add(us);
-    them.values().forEach(peer -> awaitMesh(peer, othersThan(peer, everybody)));
+  private void exchange(PeerProcess kaiku, Map<String, PeerProcess> foreign, String policy) {
+    var allPeers = new ArrayList<>(foreign.values());
+    allPeers.add(kaiku);
+    foreign.values().forEach(peer -> awaitMesh(peer, peerIdsExcept(peer, allPeers)));
     Map<PeerProcess, Burst> bursts = new LinkedHashMap<>();
-    them.forEach((language, peer) -> bursts.put(peer, burst(language, policy, peer)));
-    bursts.forEach((peer, burst) -> burst.publishedBy(peer));
+    foreign.forEach((language, peer) -> bursts.put(peer, burst(language, policy, peer)));
+    bursts.forEach((peer, burst) -> burst.publishFrom(peer));
     bursts.forEach((peer, burst) -> burst.awaitPublished(peer));
     bursts.forEach(
         (publisher, burst) ->
-            everybody.stream().filter(peer -> peer != publisher).forEach(burst::awaitAll));
-    publish(us.address(), policy, everybody);
-    bursts.forEach((publisher, burst) -> everybody.forEach(burst::check));
+            allPeers.stream().filter(peer -> peer != publisher).forEach(burst::awaitAll));
+    publish(kaiku.address(), policy, allPeers);
+    bursts.forEach((publisher, burst) -> allPeers.forEach(burst::check));
   }
 
-  /** Has a foreign peer publish events, and waits until ours has heard all. */
-  private static void publishThere(Burst theirs, PeerProcess them, PeerProcess us) {
-    theirs.publishedBy(them);
-    theirs.awaitPublished(them);
-    theirs.awaitAll(us);
+  /**
+   * Has the foreign peer publish the burst, and waits until the Kaiku peer has received all of it.
+   */
+  private static void publishFromForeign(Burst burst, PeerProcess foreign, PeerProcess kaiku) {
+    burst.publishFrom(foreign);
+    burst.awaitPublished(foreign);
+    burst.awaitAll(kaiku);
   }
 
-  /** Publishes by {@code kaiku pub} to a seed until all have heard all. */
-  private void publish(String seed, String policy, List<PeerProcess> hearers, String... more) {
+  /**
+   * Publishes with {@code kaiku pub} through a seed, and waits until all subscribers have all
+   * events.
+   */
+  private void publish(
+      String seed, String policy, List<PeerProcess> subscribers, String... options) {
     var pub = List.of("pub", TOPIC, "--json", "--policy", policy, "--seed", seed);
-    try (var us = PeerProcess.ours(join(pub, more))) {
-      var ours = burst("ours", policy, us);
-      us.write(ours.lines());
-      us.endInput();
-      hearers.forEach(ours::awaitAll);
-      us.awaitSuccess();
+    try (var kaiku = PeerProcess.kaiku(join(pub, options))) {
+      var burst = burst("ours", policy, kaiku);
+      kaiku.write(burst.lines());
+      kaiku.endInput();
+      subscribers.forEach(burst::awaitAll);
+      kaiku.awaitSuccess();
     }
   }
 
@@ -255,53 +270,61 @@ final class GossipCases {
   }
 
   /**
-   * Waits until the mesh of a foreign peer holds all of these: go sends an event that it publishes
-   * before that to nobody.
+   * Waits until the foreign peer's mesh contains the given peers. Until then, go-libp2p would not
+   * send the events that it publishes to any peer.
    */
   static void awaitMesh(PeerProcess foreign, String... wanted) {
-    long deadlineNanos = System.nanoTime() + PeerProcess.PATIENCE.toNanos();
-    int asked = foreign.events(is("peers")).size(); // earlier answers are out of date
+    long deadlineNanos = System.nanoTime() + PeerProcess.TIMEOUT.toNanos();
+    int requests = foreign.events(is("peers")).size(); // earlier responses are stale
     while (true) {
       foreign.command("peers");
-      asked++;
-      var mesh = foreign.awaitCount("peers", asked, is("peers")).getLast().path("mesh").path(TOPIC);
-      if (holds(mesh, wanted)) {
+      requests++;
+      var mesh =
+          foreign.awaitCount("peers", requests, is("peers")).getLast().path("mesh").path(TOPIC);
+      if (containsAll(mesh, wanted)) {
         return;
       }
       if (System.nanoTime() - deadlineNanos > 0) {
         throw foreign.failed("has a mesh of " + mesh + ", not " + String.join(", ", wanted));
       }
-      foreign.eventsFrom(Integer.MAX_VALUE, ASK_AGAIN);
+      foreign.eventsFrom(Integer.MAX_VALUE, POLL_INTERVAL);
     }
   }
 
-  private static boolean holds(JsonNode mesh, String... wanted) {
+  private static boolean containsAll(JsonNode mesh, String... wanted) {
     List<String> members = new ArrayList<>();
     mesh.forEach(member -> members.add(member.asText()));
     return members.containsAll(List.of(wanted));
   }
 
-  private static String[] othersThan(PeerProcess peer, List<PeerProcess> everybody) {
-    return everybody.stream()
+  private static String[] peerIdsExcept(PeerProcess peer, List<PeerProcess> allPeers) {
+    return allPeers.stream()
         .filter(other -> other != peer)
         .map(PeerProcess::peerId)
         .toArray(String[]::new);
   }
 
-  private PeerProcess ourNode(String policy) {
-    return PeerProcess.ourNode("--topic", TOPIC, "--policy", policy, "--listen", where);
+  private PeerProcess kaikuNode(String policy) {
+    return PeerProcess.kaikuNode("--topic", TOPIC, "--policy", policy, "--listen", listenAddress);
   }
 
-  private PeerProcess foreign(String language, String policy, String... more) {
+  private PeerProcess startForeign(String language, String policy, String... options) {
     return PeerProcess.foreignListener(
         language,
         join(
             List.of(
-                "--topic", TOPIC, "--policy", policy, "--listen", where, "--security", security),
-            more));
+                "--topic",
+                TOPIC,
+                "--policy",
+                policy,
+                "--listen",
+                listenAddress,
+                "--security",
+                security),
+            options));
   }
 
-  private String bothWays() {
-    return messages + " events each way, each once";
+  private String summary() {
+    return messages + " events in each direction, delivered once";
   }
 }

@@ -24,8 +24,8 @@ import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Each version of gossipsub with all that it has, and with scores on both sides. Ours are peers in
- * this process, so that their scores can be read.
+ * Tests the features of each gossipsub version, with peer scoring enabled on both sides. The Kaiku
+ * peers run in this process, so that their scores can be read.
  */
 final class GossipVersionCases {
   private static final String TOPIC = "interop";
@@ -37,7 +37,10 @@ final class GossipVersionCases {
 
   private GossipVersionCases() {}
 
-  /** rust-libp2p cannot be held to 1.2, and exchanges no signed records; js-libp2p has no 1.3. */
+  /**
+   * Returns the cases for an implementation. rust-libp2p cannot be limited to version 1.2 and sends
+   * no signed records in peer exchange. js-libp2p does not support version 1.3.
+   */
   static List<InteropCase> cases(String peer, int messages) {
     List<InteropCase> cases = new ArrayList<>();
     for (String version : List.of("1.0", "1.1", "1.2", "1.3")) {
@@ -48,37 +51,38 @@ final class GossipVersionCases {
       }
     }
     if (!peer.equals("rust")) {
-      cases.add(new InteropCase(peer, "we-dial", "gossip-px", () -> theyIntroduce(peer)));
-      cases.add(new InteropCase(peer, "they-dial", "gossip-px", () -> weIntroduce(peer)));
+      cases.add(new InteropCase(peer, "we-dial", "gossip-px", () -> foreignPeerExchange(peer)));
+      cases.add(new InteropCase(peer, "they-dial", "gossip-px", () -> kaikuPeerExchange(peer)));
     }
     if (peer.equals("go")) {
-      cases.add(new InteropCase(peer, "we-dial", "gossip-parts", GossipVersionCases::parts));
+      cases.add(
+          new InteropCase(peer, "we-dial", "gossip-parts", GossipVersionCases::partialMessages));
     }
     return cases;
   }
 
-  /** Two of ours and two of theirs, each connected with each. */
+  /** Connects two Kaiku peers and two foreign peers in a full mesh. */
   private static String mesh(String language, String version, int messages) {
-    try (var first = theirs(language, version);
-        var second = theirs(language, version, "--seed", first.address());
-        Peer one = ours("", first.address(), second.address());
-        Peer other = ours("", first.address(), second.address(), addressOf(one))) {
+    try (var first = startForeign(language, version);
+        var second = startForeign(language, version, "--seed", first.address());
+        Peer one = startKaiku("", first.address(), second.address());
+        Peer other = startKaiku("", first.address(), second.address(), addressOf(one))) {
       List<PeerProcess> foreign = List.of(first, second);
-      var heard =
+      var received =
           Stream.of(one, other)
               .map(
                   peer ->
                       peer.topic(TOPIC)
                           .source(Buffer.of(Overflow.BACKPRESSURE))
                           .map(message -> ((TopicMessage) message).data().utf8().strip())
-                          .idleTimeout(PeerProcess.PATIENCE)
+                          .idleTimeout(PeerProcess.TIMEOUT)
                           .take(2L * messages)
                           .runWith(Sink.seq(), peer.system())
                           .toCompletableFuture())
               .toList();
       foreign.forEach(
           peer -> GossipCases.awaitMesh(peer, one.id().toString(), other.id().toString()));
-      one.topic(TOPIC).ready(3, PeerProcess.PATIENCE).toCompletableFuture().join();
+      one.topic(TOPIC).ready(3, PeerProcess.TIMEOUT).toCompletableFuture().join();
       for (int sent = 0; sent < messages; sent += BATCH) {
         List<Integer> numbers =
             IntStream.range(sent, Math.min(messages, sent + BATCH)).boxed().toList();
@@ -90,12 +94,12 @@ final class GossipVersionCases {
         second.awaitCount("events", 2 * (numbers.getLast() + 1), is("message"));
       }
       first.awaitCount("events", messages, is("message"));
-      heard.forEach(events -> requireOnce(events.join()));
+      received.forEach(events -> requireOnce(events.join()));
       for (PeerProcess peer : foreign) {
         requireOnce(
             peer.events(is("message")).stream().map(event -> event.path("data").asText()).toList());
         peer.await(
-            "a merit of ours",
+            "a positive score for a Kaiku peer",
             is("score")
                 .and(about(one).or(about(other)))
                 .and(event -> event.path("score").asDouble() > 0));
@@ -105,100 +109,107 @@ final class GossipVersionCases {
                         .and(about(one).or(about(other)))
                         .and(event -> event.path("score").asDouble() < 0))
                 .isEmpty(),
-            "they find fault with us");
+            "a foreign peer gave a Kaiku peer a negative score");
       }
       Stream.of(one, other).forEach(peer -> awaitScores(peer, foreign));
       require(
           Stream.of(one, other)
               .flatMap(peer -> peer.router().scores().values().stream())
               .allMatch(score -> score.total() >= 0),
-          "we find fault with them");
-      String result = messages + " events of each, each once; no score below zero";
+          "a Kaiku peer gave another peer a negative score");
+      String result = messages + " events per publisher, delivered once; no score below zero";
       if (!language.equals("go")) {
         return result;
       }
-      boolean declined = !second.events(is("idontwant").and(about(other))).isEmpty();
+      boolean sentIDontWant = !second.events(is("idontwant").and(about(other))).isEmpty();
       boolean extended = !second.events(is("extension").and(about(other))).isEmpty();
       require(
-          declined == (version.compareTo("1.2") >= 0) && extended == version.equals("1.3"),
-          "IDONTWANT: " + declined + ", test extension: " + extended);
-      return result + (declined ? "; IDONTWANT" : "") + (extended ? "; test extension" : "");
+          sentIDontWant == (version.compareTo("1.2") >= 0) && extended == version.equals("1.3"),
+          "IDONTWANT: " + sentIDontWant + ", test extension: " + extended);
+      return result + (sentIDontWant ? "; IDONTWANT" : "") + (extended ? "; test extension" : "");
     }
   }
 
-  /** A peer of theirs without a mesh prunes us, and names another. */
-  private static String theyIntroduce(String language) {
-    try (var seed = theirs(language, "1.1", "--mesh", "off");
-        var named = theirs(language, "1.1", "--seed", seed.address())) {
+  /**
+   * A foreign peer with an empty mesh prunes a Kaiku peer and suggests another peer (peer
+   * exchange).
+   */
+  private static String foreignPeerExchange(String language) {
+    try (var seed = startForeign(language, "1.1", "--mesh", "off");
+        var suggested = startForeign(language, "1.1", "--seed", seed.address())) {
       seed.await("a subscriber", is("subscribed"));
       seed.await("its record", is("identified"));
-      try (Peer us = ours("", seed.address())) {
-        var unused = us.topic(TOPIC).join();
-        GossipCases.awaitMesh(named, us.id().toString());
-        require(hasDialed(us, named), "the named peer has dialed us; we have not used their PRUNE");
+      try (Peer kaiku = startKaiku("", seed.address())) {
+        var unused = kaiku.topic(TOPIC).join();
+        GossipCases.awaitMesh(suggested, kaiku.id().toString());
+        require(
+            hasDialed(kaiku, suggested),
+            "the suggested peer dialed Kaiku, so Kaiku did not use the peers in the PRUNE");
       }
     }
-    return "we are in a mesh with the peer that their PRUNE has named";
+    return "Kaiku joined the mesh of the peer suggested in a foreign PRUNE";
   }
 
   /** Scores are published at a heartbeat, and the first one may come after the last event. */
-  private static void awaitScores(Peer us, List<PeerProcess> foreign) {
+  private static void awaitScores(Peer kaiku, List<PeerProcess> foreign) {
     var wanted = foreign.stream().map(PeerProcess::peerId).toList();
-    Source.tick(Duration.ZERO, Duration.ofMillis(50), us.router())
+    Source.tick(Duration.ZERO, Duration.ofMillis(50), kaiku.router())
         .map(router -> router.scores().keySet().stream().map(Object::toString).toList())
         .filter(scored -> scored.containsAll(wanted))
-        .takeWithin(PeerProcess.PATIENCE)
-        .runWith(Sink.headOption(), us.system())
-        .thenAccept(found -> require(found.isPresent(), "we have no score for one of their peers"))
+        .takeWithin(PeerProcess.TIMEOUT)
+        .runWith(Sink.headOption(), kaiku.system())
+        .thenAccept(
+            found -> require(found.isPresent(), "Kaiku has no score for one of the foreign peers"))
         .toCompletableFuture()
         .join();
   }
 
-  private static boolean hasDialed(Peer us, PeerProcess them) {
-    return us.peers().toCompletableFuture().join().stream()
-        .filter(peer -> peer.id().toString().equals(them.peerId()))
+  private static boolean hasDialed(Peer kaiku, PeerProcess foreign) {
+    return kaiku.peers().toCompletableFuture().join().stream()
+        .filter(peer -> peer.id().toString().equals(foreign.peerId()))
         .flatMap(peer -> peer.connections().stream())
         .anyMatch(RemotePeer.Link::outbound);
   }
 
-  private static String weIntroduce(String language) {
+  private static String kaikuPeerExchange(String language) {
     try (Peer seed =
-        ours("kaiku.gossipsub.mesh { d = 0, d-low = 0, d-high = 0, d-score = 0, d-out = 0 }")) {
+        startKaiku(
+            "kaiku.gossipsub.mesh { d = 0, d-low = 0, d-high = 0, d-score = 0, d-out = 0 }")) {
       var unused = seed.topic(TOPIC).join();
-      try (var named = theirs(language, "1.1", "--seed", addressOf(seed))) {
-        named.await("our subscription", is("subscribed"));
-        try (var late = theirs(language, "1.1", "--seed", addressOf(seed))) {
-          GossipCases.awaitMesh(late, named.peerId());
+      try (var suggested = startForeign(language, "1.1", "--seed", addressOf(seed))) {
+        suggested.await("Kaiku's subscription", is("subscribed"));
+        try (var late = startForeign(language, "1.1", "--seed", addressOf(seed))) {
+          GossipCases.awaitMesh(late, suggested.peerId());
         }
       }
     }
-    return "they are in a mesh with the peer that our PRUNE has named";
+    return "the foreign peer joined the mesh of the peer suggested in Kaiku's PRUNE";
   }
 
-  private static String parts() {
-    try (var them = theirs("go", "1.3", "--topic", "parts");
-        Peer us = ours("", them.address())) {
-      var back =
+  private static String partialMessages() {
+    try (var foreign = startForeign("go", "1.3", "--topic", "parts");
+        Peer kaiku = startKaiku("", foreign.address())) {
+      var echoed =
           new CompletableFuture<Parts.Part>()
-              .orTimeout(PeerProcess.PATIENCE.toSeconds(), TimeUnit.SECONDS);
-      Topic topic = us.topic("parts");
-      Parts parts = topic.exchangeParts((from, part) -> back.complete(part));
-      topic.ready(1, PeerProcess.PATIENCE).toCompletableFuture().join();
+              .orTimeout(PeerProcess.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+      Topic topic = kaiku.topic("parts");
+      Parts parts = topic.exchangeParts((from, part) -> echoed.complete(part));
+      topic.ready(1, PeerProcess.TIMEOUT).toCompletableFuture().join();
       var part =
           new Parts.Part(Bytes.utf8("block 7"), Bytes.utf8("cell 3"), Bytes.utf8("00010000"));
       require(
-          parts.send(parts.peers().getFirst(), part) && back.join().equals(part),
-          "another part has come back");
+          parts.send(parts.peers().getFirst(), part) && echoed.join().equals(part),
+          "the partial message was not sent or was echoed incorrectly");
     }
-    return "a partial message there and back";
+    return "a partial message was echoed";
   }
 
-  private static PeerProcess theirs(String language, String version, String... more) {
+  private static PeerProcess startForeign(String language, String version, String... options) {
     return PeerProcess.foreignListener(
-        language, PeerProcess.join(List.of("--topic", TOPIC, "--gossip", version), more));
+        language, PeerProcess.join(List.of("--topic", TOPIC, "--gossip", version), options));
   }
 
-  private static Peer ours(String settings, String... seeds) {
+  private static Peer startKaiku(String settings, String... seeds) {
     return Peer.builder().config(settings).listen(PeerProcess.LOCAL).seeds(seeds).startBlocking();
   }
 
@@ -214,9 +225,9 @@ final class GossipVersionCases {
     require(Set.copyOf(events).size() == events.size(), "an event was handled twice");
   }
 
-  private static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new InteropException(otherwise);
+  private static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new InteropException(message);
     }
   }
 }

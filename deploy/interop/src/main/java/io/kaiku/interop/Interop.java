@@ -13,7 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Runs the interoperation matrix; see deploy/interop/README.md. */
+/** Runs the interop matrix: Kaiku against peers built on go-libp2p, rust-libp2p and js-libp2p. */
 @Command(name = "run")
 public final class Interop implements Callable<Integer> {
   static final List<String> LANGUAGES = List.of("go", "rust", "js");
@@ -31,7 +31,7 @@ public final class Interop implements Callable<Integer> {
   @Parameters(arity = "0..3")
   private List<String> languages = LANGUAGES;
 
-  /** Ends with 0 if all went well, and takes its processes along. */
+  /** Exits with 0 if all cases pass. Stops all child processes on exit. */
   public static void main(String[] args) {
     Runtime.getRuntime()
         .addShutdownHook(
@@ -53,7 +53,7 @@ public final class Interop implements Callable<Integer> {
     var mapper = new JsonMapper();
     boolean ok = true;
     for (var next : cases) {
-      var row = next.tried();
+      var row = next.execute();
       ok &= row.ok();
       System.out.println(json ? mapper.writeValueAsString(row) : text(row));
     }
@@ -61,53 +61,67 @@ public final class Interop implements Callable<Integer> {
   }
 
   /**
-   * What is tried with each foreign peer: {we dial, they dial} × {ping, identify, echo, signed and
-   * unsigned events both ways, a restart amid events, strangers who try to join, a DHT, finding one
-   * another, relays, NATs, the first four over TLS, WebSockets and QUIC}, and a mesh and a DHT of
-   * us and all of them.
+   * Returns the cases for the given implementations. With either side dialing, they cover ping,
+   * identify, echo and gossipsub over each transport, as well as restarts, access control, the DHT,
+   * discovery, relays and NAT traversal. With several implementations, a mixed mesh and a mixed DHT
+   * are added.
    */
   static List<InteropCase> cases(List<String> languages, int messages) {
-    var probes = new ConnectivityCases(PeerProcess.LOCAL, "noise");
+    var connectivity = new ConnectivityCases(PeerProcess.LOCAL, "noise");
     var gossip = new GossipCases(messages, PeerProcess.LOCAL, "noise");
     List<InteropCase> cases = new ArrayList<>();
     for (var peer : languages) {
-      var we = "we-dial";
-      cases.add(new InteropCase(peer, we, "ping", () -> probes.wePing(peer)));
-      cases.add(new InteropCase(peer, we, "identify", () -> probes.weIdentify(peer)));
-      cases.add(new InteropCase(peer, we, "echo", () -> probes.weEcho(peer)));
-      cases.add(new InteropCase(peer, we, "gossip-signed", () -> gossip.weDial(peer, "sign")));
-      cases.add(new InteropCase(peer, we, "gossip-unsigned", () -> gossip.weDial(peer, "nosign")));
-      cases.add(new InteropCase(peer, we, "restart", () -> gossip.weDialAgain(peer)));
-      cases.add(new InteropCase(peer, we, "members", () -> gossip.withList(peer)));
-      cases.add(new InteropCase(peer, we, "dht", () -> DhtCases.theyServe(peer)));
-      var they = "they-dial";
-      cases.add(new InteropCase(peer, they, "ping", () -> probes.theyPing(peer)));
-      cases.add(new InteropCase(peer, they, "identify", () -> probes.theyIdentify(peer)));
-      cases.add(new InteropCase(peer, they, "echo", () -> probes.theyEcho(peer)));
-      cases.add(new InteropCase(peer, they, "listen", () -> probes.theyEchoThroughListen(peer)));
-      cases.add(new InteropCase(peer, they, "gossip-signed", () -> gossip.theyDial(peer, "sign")));
+      var outbound = "we-dial";
+      cases.add(new InteropCase(peer, outbound, "ping", () -> connectivity.kaikuPings(peer)));
       cases.add(
-          new InteropCase(peer, they, "gossip-unsigned", () -> gossip.theyDial(peer, "nosign")));
-      cases.add(new InteropCase(peer, they, "restart", () -> gossip.theyDialAgain(peer)));
-      cases.add(new InteropCase(peer, they, "dht", () -> DhtCases.weServe(peer)));
+          new InteropCase(peer, outbound, "identify", () -> connectivity.kaikuIdentifies(peer)));
+      cases.add(new InteropCase(peer, outbound, "echo", () -> connectivity.kaikuSendsEcho(peer)));
+      cases.add(
+          new InteropCase(peer, outbound, "gossip-signed", () -> gossip.kaikuDials(peer, "sign")));
+      cases.add(
+          new InteropCase(
+              peer, outbound, "gossip-unsigned", () -> gossip.kaikuDials(peer, "nosign")));
+      cases.add(new InteropCase(peer, outbound, "restart", () -> gossip.kaikuRedials(peer)));
+      cases.add(new InteropCase(peer, outbound, "members", () -> gossip.withMemberList(peer)));
+      cases.add(new InteropCase(peer, outbound, "dht", () -> DhtCases.withForeignServers(peer)));
+      var inbound = "they-dial";
+      cases.add(new InteropCase(peer, inbound, "ping", () -> connectivity.foreignPings(peer)));
+      cases.add(
+          new InteropCase(peer, inbound, "identify", () -> connectivity.foreignIdentifies(peer)));
+      cases.add(new InteropCase(peer, inbound, "echo", () -> connectivity.foreignSendsEcho(peer)));
+      cases.add(
+          new InteropCase(
+              peer, inbound, "listen", () -> connectivity.foreignSendsEchoToListen(peer)));
+      cases.add(
+          new InteropCase(peer, inbound, "gossip-signed", () -> gossip.foreignDials(peer, "sign")));
+      cases.add(
+          new InteropCase(
+              peer, inbound, "gossip-unsigned", () -> gossip.foreignDials(peer, "nosign")));
+      cases.add(new InteropCase(peer, inbound, "restart", () -> gossip.foreignRedials(peer)));
+      cases.add(new InteropCase(peer, inbound, "dht", () -> DhtCases.withKaikuServer(peer)));
       if (peer.equals("go")) {
         cases.addAll(IpfsRecordCases.cases());
       }
       cases.addAll(GossipVersionCases.cases(peer, messages));
-      cases.addAll(over("tls", PeerProcess.LOCAL, "tls", peer, messages));
-      cases.addAll(over("ws", PeerProcess.LOCAL + "/ws", "noise", peer, messages));
-      cases.addAll(over("quic", PeerProcess.LOCAL_QUIC, "tls", peer, messages));
-      cases.add(new InteropCase(peer, we, "lan", () -> DiscoveryCases.onLan(peer)));
-      cases.add(new InteropCase(peer, we, "relay", () -> RelayCases.theirs(peer)));
-      cases.add(new InteropCase(peer, they, "relay", () -> RelayCases.ours(peer)));
+      cases.addAll(transportCases("tls", PeerProcess.LOCAL, "tls", peer, messages));
+      cases.addAll(transportCases("ws", PeerProcess.LOCAL + "/ws", "noise", peer, messages));
+      cases.addAll(transportCases("quic", PeerProcess.LOCAL_QUIC, "tls", peer, messages));
+      cases.add(new InteropCase(peer, outbound, "lan", () -> DiscoveryCases.onLan(peer)));
+      cases.add(
+          new InteropCase(peer, outbound, "relay", () -> RelayCases.throughForeignRelay(peer)));
+      cases.add(new InteropCase(peer, inbound, "relay", () -> RelayCases.throughKaikuRelay(peer)));
       if (!peer.equals("js")) {
         cases.addAll(NatTraversalCases.cases(peer));
       }
       if (peer.equals("rust")) {
-        cases.add(new InteropCase(peer, we, "rendezvous", () -> DiscoveryCases.atTheirPoint(peer)));
-        cases.add(new InteropCase(peer, they, "rendezvous", () -> DiscoveryCases.atOurPoint(peer)));
+        cases.add(
+            new InteropCase(
+                peer, outbound, "rendezvous", () -> DiscoveryCases.withForeignRendezvous(peer)));
+        cases.add(
+            new InteropCase(
+                peer, inbound, "rendezvous", () -> DiscoveryCases.withKaikuRendezvous(peer)));
       } else {
-        cases.add(new InteropCase(peer, they, "network-key", () -> gossip.withNetworkKey(peer)));
+        cases.add(new InteropCase(peer, inbound, "network-key", () -> gossip.withNetworkKey(peer)));
       }
     }
     if (languages.size() > 1) {
@@ -121,29 +135,35 @@ public final class Interop implements Callable<Integer> {
     return cases;
   }
 
-  private static List<InteropCase> over(
-      String transport, String where, String security, String peer, int messages) {
-    var probes = new ConnectivityCases(where, security);
-    var gossip = new GossipCases(messages, where, security);
-    var we = "we-dial";
-    var they = "they-dial";
+  private static List<InteropCase> transportCases(
+      String transport, String listenAddress, String security, String peer, int messages) {
+    var connectivity = new ConnectivityCases(listenAddress, security);
+    var gossip = new GossipCases(messages, listenAddress, security);
+    var outbound = "we-dial";
+    var inbound = "they-dial";
     return List.of(
-        new InteropCase(peer, we, "ping-" + transport, () -> probes.wePing(peer)),
-        new InteropCase(peer, we, "identify-" + transport, () -> probes.weIdentify(peer)),
-        new InteropCase(peer, we, "echo-" + transport, () -> probes.weEcho(peer)),
-        new InteropCase(peer, we, "gossip-" + transport, () -> gossip.weDial(peer, "sign")),
-        new InteropCase(peer, they, "ping-" + transport, () -> probes.theyPing(peer)),
-        new InteropCase(peer, they, "identify-" + transport, () -> probes.theyIdentify(peer)),
-        new InteropCase(peer, they, "echo-" + transport, () -> probes.theyEcho(peer)),
-        new InteropCase(peer, they, "gossip-" + transport, () -> gossip.theyDial(peer, "sign")));
+        new InteropCase(peer, outbound, "ping-" + transport, () -> connectivity.kaikuPings(peer)),
+        new InteropCase(
+            peer, outbound, "identify-" + transport, () -> connectivity.kaikuIdentifies(peer)),
+        new InteropCase(
+            peer, outbound, "echo-" + transport, () -> connectivity.kaikuSendsEcho(peer)),
+        new InteropCase(
+            peer, outbound, "gossip-" + transport, () -> gossip.kaikuDials(peer, "sign")),
+        new InteropCase(peer, inbound, "ping-" + transport, () -> connectivity.foreignPings(peer)),
+        new InteropCase(
+            peer, inbound, "identify-" + transport, () -> connectivity.foreignIdentifies(peer)),
+        new InteropCase(
+            peer, inbound, "echo-" + transport, () -> connectivity.foreignSendsEcho(peer)),
+        new InteropCase(
+            peer, inbound, "gossip-" + transport, () -> gossip.foreignDials(peer, "sign")));
   }
 
-  /** The folder that holds the launcher, as {@code kaiku.deploy} says. */
+  /** Returns the {@code deploy} directory, which the system property {@code kaiku.deploy} names. */
   static Path deploy() {
     var deploy = Path.of(System.getProperty("kaiku.deploy", "..")).toAbsolutePath().normalize();
     if (!Files.isExecutable(deploy.resolve("kaiku"))) {
       throw new IllegalStateException(
-          deploy + " holds no launcher; set -Dkaiku.deploy to the folder deploy/");
+          deploy + " contains no kaiku launcher; set -Dkaiku.deploy to the deploy/ directory");
     }
     return deploy;
   }

@@ -6,21 +6,22 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One thing to try.
+ * One case of the interop matrix.
  *
- * @param peer {@code go}, {@code rust}, {@code js}, or {@code all}
- * @param direction {@code we-dial}, {@code they-dial} or {@code mesh}
- * @param name what is tried
- * @param run tries it: says what was seen, or throws
+ * @param peer {@code go}, {@code rust}, {@code js} or {@code all}
+ * @param direction {@code we-dial} (Kaiku dials), {@code they-dial} (the foreign peer dials) or
+ *     {@code mesh}
+ * @param name the feature under test
+ * @param run runs the case and returns a summary, or throws if it fails
  */
 record InteropCase(String peer, String direction, String name, Supplier<String> run) {
   /**
-   * What came of it.
+   * The result of a case, which is one line of the output.
    *
-   * @param millis how long it took, process starts included
-   * @param detail what was seen
-   * @param skipped why it cannot be tried here
-   * @param error why it failed
+   * @param millis the duration, including process startup
+   * @param detail the summary of a successful case
+   * @param skipped the reason why the case cannot run on this machine
+   * @param error the reason why the case failed
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
   record Row(
@@ -33,14 +34,14 @@ record InteropCase(String peer, String direction, String name, Supplier<String> 
       @Nullable String skipped,
       @Nullable String error) {}
 
-  /** This machine cannot do what is to be tried. */
+  /** Thrown when this machine lacks something that a case requires. */
   static final class SkippedException extends RuntimeException {
-    SkippedException(String why) {
-      super(why);
+    SkippedException(String reason) {
+      super(reason);
     }
   }
 
-  Row tried() {
+  Row execute() {
     long startNanos = System.nanoTime();
     String detail = null;
     String skipped = null;

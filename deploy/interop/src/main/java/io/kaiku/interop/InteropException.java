@@ -1,6 +1,6 @@
 package io.kaiku.interop;
 
-/** A case of the matrix failed; the message says what was awaited and what came. */
+/** Thrown when a case fails. The message states what was expected and what happened. */
 public final class InteropException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

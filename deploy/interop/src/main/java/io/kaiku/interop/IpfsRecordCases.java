@@ -1,12 +1,12 @@
 package io.kaiku.interop;
 
 import static io.kaiku.interop.DhtCases.CLIENT;
-import static io.kaiku.interop.DhtCases.OUR_SERVER;
+import static io.kaiku.interop.DhtCases.KAIKU_SERVER;
 import static io.kaiku.interop.DhtCases.SERVER;
-import static io.kaiku.interop.DhtCases.found;
+import static io.kaiku.interop.DhtCases.assertKaikuResult;
+import static io.kaiku.interop.DhtCases.awaitForeignResult;
 import static io.kaiku.interop.DhtCases.joining;
-import static io.kaiku.interop.DhtCases.patiently;
-import static io.kaiku.interop.DhtCases.told;
+import static io.kaiku.interop.DhtCases.retry;
 import static io.kaiku.interop.PeerProcess.is;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -19,19 +19,21 @@ import java.util.List;
 
 /** IPNS records, CIDs and provider records, exchanged with go-libp2p-kad-dht. */
 final class IpfsRecordCases {
-  /** With about 50 bytes each, their response is longer than what we read of one. */
+  /**
+   * At about 50 bytes each, this many providers exceed the size that Kaiku reads of one response.
+   */
   private static final int MANY_PROVIDERS = 8_000;
 
   private IpfsRecordCases() {}
 
   static List<InteropCase> cases() {
     return List.of(
-        new InteropCase("go", "we-dial", "dht-ipns", IpfsRecordCases::ipnsOnTheirServer),
-        new InteropCase("go", "they-dial", "dht-ipns", IpfsRecordCases::ipnsOnOurServer),
-        new InteropCase("go", "we-dial", "dht-cid", IpfsRecordCases::providersOnTheirServer));
+        new InteropCase("go", "we-dial", "dht-ipns", IpfsRecordCases::ipnsOnForeignServer),
+        new InteropCase("go", "they-dial", "dht-ipns", IpfsRecordCases::ipnsOnKaikuServer),
+        new InteropCase("go", "we-dial", "dht-cid", IpfsRecordCases::providersOnForeignServer));
   }
 
-  private static String ipnsOnTheirServer() {
+  private static String ipnsOnForeignServer() {
     try (var server = PeerProcess.foreignListener("go", SERVER)) {
       JsonNode signed = sign(server, 1, "/ipns/first.example");
       String name = signed.path("name").asText();
@@ -40,18 +42,20 @@ final class IpfsRecordCases {
       file.toFile().deleteOnExit();
       Files.write(file, Base64.getDecoder().decode(record));
 
-      patiently(
-          () -> found(server, "took", "1", "put", "/ipns/" + name, "--file", file.toString()));
-      told(server, "dht-ipns-resolve " + name, "path", "/ipns/first.example");
-      patiently(() -> found(server, "base64", record, "get", "/ipns/" + server.peerId()));
-      return "their record, stored and fetched by us";
+      retry(
+          () ->
+              assertKaikuResult(
+                  server, "took", "1", "put", "/ipns/" + name, "--file", file.toString()));
+      awaitForeignResult(server, "dht-ipns-resolve " + name, "path", "/ipns/first.example");
+      retry(() -> assertKaikuResult(server, "base64", record, "get", "/ipns/" + server.peerId()));
+      return "a go-libp2p record, stored and fetched by Kaiku";
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static String ipnsOnOurServer() {
-    try (var server = PeerProcess.ourNode(OUR_SERVER);
+  private static String ipnsOnKaikuServer() {
+    try (var server = PeerProcess.kaikuNode(KAIKU_SERVER);
         var owner = PeerProcess.foreignListener("go", joining(CLIENT, List.of(server)));
         var reader = PeerProcess.foreignListener("go", joining(CLIENT, List.of(server)))) {
       owner.await("a connection", is("identified"));
@@ -60,32 +64,33 @@ final class IpfsRecordCases {
         String path = "/ipns/version-" + sequence + ".example";
         JsonNode signed = sign(owner, sequence, path);
         String name = signed.path("name").asText();
-        patiently(
+        retry(
             () -> {
-              told(
+              awaitForeignResult(
                   owner,
                   "dht-ipns-publish " + name + " " + signed.path("record").asText(),
                   "ok",
                   "true");
-              told(reader, "dht-ipns-resolve " + name, "path", path);
+              awaitForeignResult(reader, "dht-ipns-resolve " + name, "path", path);
             });
       }
-      return "a record and its update, resolved by another of their clients";
+      return "a record and its update, resolved by another go-libp2p client";
     }
   }
 
   private static JsonNode sign(PeerProcess owner, int sequence, String path) {
-    return told(owner, "dht-ipns-record " + sequence + " " + path, "ok", "true");
+    return awaitForeignResult(owner, "dht-ipns-record " + sequence + " " + path, "ok", "true");
   }
 
-  private static String providersOnTheirServer() {
+  private static String providersOnForeignServer() {
     try (var server = PeerProcess.foreignListener("go", SERVER);
         var provider = PeerProcess.foreignListener("go", joining(CLIENT, List.of(server)))) {
       provider.await("a connection", is("identified"));
-      String cid = told(provider, "dht-provide song", "ok", "true").path("cid").asText();
-      patiently(() -> found(server, "peerId", provider.peerId(), "find-providers", cid));
+      String cid =
+          awaitForeignResult(provider, "dht-provide song", "ok", "true").path("cid").asText();
+      retry(() -> assertKaikuResult(server, "peerId", provider.peerId(), "find-providers", cid));
 
-      told(server, "dht-add-providers song " + MANY_PROVIDERS, "ok", "true");
+      awaitForeignResult(server, "dht-add-providers song " + MANY_PROVIDERS, "ok", "true");
       try (var search = DhtCases.command(server, "find-providers", cid, "--count", "200")) {
         search.awaitCount("a provider", 200, is("provider"));
         search.awaitSuccess();

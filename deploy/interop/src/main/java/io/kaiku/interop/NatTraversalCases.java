@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Hole punching and AutoNAT with foreign peers; each case has a NAT lab of its own. */
+/** Hole punching and AutoNAT cases with foreign peers. Each case runs in its own NAT lab. */
 public final class NatTraversalCases {
-  private static final int NO_LAB = 77;
+  private static final int EXIT_LAB_UNAVAILABLE = 77;
 
   private final String language;
   private final String port;
@@ -21,7 +21,7 @@ public final class NatTraversalCases {
     this.port = port;
   }
 
-  /** The rows of go or rust. */
+  /** Returns the cases for go or rust. */
   static List<InteropCase> cases(String peer) {
     List<InteropCase> cases = new ArrayList<>();
     for (String name : List.of("punch", "punch-quic")) {
@@ -56,18 +56,22 @@ public final class NatTraversalCases {
           new ProcessBuilder(PeerProcess.join(command, arguments))
               .redirectErrorStream(true)
               .start();
-      String said = new String(lab.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
+      String output =
+          new String(lab.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
       return switch (lab.onExit().join().exitValue()) {
-        case 0 -> said;
-        case NO_LAB -> throw new InteropCase.SkippedException(said);
-        default -> throw new InteropException(said);
+        case 0 -> output;
+        case EXIT_LAB_UNAVAILABLE -> throw new InteropCase.SkippedException(output);
+        default -> throw new InteropException(output);
       };
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  /** Inside the lab: a peer, a direction and a case. Its processes end with the lab. */
+  /**
+   * Runs one case inside the lab. The arguments are the implementation, the direction and the case
+   * name. Its processes are stopped with the lab.
+   */
   public static void main(String[] arguments) {
     String name = arguments[2];
     NatTraversalCases nats =
@@ -80,54 +84,58 @@ public final class NatTraversalCases {
   }
 
   /**
-   * Both are behind port-restricted NATs, and the relay is of the kind of the dialer. When it is
-   * killed, their events still reach us.
+   * Places both peers behind port-restricted NATs, with a relay of the dialer's implementation.
+   * After the hole punch the relay is killed, and the foreign peer's events must still arrive.
    */
-  private String punch(boolean weDial) {
+  private String punch(boolean kaikuDials) {
     PeerProcess relay =
-        weDial ? ours(1, "public", "--relay") : theirs(1, "public", "--relay", "on");
+        kaikuDials
+            ? startKaiku(1, "public", "--relay")
+            : startForeign(1, "public", "--relay", "on");
     String via = addressOf(1, relay);
-    PeerProcess them = theirs(2, "port-restricted", "--nat", "on", "--topic", "news", "--via", via);
-    them.await("a reservation", is("reserved"));
-    PeerProcess us;
-    if (weDial) {
-      us =
-          ours(
+    PeerProcess foreign =
+        startForeign(2, "port-restricted", "--nat", "on", "--topic", "news", "--via", via);
+    foreign.await("a reservation", is("reserved"));
+    PeerProcess kaiku;
+    if (kaikuDials) {
+      kaiku =
+          startKaiku(
               3,
               "port-restricted",
               "--topic",
               "news",
               "--seed",
-              via + "/p2p-circuit/p2p/" + them.peerId());
+              via + "/p2p-circuit/p2p/" + foreign.peerId());
     } else {
-      us = ours(3, "port-restricted", "--topic", "news", "--seed", via);
-      var unused = us.awaitLog("is reached through the relay");
-      them.command("dial " + via + "/p2p-circuit/p2p/" + us.peerId());
+      kaiku = startKaiku(3, "port-restricted", "--topic", "news", "--seed", via);
+      var unused = kaiku.awaitLog("is reached through the relay");
+      foreign.command("dial " + via + "/p2p-circuit/p2p/" + kaiku.peerId());
     }
-    String punched = us.awaitLog("punched a hole");
+    String punched = kaiku.awaitLog("punched a hole");
     relay.kill();
-    them.command("burst news 1000 event 20");
-    us.awaitCount("events", 10, is("message"));
+    foreign.command("burst news 1000 event 20");
+    kaiku.awaitCount("events", 10, is("message"));
     return punched.split(";")[0];
   }
 
   /**
-   * Each has the other dial it. go wants two servers; rust serves only those who have dialed it.
+   * Has each implementation verify the other's reachability. go-libp2p needs two servers, and
+   * rust-libp2p serves only peers that have dialed it.
    */
-  private String autonat(boolean first) {
-    PeerProcess seed = ours(1, "public");
-    PeerProcess them =
-        theirs(2, "public", "--nat", first ? "v1" : "on", "--seed", addressOf(1, seed));
-    PeerProcess us = ours(3, "public", "--seed", addressOf(2, them));
+  private String autonat(boolean v1) {
+    PeerProcess seed = startKaiku(1, "public");
+    PeerProcess foreign =
+        startForeign(2, "public", "--nat", v1 ? "v1" : "on", "--seed", addressOf(1, seed));
+    PeerProcess kaiku = startKaiku(3, "public", "--seed", addressOf(2, foreign));
 
-    var unused = us.awaitLog("others reach");
-    them.await(
-        "its verdict",
-        is("reachable").and(event -> event.path("version").asInt() == (first ? 1 : 2)));
-    return "both know that they are reached";
+    var unused = kaiku.awaitLog("others reach");
+    foreign.await(
+        "its reachability",
+        is("reachable").and(event -> event.path("version").asInt() == (v1 ? 1 : 2)));
+    return "both peers are confirmed reachable";
   }
 
-  private PeerProcess ours(int site, String nat, String... arguments) {
+  private PeerProcess startKaiku(int site, String nat, String... arguments) {
     return start(
         site,
         nat,
@@ -136,16 +144,16 @@ public final class NatTraversalCases {
         arguments);
   }
 
-  private PeerProcess theirs(int site, String nat, String... arguments) {
+  private PeerProcess startForeign(int site, String nat, String... arguments) {
     return start(site, nat, "interop/peer", List.of(language, "listen"), arguments);
   }
 
   private PeerProcess start(
       int site, String nat, String program, List<String> command, String... arguments) {
-    PeerProcess.by(List.of(), "natlab/lab", "site", "" + site, nat).awaitSuccess();
+    PeerProcess.startWrapped(List.of(), "natlab/lab", "site", "" + site, nat).awaitSuccess();
     String host = nat.equals("public") ? "45." + site + ".0.2" : "192.168." + site + ".2";
     List<String> listening = List.of(PeerProcess.join(command, "--listen", "/ip4/" + host + port));
-    return PeerProcess.by(
+    return PeerProcess.startWrapped(
         List.of("ip", "netns", "exec", "host" + site),
         program,
         PeerProcess.join(listening, arguments));

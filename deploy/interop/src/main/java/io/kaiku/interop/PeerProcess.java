@@ -19,24 +19,24 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A peer as a process that prints one JSON object a line; its events are kept in order and can be
- * awaited.
+ * A peer that runs as a child process and prints one JSON event per line. The events are recorded
+ * in order and can be awaited.
  */
 public final class PeerProcess implements AutoCloseable {
-  /** How long something awaited may take before it counts as failed. */
-  static final Duration PATIENCE = Duration.ofMinutes(1);
+  /** The maximum time to wait for an event or for the process to exit. */
+  static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-  /** Any port on loopback. */
+  /** An ephemeral TCP port on the loopback interface. */
   static final String LOCAL = "/ip4/127.0.0.1/tcp/0";
 
-  /** The same for QUIC. */
+  /** An ephemeral QUIC port on the loopback interface. */
   static final String LOCAL_QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
 
   private static final JsonMapper JSON = new JsonMapper();
   private static final int LOG_LINES = 40;
-  private static final long END_S = 10;
+  private static final long STOP_TIMEOUT_SECONDS = 10;
 
-  /** What the last probe has dialed; the next may dial it, too. */
+  /** The listener that the previous case used, which the next case may reuse. */
   private static @Nullable PeerProcess shared;
 
   private final String name;
@@ -51,34 +51,45 @@ public final class PeerProcess implements AutoCloseable {
     this.process = process;
   }
 
-  /** Our command line. */
-  static PeerProcess ours(String... arguments) {
+  /** Starts the {@code kaiku} command. */
+  static PeerProcess kaiku(String... arguments) {
     return start("kaiku", List.of(Interop.deploy().resolve("kaiku").toString()), arguments);
   }
 
-  /** Our node that listens on loopback, with plain TCP unless its arguments say where. */
-  static PeerProcess ourNode(String... arguments) {
-    return ours(join(List.of("node", "--json"), listening(arguments)));
+  /**
+   * Starts {@code kaiku node}. It listens on loopback TCP unless the arguments include {@code
+   * --listen}.
+   */
+  static PeerProcess kaikuNode(String... arguments) {
+    return kaiku(join(List.of("node", "--json"), listening(arguments)));
   }
 
-  /** One of these by a command in front of it, such as {@code ip netns exec}. */
-  static PeerProcess by(List<String> command, String program, String... arguments) {
+  /**
+   * Starts a program from {@code deploy/} through a wrapper command, such as {@code ip netns exec}.
+   */
+  static PeerProcess startWrapped(List<String> command, String program, String... arguments) {
     var file = Interop.deploy().resolve(program).toString();
     return start(program, List.of(join(command, file)), arguments);
   }
 
-  /** A foreign peer: {@code deploy/interop/peer} with these arguments. */
+  /** Starts a go, rust or js peer with {@code deploy/interop/peer}. */
   static PeerProcess foreign(String language, String... arguments) {
     var program = Interop.deploy().resolve("interop/peer").toString();
     return start(language, List.of(program, language), arguments);
   }
 
-  /** A foreign peer that listens on loopback, with plain TCP unless its arguments say where. */
+  /**
+   * Starts a listening foreign peer. It uses loopback TCP unless the arguments include {@code
+   * --listen}.
+   */
   static PeerProcess foreignListener(String language, String... arguments) {
     return foreign(language, join(List.of("listen"), listening(arguments)));
   }
 
-  /** A listener of this name that is running already, or a new one in place of the former. */
+  /**
+   * Returns the shared listener if it has this name and is running. Otherwise stops it and starts a
+   * new one.
+   */
   static synchronized PeerProcess shared(String name, Supplier<PeerProcess> start) {
     PeerProcess last = shared;
     if (last != null && last.sharedAs.equals(name) && last.process.isAlive()) {
@@ -103,7 +114,7 @@ public final class PeerProcess implements AutoCloseable {
     return Stream.concat(first.stream(), Stream.of(rest)).toArray(String[]::new);
   }
 
-  /** Any command; {@code program} and the arguments name it in failures. */
+  /** Starts any command. Failure messages identify it by {@code program} and the arguments. */
   public static PeerProcess start(String program, List<String> command, String... arguments) {
     var name = program + " " + String.join(" ", arguments);
     try {
@@ -117,15 +128,23 @@ public final class PeerProcess implements AutoCloseable {
     }
   }
 
+  /** Returns a predicate that matches the events of the given type. */
   public static Predicate<JsonNode> is(String kind) {
     return event -> event.path("event").asText().equals(kind);
   }
 
+  /** Returns a predicate that matches the events whose {@code peerId} is that of the given peer. */
+  static Predicate<JsonNode> about(PeerProcess peer) {
+    String id = peer.peerId();
+    return event -> event.path("peerId").asText().equals(id);
+  }
+
+  /** Waits for the {@code ready} event and returns its peer ID. */
   public String peerId() {
     return await("ready", is("ready")).path("peerId").asText();
   }
 
-  /** The first address of the event {@code ready}. */
+  /** Waits for the {@code ready} event and returns its first address. */
   public String address() {
     var addresses = await("ready", is("ready")).path("addresses");
     if (addresses.isEmpty()) {
@@ -134,29 +153,29 @@ public final class PeerProcess implements AutoCloseable {
     return addresses.path(0).asText();
   }
 
-  /** The first event that fits, now or as soon as it comes. */
-  public JsonNode await(String what, Predicate<JsonNode> fits) {
-    return awaitCount(what, 1, fits).getFirst();
+  /** Waits for the first matching event, which may already have been recorded. */
+  public JsonNode await(String description, Predicate<JsonNode> matcher) {
+    return awaitCount(description, 1, matcher).getFirst();
   }
 
-  /** The first so many events that fit. */
-  public List<JsonNode> awaitCount(String what, int count, Predicate<JsonNode> fits) {
+  /** Waits for the first {@code count} matching events. */
+  public List<JsonNode> awaitCount(String description, int count, Predicate<JsonNode> matcher) {
     List<JsonNode> found = new ArrayList<>();
     int seen = 0;
     while (found.size() < count) {
-      var news = eventsFrom(seen, PATIENCE);
-      if (news.isEmpty()) {
-        throw failed("has " + found.size() + " of " + count + " × " + what);
+      var newEvents = eventsFrom(seen, TIMEOUT);
+      if (newEvents.isEmpty()) {
+        throw failed("reported only " + found.size() + " of " + count + " × " + description);
       }
-      seen += news.size();
-      news.stream().filter(fits).forEach(found::add);
+      seen += newEvents.size();
+      newEvents.stream().filter(matcher).forEach(found::add);
     }
     return found.subList(0, count);
   }
 
-  /** The first of the last lines of its log that has this text, as soon as there is one. */
+  /** Waits for a recent log line that contains the text, and returns the line from that text on. */
   synchronized String awaitLog(String text) {
-    long endNanos = System.nanoTime() + PATIENCE.toNanos();
+    long endNanos = System.nanoTime() + TIMEOUT.toNanos();
     while (!ended && System.nanoTime() - endNanos < 0) {
       for (String line : log) {
         if (line.contains(text)) {
@@ -168,18 +187,18 @@ public final class PeerProcess implements AutoCloseable {
     throw failed("has not logged '" + text + "'");
   }
 
-  /** All events so far that fit. */
-  public synchronized List<JsonNode> events(Predicate<JsonNode> fits) {
-    return events.stream().filter(fits).toList();
+  /** Returns the matching events that have been recorded so far. */
+  public synchronized List<JsonNode> events(Predicate<JsonNode> matcher) {
+    return events.stream().filter(matcher).toList();
   }
 
   /**
-   * The events after the first {@code seen}, as soon as there are any; none if none comes within
-   * the time given, or ever.
+   * Waits until more than {@code seen} events have been recorded, and returns the additional ones.
+   * Returns an empty list on timeout or if the process's output has ended.
    */
-  public synchronized List<JsonNode> eventsFrom(int seen, Duration patience) {
-    long deadlineNanos = System.nanoTime() + patience.toNanos();
-    long leftMs = patience.toMillis();
+  public synchronized List<JsonNode> eventsFrom(int seen, Duration timeout) {
+    long deadlineNanos = System.nanoTime() + timeout.toNanos();
+    long leftMs = timeout.toMillis();
     try {
       while (events.size() <= seen && !ended && leftMs > 0) {
         wait(leftMs);
@@ -192,17 +211,20 @@ public final class PeerProcess implements AutoCloseable {
     return List.copyOf(events.subList(Math.min(seen, events.size()), events.size()));
   }
 
-  /** What to throw when this peer does not do what it should. */
-  public synchronized InteropException failed(String what) {
+  /**
+   * Returns an exception that describes a problem with this peer, with its last event and log
+   * lines.
+   */
+  public synchronized InteropException failed(String description) {
     return new InteropException(
         name
-            + (ended ? ", which has ended, " : " ")
-            + what
+            + (ended ? ", which has exited, " : " ")
+            + description
             + (events.isEmpty() ? "" : "; its last event is " + events.getLast())
             + (log.isEmpty() ? "" : "; its log ends with: " + String.join(" ⏎ ", log)));
   }
 
-  /** Writes a line to the process. */
+  /** Writes a line to the process's standard input. */
   public void command(String line) {
     write((line + "\n").getBytes(StandardCharsets.UTF_8));
   }
@@ -213,38 +235,39 @@ public final class PeerProcess implements AutoCloseable {
       stdin.write(bytes);
       stdin.flush();
     } catch (IOException e) {
-      throw failed("does not read: " + e.getMessage());
+      throw failed("has closed its input: " + e.getMessage());
     }
   }
 
+  /** Closes the process's standard input. */
   public void endInput() {
     try {
       process.getOutputStream().close();
     } catch (IOException e) {
-      throw failed("does not read: " + e.getMessage());
+      throw failed("has closed its input: " + e.getMessage());
     }
   }
 
-  /** Waits for the end and fails unless the exit code is 0. */
+  /** Waits for the process to exit, and fails unless the exit code is 0. */
   public void awaitSuccess() {
-    awaitEnd();
+    awaitExit();
     if (process.exitValue() != 0) {
-      throw failed("exits with " + process.exitValue());
+      throw failed("exited with code " + process.exitValue());
     }
   }
 
-  /** Ends it without a goodbye (SIGKILL), and waits until its address is free again. */
+  /** Kills the process with SIGKILL and waits for it to exit, so that its ports are free. */
   public void kill() {
     process.destroyForcibly();
-    awaitEnd();
+    awaitExit();
   }
 
-  /** Asks it to end, and makes sure that it does. */
+  /** Requests termination, and kills the process if it does not exit in time. */
   @Override
   public void close() {
     process.destroy();
     try {
-      if (!process.waitFor(END_S, TimeUnit.SECONDS)) {
+      if (!process.waitFor(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         process.destroyForcibly();
       }
     } catch (InterruptedException e) {
@@ -253,10 +276,10 @@ public final class PeerProcess implements AutoCloseable {
     }
   }
 
-  private void awaitEnd() {
+  private void awaitExit() {
     try {
-      if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
-        throw failed("does not end");
+      if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+        throw failed("did not exit in time");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -274,7 +297,7 @@ public final class PeerProcess implements AutoCloseable {
         }
       }
     } catch (IOException e) {
-      note("stdout: " + e.getMessage());
+      appendLog("stdout: " + e.getMessage());
     }
     synchronized (this) {
       ended = true;
@@ -286,7 +309,7 @@ public final class PeerProcess implements AutoCloseable {
     try {
       return JSON.readTree(line);
     } catch (JsonProcessingException e) {
-      note("not JSON: " + line);
+      appendLog("not JSON: " + line);
       return JSON.createObjectNode();
     }
   }
@@ -294,14 +317,14 @@ public final class PeerProcess implements AutoCloseable {
   private void readLog() {
     try (var lines = process.errorReader(StandardCharsets.UTF_8)) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        note(line);
+        appendLog(line);
       }
     } catch (IOException e) {
-      note("stderr: " + e.getMessage());
+      appendLog("stderr: " + e.getMessage());
     }
   }
 
-  private synchronized void note(String line) {
+  private synchronized void appendLog(String line) {
     log.add(line);
     if (log.size() > LOG_LINES) {
       log.remove();

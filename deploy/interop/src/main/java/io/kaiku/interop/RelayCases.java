@@ -2,49 +2,55 @@ package io.kaiku.interop;
 
 import static io.kaiku.interop.PeerProcess.is;
 
-/** Peers are reached through a relay: one of theirs through ours, and ours through theirs. */
+/**
+ * Circuit relay cases: a foreign peer behind a Kaiku relay, and a Kaiku peer behind a foreign
+ * relay.
+ */
 final class RelayCases {
   private static final String CIRCUIT = "/p2p-circuit/p2p/";
 
-  /** Less than what a relay lets through. */
+  /** The echo size, which is below a relay's data limit. */
   private static final String BYTES = "50000";
 
   private RelayCases() {}
 
-  /** Their relay leads their dialer, and ours, to a peer of ours. */
-  static String theirs(String language) {
+  /** A foreign dialer and a Kaiku dialer reach a Kaiku peer through a foreign relay. */
+  static String throughForeignRelay(String language) {
     try (var relay = PeerProcess.foreignListener(language, "--relay", "on");
-        var us = PeerProcess.ourNode("--echo", "--via", relay.address())) {
-      us.await("a connection to the relay", is("connected"));
-      return reached(language, relay.address() + CIRCUIT + us.peerId());
+        var kaiku = PeerProcess.kaikuNode("--echo", "--via", relay.address())) {
+      kaiku.await("a connection to the relay", is("connected"));
+      return verifyReachable(language, relay.address() + CIRCUIT + kaiku.peerId());
     }
   }
 
-  /** Our relay leads their dialer, and ours, to a peer of theirs. */
-  static String ours(String language) {
-    try (var relay = PeerProcess.ourNode("--relay");
-        var them = PeerProcess.foreignListener(language, "--via", relay.address())) {
-      them.await("a reservation", is("reserved"));
-      return reached(language, relay.address() + CIRCUIT + them.peerId());
+  /** A foreign dialer and a Kaiku dialer reach a foreign peer through a Kaiku relay. */
+  static String throughKaikuRelay(String language) {
+    try (var relay = PeerProcess.kaikuNode("--relay");
+        var foreign = PeerProcess.foreignListener(language, "--via", relay.address())) {
+      foreign.await("a reservation", is("reserved"));
+      return verifyReachable(language, relay.address() + CIRCUIT + foreign.peerId());
     }
   }
 
-  private static String reached(String language, String address) {
+  private static String verifyReachable(String language, String address) {
     ping(address);
     try (var dialer = PeerProcess.foreign(language, "dial", address, "echo", "--bytes", BYTES)) {
       var result = dialer.await("result", is("result"));
       if (!result.path("ok").asBoolean() || !result.path("bytes").asText().equals(BYTES)) {
-        throw dialer.failed("says " + result);
+        throw dialer.failed("reported " + result);
       }
-      return BYTES + " B there and back in " + result.path("millis") + " ms";
+      return BYTES + " B echoed in " + result.path("millis") + " ms";
     }
   }
 
-  /** Until the relay has the reservation, of which nobody tells, it refuses. */
+  /**
+   * Pings with retries. The relay rejects circuits until the reservation exists, and no event
+   * reports that.
+   */
   private static void ping(String address) {
     for (int left = 20; ; left--) {
-      try (var us = PeerProcess.ours("ping", address, "--count", "1", "--json")) {
-        us.awaitSuccess();
+      try (var kaiku = PeerProcess.kaiku("ping", address, "--count", "1", "--json")) {
+        kaiku.awaitSuccess();
         return;
       } catch (InteropException refused) {
         if (left == 0) {

@@ -19,29 +19,32 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
-/** Bytes through the standard input and output of {@code kaiku stream} and {@code kaiku listen}. */
+/**
+ * Echo tests through the standard input and output of {@code kaiku stream} and {@code kaiku
+ * listen}.
+ */
 final class StdioEcho {
   static final String PROTOCOL = "/echo/1.0.0";
   static final int BYTES = 64 << 20;
 
   private static final int CHUNK = 64 << 10;
   private static final long SEED = 7;
-  private static final long DEADLINE_S = 120;
+  private static final long TIMEOUT_SECONDS = 120;
 
   private StdioEcho() {}
 
   /**
-   * Sends pseudo-random bytes through {@code kaiku stream} to an echo, and compares the hash of
-   * what comes back; says how much that was, and its hash.
+   * Sends pseudo-random bytes through {@code kaiku stream} to an echo server, and compares the
+   * hashes of the sent and received bytes. Returns the byte count and the hash.
    */
-  static String through(String address) {
-    return with(
+  static String sendAndVerify(String address) {
+    return withKaiku(
         List.of("stream", address, PROTOCOL),
         process -> {
           var sent = sha256();
           var received = sha256();
-          // Platform thwrites: a blocked pipe write holds its carrier and can starve all virtual
-          // thwrites.
+          // A platform thread: a blocked pipe write holds its carrier and can starve all virtual
+          // threads.
           var sender =
               Thread.ofPlatform().daemon().start(() -> send(process.getOutputStream(), sent));
           long count =
@@ -54,40 +57,44 @@ final class StdioEcho {
   }
 
   /**
-   * Connects the output of {@code kaiku listen} with its input, and tries something with it.
+   * Makes {@code kaiku listen} an echo server by piping its output into its input, and runs a
+   * client against it.
    *
-   * @param trial given the address of the listener
+   * @param client receives the listener's address
    */
-  static JsonNode mirrored(Function<String, JsonNode> trial) {
-    return with(
+  static JsonNode withEchoListener(Function<String, JsonNode> client) {
+    return withKaiku(
         List.of("listen", PROTOCOL, "--json", "--listen", PeerProcess.LOCAL),
         process -> {
           var address = readReady(process).path("addresses").path(0).asText();
           Thread.ofPlatform().daemon().start(() -> mirror(process));
-          var result = trial.apply(address);
+          var result = client.apply(address);
           int exitCode = process.waitFor();
           if (exitCode != 0) {
-            throw new InteropException("kaiku listen exits with " + exitCode);
+            throw new InteropException("kaiku listen exited with code " + exitCode);
           }
           return result;
         });
   }
 
-  private interface Use<T> {
-    T of(Process process) throws IOException, InterruptedException;
+  private interface ProcessAction<T> {
+    T apply(Process process) throws IOException, InterruptedException;
   }
 
-  /** Starts our command line and ends it after its use, or at the deadline. */
-  private static <T> T with(List<String> arguments, Use<T> use) {
+  /**
+   * Runs the {@code kaiku} command, and stops it when the action returns or the timeout expires.
+   */
+  private static <T> T withKaiku(List<String> arguments, ProcessAction<T> action) {
     var command = new ArrayList<>(List.of(Interop.deploy().resolve("kaiku").toString()));
     command.addAll(arguments);
     try {
       var process =
           new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-      CompletableFuture.delayedExecutor(DEADLINE_S, TimeUnit.SECONDS, Thread::startVirtualThread)
+      CompletableFuture.delayedExecutor(
+              TIMEOUT_SECONDS, TimeUnit.SECONDS, Thread::startVirtualThread)
           .execute(process::destroyForcibly);
       try {
-        return use.of(process);
+        return action.apply(process);
       } finally {
         process.destroy();
       }
@@ -101,13 +108,14 @@ final class StdioEcho {
 
   private static String compare(int exitCode, long count, String sent, String received) {
     if (exitCode != 0) {
-      throw new InteropException("kaiku stream exits with " + exitCode + " after " + count + " B");
+      throw new InteropException(
+          "kaiku stream exited with code " + exitCode + " after " + count + " B");
     }
     if (count != BYTES) {
-      throw new InteropException(count + " of " + BYTES + " bytes came back");
+      throw new InteropException(count + " of " + BYTES + " bytes were echoed");
     }
     if (!sent.equals(received)) {
-      throw new InteropException("sent " + sent + ", and " + received + " came back");
+      throw new InteropException("sent SHA-256 " + sent + " but received " + received);
     }
     return count + " B, sha256 " + received;
   }
@@ -123,11 +131,11 @@ final class StdioEcho {
         stdin.write(chunk, 0, size);
       }
     } catch (IOException e) {
-      hash.reset(); // the exit code of who does not read says why
+      hash.reset(); // the exit code reports the cause
     }
   }
 
-  /** The first line of the output, and not a byte more. */
+  /** Reads the {@code ready} line without consuming any bytes that follow it. */
   private static JsonNode readReady(Process process) throws IOException {
     var stdout = process.getInputStream();
     var line = new ByteArrayOutputStream();
@@ -136,7 +144,7 @@ final class StdioEcho {
     }
     var ready = new JsonMapper().readTree(line.toByteArray());
     if (!is("ready").test(ready)) {
-      throw new InteropException("kaiku listen is not ready first: " + ready);
+      throw new InteropException("the first event of kaiku listen is not ready: " + ready);
     }
     return ready;
   }
@@ -145,7 +153,7 @@ final class StdioEcho {
     try (OutputStream stdin = process.getOutputStream()) {
       process.getInputStream().transferTo(stdin);
     } catch (IOException e) {
-      process.destroy(); // its exit code, and what the other side counted, say so
+      process.destroy(); // its exit code and the client's byte count report the failure
     }
   }
 

@@ -6,23 +6,27 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Two hosts on a link of their own: network namespaces of Linux, which root may make. */
+/** Two hosts on a dedicated link, built from Linux network namespaces. Requires root. */
 final class VirtualLan implements AutoCloseable {
   private static final String NAME = "kaiku-lan-" + ProcessHandle.current().pid() + "-";
 
   private final List<String> hosts = new ArrayList<>();
 
-  /** Makes them; throws {@link SkippedException} if that is not possible here. */
+  /**
+   * Creates the hosts.
+   *
+   * @throws SkippedException if network namespaces are unavailable
+   */
   VirtualLan() {
     try {
       add(1);
       add(2);
       ip("link add eth0 netns " + host(1) + " type veth peer name eth0 netns " + host(2));
       for (int number = 1; number <= 2; number++) {
-        in(number, "addr add 10.77.0." + number + "/24 dev eth0");
-        in(number, "link set lo up");
-        in(number, "link set eth0 up");
-        in(number, "route add default dev eth0");
+        ipOnHost(number, "addr add 10.77.0." + number + "/24 dev eth0");
+        ipOnHost(number, "link set lo up");
+        ipOnHost(number, "link set eth0 up");
+        ipOnHost(number, "route add default dev eth0");
       }
     } catch (SkippedException e) {
       close();
@@ -30,8 +34,8 @@ final class VirtualLan implements AutoCloseable {
     }
   }
 
-  /** The command that runs another one on a host, 1 or 2. */
-  List<String> on(int number) {
+  /** Returns the command prefix that runs a program on host 1 or 2. */
+  List<String> execPrefix(int number) {
     return List.of("ip", "netns", "exec", host(number));
   }
 
@@ -46,7 +50,7 @@ final class VirtualLan implements AutoCloseable {
     hosts.add(host(number));
   }
 
-  private void in(int number, String command) {
+  private void ipOnHost(int number, String command) {
     ip("-n " + host(number) + " " + command);
   }
 
@@ -58,17 +62,17 @@ final class VirtualLan implements AutoCloseable {
     try {
       var process =
           new ProcessBuilder(("ip " + command).split(" ")).redirectErrorStream(true).start();
-      var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (process.waitFor() != 0) {
         throw new SkippedException(
             "network namespaces are not allowed here; run it as root on Linux (ip "
                 + command
                 + ": "
-                + said.strip()
+                + output.strip()
                 + ")");
       }
     } catch (IOException e) {
-      throw new SkippedException("it needs the command `ip` of Linux: " + e.getMessage());
+      throw new SkippedException("the Linux command `ip` is required: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InteropException("interrupted");

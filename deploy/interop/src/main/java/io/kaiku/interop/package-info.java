@@ -1,6 +1,6 @@
 /**
- * The interoperation matrix: our command line against peers of the official go, rust and js
- * libraries.
+ * The interop matrix, which tests the {@code kaiku} command against peers built on go-libp2p,
+ * rust-libp2p and js-libp2p.
  */
 @NullMarked
 package io.kaiku.interop;

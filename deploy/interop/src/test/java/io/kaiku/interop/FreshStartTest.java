@@ -43,10 +43,10 @@ class FreshStartTest {
   private static String keyFile = "";
 
   /**
-   * One way of dialing.
+   * A transport and security protocol with which go-libp2p dials.
    *
-   * @param listen the address at which the new peer listens for it
-   * @param options of the go peer
+   * @param listen the listen address of the new peer
+   * @param options the options of the go-libp2p peer
    */
   private record Route(String listen, List<String> options) {
     String[] arguments() {
@@ -54,7 +54,7 @@ class FreshStartTest {
     }
 
     /** Selects this route's address among those of a peer. */
-    String among(List<String> addresses) {
+    String selectAddress(List<String> addresses) {
       String prefix = listen.replace("/0/", "/[0-9]+/").replaceFirst("/0$", "/[0-9]+");
       return addresses.stream()
           .filter(a -> a.matches(prefix + "/p2p/.*"))
@@ -97,7 +97,7 @@ class FreshStartTest {
                   List<String> addresses =
                       peer.addresses().stream().map(Multiaddr::toString).toList();
                   for (int i = 0; i < routes.size(); i++) {
-                    dialers.get(i).command("dial " + routes.get(i).among(addresses));
+                    dialers.get(i).command("dial " + routes.get(i).selectAddress(addresses));
                   }
                   dialers.forEach(dialer -> awaitIdentified(dialer, peer.id().toString(), start));
                 }
@@ -119,11 +119,11 @@ class FreshStartTest {
     }
     for (int start = 1; start <= PROCESSES; start++) {
       List<PeerProcess> dialers = new ArrayList<>();
-      try (PeerProcess node = PeerProcess.ourNode(options.toArray(String[]::new))) {
+      try (PeerProcess node = PeerProcess.kaikuNode(options.toArray(String[]::new))) {
         List<String> addresses = new ArrayList<>();
         node.await("ready", is("ready")).path("addresses").forEach(a -> addresses.add(a.asText()));
         for (Route route : routes) {
-          List<String> dial = List.of("dial", route.among(addresses), "identify");
+          List<String> dial = List.of("dial", route.selectAddress(addresses), "identify");
           dialers.add(PeerProcess.foreign("go", join(dial, route.arguments())));
         }
         for (PeerProcess dialer : dialers) {

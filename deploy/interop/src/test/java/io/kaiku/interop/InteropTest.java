@@ -9,7 +9,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
-/** The matrix as tests; runs in profile {@code interop}. */
+/** Runs the interop matrix as JUnit tests, in the Maven profile {@code interop}. */
 class InteropTest {
   @BeforeAll
   static void buildPeers() throws IOException, InterruptedException {
@@ -29,7 +29,7 @@ class InteropTest {
                 DynamicTest.dynamicTest(
                     next.peer() + " " + next.direction() + " " + next.name(),
                     () -> {
-                      var row = next.tried();
+                      var row = next.execute();
                       assumeTrue(row.skipped() == null, row.skipped());
                       assertThat(row.error()).isNull();
                     }));

@@ -18,16 +18,20 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Dials with beliefs against dials with go-libp2p's ranking, in turn, on real sockets. */
+/**
+ * Compares Kaiku's adaptive dial ranking with the fixed ranking of go-libp2p, in alternating dials
+ * over real sockets.
+ */
 @Command(
     name = "dialing",
-    description = "Beliefs against go-libp2p's ranking, and a LAN path beside a WAN path.")
+    description =
+        "Compares adaptive dial ranking with go-libp2p's, and checks that LAN is preferred to WAN.")
 public final class DialRankingCase implements Runnable {
   private static final List<String> PORTS = List.of("/tcp/4001", "/udp/4001/quic-v1");
 
   @Option(
       names = "--connects",
-      description = "To each kind of site, with each policy (default: ${DEFAULT-VALUE}).")
+      description = "Connections per kind of site and policy (default: ${DEFAULT-VALUE}).")
   private int connects = 40;
 
   @Override
@@ -53,12 +57,13 @@ public final class DialRankingCase implements Runnable {
             compare(dialer, "drops-udp", sites.get(1), "45.3.0.2"),
             compare(dialer, "stale", sites.get(0), "44.1.0.2 45.2.0.2 46.1.0.2"))) {
       Lab.require(
-          2 * bad.at("/ours/wasted").asDouble() <= bad.at("/go/wasted").asDouble(),
-          "beliefs have not halved the wasted dials");
+          2 * bad.at("/kaiku/wasted").asDouble() <= bad.at("/go/wasted").asDouble(),
+          "adaptive ranking did not halve the wasted dials");
     }
     compare(dialer, "wan", sites.get(2), "45.4.0.2");
     JsonNode both = compare(dialer, "lan-and-wan", sites.get(2), "45.4.0.2 192.168.1.3");
-    Lab.require(both.at("/ours/way").asText().contains("192.168.1.3"), "the LAN path is not used");
+    Lab.require(
+        both.at("/kaiku/address").asText().contains("192.168.1.3"), "the LAN path is not used");
   }
 
   private static JsonNode compare(PeerProcess dialer, String name, PeerProcess site, String hosts) {
@@ -66,20 +71,23 @@ public final class DialRankingCase implements Runnable {
     JsonNode result = dialer.await(name, PeerProcess.is(name));
     System.out.printf(
         Locale.ROOT,
-        "%-12s connect and identify %3.0f -> %3.0f ms, wasted dials %.2f -> %.2f, at last over"
+        "%-12s connect and identify %3.0f -> %3.0f ms, wasted dials %.2f -> %.2f, last connected to"
             + " %s%n",
         name,
         result.at("/go/ms").asDouble(),
-        result.at("/ours/ms").asDouble(),
+        result.at("/kaiku/ms").asDouble(),
         result.at("/go/wasted").asDouble(),
-        result.at("/ours/wasted").asDouble(),
-        result.at("/ours/way").asText());
+        result.at("/kaiku/wasted").asDouble(),
+        result.at("/kaiku/address").asText());
     return result;
   }
 
-  /** The dialer: each line names a comparison, a peer, and its hosts. */
+  /**
+   * Runs the dialer process. Each input line has the name of a comparison, a peer ID and that
+   * peer's IP addresses.
+   */
   public static void main(String[] arguments) {
-    Lab.obey(
+    Lab.handleCommands(
         words -> {
           List<Multiaddr> addresses =
               Arrays.stream(words)
@@ -87,27 +95,30 @@ public final class DialRankingCase implements Runnable {
                   .flatMap(ip -> PORTS.stream().map(port -> Multiaddr.of("/ip4/" + ip + port)))
                   .toList();
           PeerId other = Multiaddr.of("/p2p/" + words[1]).peerId().orElseThrow();
-          Contender go = new Contender(DialPolicy.FIXED, addresses);
-          Contender ours = new Contender(DialPolicy.DEFAULT, addresses);
+          MeasuredDialer go = new MeasuredDialer(DialPolicy.FIXED, addresses);
+          MeasuredDialer kaiku = new MeasuredDialer(DialPolicy.DEFAULT, addresses);
           for (int i = Integer.parseInt(arguments[0]); i > 0; i--) {
             go.connect(other);
-            ours.connect(other);
+            kaiku.connect(other);
           }
-          Lab.tell(words[0], Map.of("go", go.end(), "ours", ours.end()));
+          Lab.emit(words[0], Map.of("go", go.end(), "kaiku", kaiku.end()));
         });
   }
 
-  /** A new peer that has learnt nothing, and knows the addresses only while it is measured. */
-  private static final class Contender implements DialPolicy {
+  /**
+   * A fresh peer with one ranking policy. It knows the target's addresses only during a measured
+   * dial.
+   */
+  private static final class MeasuredDialer implements DialPolicy {
     private final DialPolicy ranking;
     private final List<Multiaddr> addresses;
-    private volatile @Nullable PeerId sought;
+    private volatile @Nullable PeerId target;
     private final AtomicInteger wasted = new AtomicInteger();
     private final DoubleSummaryStatistics millis = new DoubleSummaryStatistics();
     private final Peer peer;
-    private String way = "";
+    private String lastAddress = "";
 
-    Contender(DialPolicy ranking, List<Multiaddr> addresses) {
+    MeasuredDialer(DialPolicy ranking, List<Multiaddr> addresses) {
       this.ranking = ranking;
       this.addresses = addresses;
       this.peer = Peer.builder().listen().dialPolicy(this).startBlocking();
@@ -115,7 +126,7 @@ public final class DialRankingCase implements Runnable {
 
     @Override
     public List<Multiaddr> resolve(PeerId other, List<Multiaddr> known) {
-      return other.equals(sought) ? addresses : List.of();
+      return other.equals(target) ? addresses : List.of();
     }
 
     @Override
@@ -123,7 +134,10 @@ public final class DialRankingCase implements Runnable {
       return ranking.rank(candidates);
     }
 
-    /** Asked for each dial beside the first, for those that fail are silent. */
+    /**
+     * Counts each dial after the first as wasted. They are counted here because failed dials
+     * produce no event.
+     */
     @Override
     public boolean admits(Multiaddr next, List<Multiaddr> underWay) {
       wasted.incrementAndGet();
@@ -131,12 +145,12 @@ public final class DialRankingCase implements Runnable {
     }
 
     void connect(PeerId other) {
-      sought = other;
-      long beganNanos = System.nanoTime();
+      target = other;
+      long startNanos = System.nanoTime();
       peer.connect(other).toCompletableFuture().join();
-      millis.accept((System.nanoTime() - beganNanos) / 1e6);
-      sought = null;
-      way =
+      millis.accept((System.nanoTime() - startNanos) / 1e6);
+      target = null;
+      lastAddress =
           peer.peers().toCompletableFuture().join().stream()
               .flatMap(one -> one.connections().stream())
               .findFirst()
@@ -153,8 +167,8 @@ public final class DialRankingCase implements Runnable {
           millis.getAverage(),
           "wasted",
           wasted.doubleValue() / millis.getCount(),
-          "way",
-          way);
+          "address",
+          lastAddress);
     }
   }
 }

@@ -7,14 +7,21 @@ import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Services behind NATs exchange events while their ways change: none is lost, none comes twice. */
+/**
+ * Cases in which services behind NATs exchange events while their network paths change. No event
+ * may be lost or duplicated.
+ */
 final class EventBusCases {
   private EventBusCases() {}
 
-  /** The pair that cannot be punched lives on limited circuits, which are cut again and again. */
+  /**
+   * Services whose NATs prevent hole punching stay on limited relay circuits, which the relay
+   * closes repeatedly.
+   */
   @Command(
       name = "data-centres",
-      description = "Three data centres behind NATs join by one seed; a relay dies amid events.")
+      description =
+          "Three data centres behind NATs join through one seed; relays fail while events flow.")
   static final class DataCentres implements Runnable {
     @Override
     public void run() {
@@ -27,21 +34,23 @@ final class EventBusCases {
               service(4, "double", "us"),
               service(5, "random", "ap"));
       all.forEach(service -> service.command("publish 2"));
-      Lab.step("each has found both relays", () -> all.forEach(one -> until(one, "relays", 2)));
-      Lab.step("events flow", () -> flow(all));
+      Lab.step(
+          "each has found both relays", () -> all.forEach(one -> awaitField(one, "relays", 2)));
+      Lab.step("events flow", () -> awaitEventFlow(all));
       Lab.step(
           "eu and us have punched a hole, ap is relayed",
-          () -> until(all.getFirst(), "relayed", 1));
+          () -> awaitField(all.getFirst(), "relayed", 1));
       seed.kill();
-      Lab.step("the seed is killed, events flow", () -> flow(all));
+      Lab.step("the seed is killed, events flow", () -> awaitEventFlow(all));
       Lab.kaiku("host1", "relay", "--json", "--seed", Lab.tcp(2, spare));
-      Lab.step("a new relay is found", () -> all.forEach(one -> until(one, "relays", 2)));
-      flow(all);
+      Lab.step("a new relay is found", () -> all.forEach(one -> awaitField(one, "relays", 2)));
+      awaitEventFlow(all);
       Lab.sh("ip -n host2 link set eth0 down");
       Lab.step(
-          "the cable of the other is pulled", () -> all.forEach(one -> until(one, "relays", 1)));
-      flow(all);
-      count(all);
+          "the other relay's link goes down",
+          () -> all.forEach(one -> awaitField(one, "relays", 1)));
+      awaitEventFlow(all);
+      verifyExactlyOnce(all);
     }
 
     private static PeerProcess service(int site, String nat, String name) {
@@ -49,13 +58,13 @@ final class EventBusCases {
     }
   }
 
-  /** Cases NW6, NW8 and NW9. */
+  /** Applies network faults to the NAT in front of a service. */
   @Command(
       name = "faults",
       description =
-          "A NAT forgets its flows, gets another address, has no room; a cable is pulled.")
+          "A NAT loses its mappings, changes its address, runs out of mappings and goes offline.")
   static final class Faults implements Runnable {
-    @Option(names = "--quic", description = "Over QUIC, in place of TCP.")
+    @Option(names = "--quic", description = "Use QUIC instead of TCP.")
     private boolean quic;
 
     @Override
@@ -73,32 +82,34 @@ final class EventBusCases {
               "/ip4/45.1.0.2" + port);
       List<PeerProcess> both = List.of(outside, inside);
       both.forEach(service -> service.command("publish 1"));
-      Lab.step("its public address is advertised", () -> advertises(inside, "45.2.0.2", true));
-      flow(both);
+      Lab.step("its public address is advertised", () -> awaitAdvertised(inside, "45.2.0.2", true));
+      awaitEventFlow(both);
 
       Lab.sh("\"$LAB\" renumber 2");
-      Lab.step("the router has another address: events flow", () -> flow(both));
-      Lab.step("the new address is advertised", () -> advertises(inside, "45.2.0.9", true));
-      Lab.step("the old one is not", () -> advertises(inside, "45.2.0.2", false));
+      Lab.step("the router has another address: events flow", () -> awaitEventFlow(both));
+      Lab.step("the new address is advertised", () -> awaitAdvertised(inside, "45.2.0.9", true));
+      Lab.step("the old address is withdrawn", () -> awaitAdvertised(inside, "45.2.0.2", false));
 
       Lab.sh("\"$LAB\" site 2 random; \"$LAB\" forget 2");
-      Lab.step("it gives all flows other ports: events flow", () -> flow(both));
+      Lab.step("the NAT assigns new ports to all flows: events flow", () -> awaitEventFlow(both));
 
       Lab.sh(
           "ip netns exec router2 nft 'add chain lab full { type filter hook forward priority 0; ct"
               + " state new ct count over 3 drop; }'; \"$LAB\" forget 2");
-      Lab.step("again, and has room for three flows: events flow", () -> flow(both));
-      count(both);
+      Lab.step(
+          "the NAT does so again and allows only three flows: events flow",
+          () -> awaitEventFlow(both));
+      verifyExactlyOnce(both);
 
       Lab.sh("ip -n router2 link set wan down");
       Lab.step(
-          "its cable is pulled: both notice",
-          () -> both.forEach(one -> until(one, "connected", 0)));
+          "the router's link goes down: both services detect it",
+          () -> both.forEach(one -> awaitField(one, "connected", 0)));
     }
   }
 
-  /** Case NW9 in a private network. */
-  @Command(name = "cable", description = "A cable between two services of one LAN is pulled.")
+  /** Checks that both ends detect a silent link failure between private addresses. */
+  @Command(name = "cable", description = "The link between two services on one LAN fails silently.")
   static final class Cable implements Runnable {
     @Override
     public void run() {
@@ -121,7 +132,7 @@ final class EventBusCases {
                   "kaiku.node.listen = []",
                   "/ip4/192.168.1.3/tcp/4001"));
       both.forEach(service -> service.command("publish 1"));
-      flow(both);
+      awaitEventFlow(both);
 
       for (String end : List.of(host, "neighbour1")) {
         Lab.sh(
@@ -130,30 +141,36 @@ final class EventBusCases {
                 + " nft 'add table cut; add chain cut in { type filter hook input priority 0;"
                 + " policy drop; }'");
       }
-      Lab.step("both notice", () -> both.forEach(service -> until(service, "connected", 0)));
+      Lab.step(
+          "both services detect it",
+          () -> both.forEach(service -> awaitField(service, "connected", 0)));
     }
   }
 
-  static void advertises(PeerProcess service, String host, boolean does) {
-    Lab.until(
+  static void awaitAdvertised(PeerProcess service, String host, boolean advertised) {
+    Lab.awaitState(
         service,
-        (does ? "advertised " : "withdrawn ") + host,
-        state -> state.path("addresses").asText().contains("/" + host + "/") == does);
+        (advertised ? "advertised " : "withdrawn ") + host,
+        state -> state.path("addresses").asText().contains("/" + host + "/") == advertised);
   }
 
-  static void until(PeerProcess service, String field, int value) {
-    Lab.until(service, field + " = " + value, state -> state.path(field).asInt() == value);
+  static void awaitField(PeerProcess service, String field, int value) {
+    Lab.awaitState(service, field + " = " + value, state -> state.path(field).asInt() == value);
   }
 
-  /** Until each has handled as much as the others will have published in half a second. */
-  private static void flow(List<PeerProcess> services) {
+  /**
+   * Waits until each service has received what the other services have published so far, plus half
+   * a second of further events.
+   */
+  private static void awaitEventFlow(List<PeerProcess> services) {
     for (var each : expected(services, true).entrySet()) {
-      int least = each.getValue() + 25 * (services.size() - 1);
-      Lab.until(each.getKey(), "handled " + least, state -> state.path("handled").asInt() >= least);
+      int minimum = each.getValue() + 25 * (services.size() - 1);
+      Lab.awaitState(
+          each.getKey(), "handled " + minimum, state -> state.path("handled").asInt() >= minimum);
     }
   }
 
-  private static void count(List<PeerProcess> services) {
+  private static void verifyExactlyOnce(List<PeerProcess> services) {
     services.forEach(service -> service.command("pause"));
     Map<PeerProcess, Integer> expected = expected(services, false);
     Lab.step(
@@ -161,19 +178,22 @@ final class EventBusCases {
         () ->
             expected.forEach(
                 (service, count) -> {
-                  until(service, "handled", count);
-                  until(service, "twice", 0);
+                  awaitField(service, "handled", count);
+                  awaitField(service, "duplicates", 0);
                 }));
   }
 
-  /** For each service, what the others have published once all do, or none does. */
+  /**
+   * Waits until all services are publishing or all are paused, and returns for each service the
+   * number of events that the other services have published.
+   */
   private static Map<PeerProcess, Integer> expected(
       List<PeerProcess> services, boolean publishing) {
     Map<PeerProcess, Integer> counts = new LinkedHashMap<>();
     for (PeerProcess service : services) {
       counts.put(
           service,
-          Lab.until(
+          Lab.awaitState(
                   service,
                   "publishing = " + publishing,
                   state -> state.path("publishing").asBoolean() == publishing)

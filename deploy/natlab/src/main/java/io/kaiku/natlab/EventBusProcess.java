@@ -13,28 +13,30 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A service that embeds the bus, publishes numbered events, and tells each change of its state.
+ * A process that embeds the event bus, publishes numbered events and prints each change of its
+ * state.
  *
- * <p>Arguments: its data centre, settings, and seeds. Input: {@code publish N} begins as soon as N
- * others listen, {@code pause} ends that, {@code stop} closes the bus.
+ * <p>The arguments are its data centre, its settings and any seeds. The input commands are {@code
+ * publish N}, which starts publishing once N peers have subscribed, {@code pause}, and {@code
+ * stop}, which closes the bus.
  */
 public final class EventBusProcess {
   private final String name;
   private final EventBus bus;
   private final EventTopic<String> topic;
   private final Set<String> handled = ConcurrentHashMap.newKeySet();
-  private final AtomicInteger twice = new AtomicInteger();
-  private volatile int audience = Integer.MAX_VALUE;
+  private final AtomicInteger duplicates = new AtomicInteger();
+  private volatile int requiredSubscribers = Integer.MAX_VALUE;
   private boolean publishing;
   private int published;
   private int states;
-  private Map<String, Object> told = Map.of();
+  private Map<String, Object> lastState = Map.of();
 
   private EventBusProcess(String name, String settings, String[] seeds) {
     this.name = name;
     this.bus = EventBus.builder().dataCentre(name).config(settings).seeds(seeds).startBlocking();
     this.topic = bus.topic("news", Codec.json(String.class));
-    var unused = topic.subscribe(event -> twice.addAndGet(handled.add(event.value()) ? 0 : 1));
+    var unused = topic.subscribe(event -> duplicates.addAndGet(handled.add(event.value()) ? 0 : 1));
   }
 
   /** Runs until its input ends. */
@@ -43,13 +45,13 @@ public final class EventBusProcess {
         new EventBusProcess(
             arguments[0], arguments[1], Arrays.copyOfRange(arguments, 2, arguments.length));
     Lab.every(20, service::tick);
-    Lab.obey(service::obey);
+    Lab.handleCommands(service::onCommand);
   }
 
-  private void obey(String[] words) {
+  private void onCommand(String[] words) {
     switch (words[0]) {
-      case "publish" -> audience = Integer.parseInt(words[1]);
-      case "pause" -> audience = Integer.MAX_VALUE;
+      case "publish" -> requiredSubscribers = Integer.parseInt(words[1]);
+      case "pause" -> requiredSubscribers = Integer.MAX_VALUE;
       default -> {
         bus.close();
         System.exit(0);
@@ -59,8 +61,8 @@ public final class EventBusProcess {
 
   private void tick() {
     publishing =
-        audience < Integer.MAX_VALUE
-            && (publishing || topic.raw().peers().peers().size() >= audience);
+        requiredSubscribers < Integer.MAX_VALUE
+            && (publishing || topic.raw().peers().peers().size() >= requiredSubscribers);
     if (publishing) {
       var unused = topic.publish(name + " " + ++published + " ".repeat(200));
     }
@@ -69,7 +71,7 @@ public final class EventBusProcess {
     state.put("publishing", publishing);
     state.put("published", published);
     state.put("handled", handled.stream().filter(event -> !event.startsWith(name)).count());
-    state.put("twice", twice.get());
+    state.put("duplicates", duplicates.get());
     state.put("relays", peer.reach().relays().size());
     state.put("relayed", peer.reach().relayed().size());
     state.put(
@@ -78,10 +80,10 @@ public final class EventBusProcess {
     state.put("addresses", peer.addresses().toString());
     state.put("reached", peer.reach().addresses().values().stream().filter(yes -> yes).count());
     state.put("mapping", peer.reach().mapped().map(mapped -> mapped.how()).orElse(""));
-    if (!state.equals(told)) {
-      told = Map.copyOf(state);
+    if (!state.equals(lastState)) {
+      lastState = Map.copyOf(state);
       state.put("number", states++);
-      Lab.tell("state", state);
+      Lab.emit("state", state);
     }
   }
 }

@@ -14,13 +14,15 @@ import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Every kind of NAT dials every other through a relay, over TCP and over QUIC. */
-@Command(name = "matrix", description = "Punches between all pairs of NATs, over TCP and QUIC.")
+/** Tests hole punching between every pair of NAT types, over TCP and QUIC. */
+@Command(
+    name = "matrix",
+    description = "Tests hole punching between all pairs of NATs, over TCP and QUIC.")
 final class HolePunchMatrix implements Callable<Integer> {
   private static final List<String> TRANSPORTS = List.of("tcp", "quic");
   private static final String CONE = "port-restricted cone NAT";
 
-  /** The kinds of the lab, and as what a peer behind each is to know it. */
+  /** Maps each NAT type of the lab to the classification that a peer behind it must report. */
   private static final Map<String, String> KINDS = new LinkedHashMap<>();
 
   static {
@@ -39,40 +41,48 @@ final class HolePunchMatrix implements Callable<Integer> {
     KINDS.put("naive", CONE);
   }
 
-  private static final Set<String> LENIENT = Set.of("public", "full-cone", "restricted");
-  private static final Set<String> UNFORESEEN = Set.of("address-dependent", "random");
+  private static final Set<String> PERMISSIVE_FILTERING =
+      Set.of("public", "full-cone", "restricted");
+  private static final Set<String> UNPREDICTABLE_PORTS = Set.of("address-dependent", "random");
 
-  @Option(names = "--from", split = ",", paramLabel = "KIND", description = "Who dials; all kinds.")
+  @Option(
+      names = "--from",
+      split = ",",
+      paramLabel = "KIND",
+      description = "NAT types of the dialers (default: all).")
   private List<String> rows = new ArrayList<>(KINDS.keySet());
 
   @Option(
       names = "--to",
       split = ",",
       paramLabel = "KIND",
-      description = "Who is called; all kinds.")
+      description = "NAT types of the listeners (default: all).")
   private List<String> columns = new ArrayList<>(KINDS.keySet());
 
   private record Site(String kind, PeerProcess process) {
-    /** The PeerId of one of its peers, once that has a reservation and knows its NAT. */
+    /**
+     * Waits until the site's peer for a transport has a reservation and has classified its NAT, and
+     * returns its ID.
+     */
     String id(int transport) {
       String nat = kind.equals("no-udp") && transport == 1 ? "" : KINDS.get(kind);
       return process
           .await(
               "the diagnosis '" + nat + "' over " + TRANSPORTS.get(transport),
               event ->
-                  event.path("place").asInt(-1) == transport
+                  event.path("index").asInt(-1) == transport
                       && event.path("nat").asText().equals(nat))
           .path("id")
           .asText();
     }
   }
 
-  private final List<String> wrong = new ArrayList<>();
+  private final List<String> failures = new ArrayList<>();
   private int sites = 3;
 
   @Override
   public Integer call() {
-    // A peer has more hopeless partners here, for longer, than a relay for strangers allows.
+    // The default relay limits are too low for this many long-lived circuits per peer.
     List<PeerProcess> servers =
         IntStream.rangeClosed(1, 3)
             .mapToObj(site -> Lab.kaiku(Lab.site(site, "public"), "relay", "--json", "--unlimited"))
@@ -82,29 +92,29 @@ final class HolePunchMatrix implements Callable<Integer> {
     String overTcp = String.join(",", seeds);
     String overQuic = overTcp.replaceFirst("(.*)/tcp/4001", "$1/udp/4001/quic-v1");
     List<Site> dialers = rows.stream().map(kind -> site(kind, overTcp, overQuic)).toList();
-    List<Site> called = columns.stream().map(kind -> site(kind, overTcp, overQuic)).toList();
+    List<Site> listeners = columns.stream().map(kind -> site(kind, overTcp, overQuic)).toList();
     for (int transport = 0; transport < TRANSPORTS.size(); transport++) {
-      table(transport, seeds.getFirst(), dialers, called);
+      table(transport, seeds.getFirst(), dialers, listeners);
     }
-    wrong.forEach(System.out::println);
-    return wrong.isEmpty() ? 0 : 1;
+    failures.forEach(System.out::println);
+    return failures.isEmpty() ? 0 : 1;
   }
 
   private Site site(String kind, String... peers) {
     PeerProcess process = Lab.java(Lab.site(++sites, kind), HolePunchProcess.class, peers);
-    process.await("a reservation", PeerProcess.is("reserved")); // one JVM starts at a time
+    process.await("a reservation", PeerProcess.is("reserved")); // start one JVM at a time
     return new Site(kind, process);
   }
 
-  private void table(int transport, String relay, List<Site> dialers, List<Site> called) {
+  private void table(int transport, String relay, List<Site> dialers, List<Site> listeners) {
     System.out.printf(Locale.ROOT, "%n%-18s", TRANSPORTS.get(transport));
-    called.forEach(site -> System.out.printf(Locale.ROOT, "%7.6s", site.kind));
+    listeners.forEach(site -> System.out.printf(Locale.ROOT, "%7.6s", site.kind));
     List<Long> times = new ArrayList<>();
     int punchable = 0;
     int wasted = 0;
     for (Site from : dialers) {
       System.out.printf(Locale.ROOT, "%n%-18s", from.kind);
-      for (Site to : called) {
+      for (Site to : listeners) {
         String address = relay + "/p2p-circuit/p2p/" + to.id(transport);
         var unused = from.id(transport);
         from.process.command(transport + " " + address);
@@ -112,35 +122,35 @@ final class HolePunchMatrix implements Callable<Integer> {
             from.process.await(
                 "an echo from " + to.kind, event -> event.path("address").asText().equals(address));
         boolean direct = result.path("direct").asBoolean();
-        boolean can = canBePunched(from.kind, to.kind, transport);
-        punchable += can ? 1 : 0;
-        wasted += can ? 0 : result.path("failed").asInt();
+        boolean possible = canBePunched(from.kind, to.kind, transport);
+        punchable += possible ? 1 : 0;
+        wasted += possible ? 0 : result.path("failed").asInt();
         if (direct) {
           times.add(result.path("ms").asLong());
-        } else if (can) {
-          wrong.add(from.kind + " to " + to.kind + " is not direct: " + result.path("attempts"));
+        } else if (possible) {
+          failures.add(from.kind + " to " + to.kind + " is not direct: " + result.path("attempts"));
         }
         System.out.printf(
             Locale.ROOT,
             "%7s",
             direct
                 ? result.path("ms")
-                : can ? "FAILED" : result.path("failed").asInt() > 0 ? "wasted" : "relay");
+                : possible ? "FAILED" : result.path("failed").asInt() > 0 ? "wasted" : "relay");
       }
     }
-    int hopeless = dialers.size() * called.size() - punchable;
+    int unpunchable = dialers.size() * listeners.size() - punchable;
     Collections.sort(times);
     System.out.printf(
         Locale.ROOT,
-        "%n%d of %d pairs that can be punched are direct at the first try, the median %d ms after"
-            + " CONNECT came;%n%d others talk by relay, after %d wasted tries%n",
+        "%n%d of %d punchable pairs are direct after the first attempt, a median of %d ms after"
+            + " CONNECT;%n%d other pairs stay relayed, after %d wasted attempts%n",
         times.size(),
         punchable,
         times.isEmpty() ? 0 : times.get(times.size() / 2),
-        hopeless,
+        unpunchable,
         wasted);
-    if (wasted > 0.3 * hopeless) {
-      wrong.add("more tries were wasted than a tenth of go-libp2p's three a pair");
+    if (wasted > 0.3 * unpunchable) {
+      failures.add("wasted attempts exceed a tenth of go-libp2p's three per pair");
     }
   }
 
@@ -149,8 +159,8 @@ final class HolePunchMatrix implements Callable<Integer> {
     if (transport == 1 && both.contains("no-udp")) {
       return false;
     }
-    return !Collections.disjoint(both, LENIENT)
-        || (Collections.disjoint(both, UNFORESEEN)
+    return !Collections.disjoint(both, PERMISSIVE_FILTERING)
+        || (Collections.disjoint(both, UNPREDICTABLE_PORTS)
             && Collections.frequency(both, "sequential") < 2);
   }
 }

@@ -18,11 +18,11 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * The peers of one site in the {@link HolePunchMatrix}: one for each transport, written as users
- * would.
+ * The process of one site in the {@link HolePunchMatrix}. It runs one peer per transport, using
+ * only the public API.
  *
- * <p>Arguments: for each peer, its seeds with commas between them. It listens on their transport.
- * Each line of its input names a peer by its place among the arguments, and an address to dial.
+ * <p>Each argument is the comma-separated seeds of one peer, which listens on the seeds' transport.
+ * Each input line has the index of a peer and an address for it to dial.
  */
 public final class HolePunchProcess {
   private static final String ECHO = "/echo/1.0.0";
@@ -32,10 +32,12 @@ public final class HolePunchProcess {
   /** Runs until its input ends. */
   public static void main(String[] arguments) {
     List<Peer> peers = Arrays.stream(arguments).map(HolePunchProcess::start).toList();
-    Set<Object> told = new HashSet<>();
+    Set<Object> reported = new HashSet<>();
     Lab.every(
-        500, () -> IntStream.range(0, peers.size()).forEach(i -> tellNews(i, peers.get(i), told)));
-    Lab.obey(words -> dial(peers.get(Integer.parseInt(words[0])), words[1]));
+        500,
+        () ->
+            IntStream.range(0, peers.size()).forEach(i -> reportState(i, peers.get(i), reported)));
+    Lab.handleCommands(words -> dial(peers.get(Integer.parseInt(words[0])), words[1]));
   }
 
   private static Peer start(String seeds) {
@@ -53,14 +55,14 @@ public final class HolePunchProcess {
     return peer;
   }
 
-  private static void tellNews(int place, Peer peer, Set<Object> told) {
+  private static void reportState(int index, Peer peer, Set<Object> reported) {
     Reach reach = peer.reach();
     Optional<Nat> nat = reach.ports().stream().map(Port::nat).findFirst();
     Map<String, ?> state =
         Map.of(
-            "place", place, "id", peer.id().toString(), "nat", nat.map(Nat::toString).orElse(""));
-    if (!reach.relays().isEmpty() && told.add(state)) {
-      Lab.tell("reserved", state);
+            "index", index, "id", peer.id().toString(), "nat", nat.map(Nat::toString).orElse(""));
+    if (!reach.relays().isEmpty() && reported.add(state)) {
+      Lab.emit("reserved", state);
     }
   }
 
@@ -75,7 +77,7 @@ public final class HolePunchProcess {
         .join();
     var attempts = peer.reach().punches().stream().filter(one -> one.peer().equals(other)).toList();
 
-    Lab.tell(
+    Lab.emit(
         "dialed",
         Map.of(
             "address",

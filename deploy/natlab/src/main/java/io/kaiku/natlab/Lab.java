@@ -19,10 +19,13 @@ import java.util.function.Predicate;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** Runs one case inside the lab, and is what cases build their sites and start their peers with. */
+/**
+ * The entry point of the NAT lab. Runs one case, and provides the helpers with which cases create
+ * sites and start peers.
+ */
 @Command(
     name = "deploy/natlab/run",
-    description = "Tries peers behind NATs, in network namespaces.",
+    description = "Tests peers behind NATs, in network namespaces.",
     mixinStandardHelpOptions = true,
     scope = CommandLine.ScopeType.INHERIT,
     subcommands = {
@@ -39,7 +42,7 @@ public final class Lab {
 
   private Lab() {}
 
-  /** Exits with 0 if the case holds; whatever it has started ends with the lab. */
+  /** Exits with 0 if the case passes. Its processes are stopped with the lab. */
   public static void main(String[] arguments) {
     System.exit(
         new CommandLine(new Lab())
@@ -51,33 +54,37 @@ public final class Lab {
             .execute(arguments));
   }
 
-  /** Makes a site behind a NAT of this kind, and returns the namespace of its host. */
+  /**
+   * Creates a site behind a NAT of the given kind, and returns the network namespace of its host.
+   */
   static String site(int number, String kind) {
     sh("\"$LAB\" site " + number + " " + kind);
     return "host" + number;
   }
 
-  /** Starts a relay at a new public site, on port 4001 of TCP and QUIC. */
+  /** Starts a relay at a new public site, listening on TCP and QUIC port 4001. */
   static PeerProcess relay(int site) {
     return kaiku(site(site, "public"), "relay", "--json");
   }
 
-  /** The address of a peer that listens on port 4001 at a public site, once it does. */
+  /** Waits until a peer at a public site is ready, and returns its address on TCP port 4001. */
   static String tcp(int site, PeerProcess peer) {
     return "/ip4/45." + site + ".0.2/tcp/4001/p2p/" + peer.peerId();
   }
 
-  /** Runs a script in the core of the lab; fails if it does. */
+  /** Runs a shell script in the lab's core namespace, and throws if it fails. */
   static void sh(String script) {
     PeerProcess.start("sh", List.of("sh", "-ec"), script).awaitSuccess();
   }
 
-  /** Starts our command line in a namespace. */
+  /** Starts the {@code kaiku} command in a namespace. */
   static PeerProcess kaiku(String namespace, String... arguments) {
     return java(namespace, io.kaiku.app.Main.class, arguments);
   }
 
-  /** Starts a class of this module in a namespace, in a JVM that is small and starts fast. */
+  /**
+   * Starts a main class in a namespace, in a JVM that is tuned for fast startup and low memory use.
+   */
   static PeerProcess java(String namespace, Class<?> main, String... arguments) {
     List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", namespace));
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -88,51 +95,54 @@ public final class Lab {
     return PeerProcess.start(namespace, command, arguments);
   }
 
-  /** Waits until the newest event {@code state} of a process fits, and returns it. */
-  static JsonNode until(PeerProcess process, String what, Predicate<JsonNode> fits) {
+  /** Waits until the latest {@code state} event of a process matches, and returns that event. */
+  static JsonNode awaitState(PeerProcess process, String description, Predicate<JsonNode> matcher) {
     long newest = process.events(PeerProcess.is("state")).size() - 1L;
     long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(90);
     JsonNode state =
         process.await(
-            what,
+            description,
             event ->
                 event.path("number").asLong(-2) >= newest
-                    && (fits.test(event) || System.nanoTime() - endNanos > 0));
-    if (!fits.test(state)) {
-      throw process.failed("has not " + what);
+                    && (matcher.test(event) || System.nanoTime() - endNanos > 0));
+    if (!matcher.test(state)) {
+      throw process.failed("did not reach the state: " + description);
     }
     return state;
   }
 
-  /** Does something, and says how long it took. */
-  static void step(String what, Runnable step) {
-    long beganNanos = System.nanoTime();
+  /** Runs a step and prints its duration. */
+  static void step(String description, Runnable step) {
+    long startNanos = System.nanoTime();
     step.run();
     System.out.printf(
-        Locale.ROOT, "ok %6.1f s  %s%n", (System.nanoTime() - beganNanos) / 1e9, what);
+        Locale.ROOT, "ok %6.1f s  %s%n", (System.nanoTime() - startNanos) / 1e9, description);
   }
 
-  /** Fails the case unless something holds. */
-  static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new IllegalStateException(otherwise);
+  /** Fails the case unless the condition is true. */
+  static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new IllegalStateException(message);
     }
   }
 
-  /** In a process that a case has started: tells it something, which it can await. */
-  static void tell(String event, Map<String, ?> fields) {
+  /** Prints an event that the case can await. For use in a child process. */
+  static void emit(String event, Map<String, ?> fields) {
     System.out.println(JSON.<ObjectNode>valueToTree(fields).put("event", event));
   }
 
-  /** In such a process: does something again and again. */
+  /** Runs a task periodically. For use in a child process. */
   static void every(long periodMs, Runnable task) {
     var unused =
         Executors.newSingleThreadScheduledExecutor()
             .scheduleWithFixedDelay(task, 0, periodMs, TimeUnit.MILLISECONDS);
   }
 
-  /** In such a process: takes the words of each line that the case writes, and then exits. */
-  static void obey(Consumer<String[]> command) {
+  /**
+   * Passes the words of each input line to the handler, and exits at the end of the input. For use
+   * in a child process.
+   */
+  static void handleCommands(Consumer<String[]> command) {
     new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
         .lines()
         .forEach(line -> command.accept(line.split(" ")));

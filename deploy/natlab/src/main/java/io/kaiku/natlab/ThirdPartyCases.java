@@ -8,13 +8,13 @@ import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** What is no libp2p: Debian's coturn as a STUN server, and its miniupnpd as a router. */
+/** Cases against software other than libp2p: coturn as a STUN server and miniupnpd as a gateway. */
 final class ThirdPartyCases {
   private ThirdPartyCases() {}
 
   @Command(
       name = "stun",
-      description = "`kaiku doctor` names each kind of NAT; needs the package coturn.")
+      description = "`kaiku doctor` classifies each type of NAT; needs the package coturn.")
   static final class Stun implements Runnable {
     private static final Map<String, String> FINDINGS =
         Map.of(
@@ -35,7 +35,7 @@ final class ThirdPartyCases {
         names = "--behind",
         split = ",",
         paramLabel = "KIND",
-        description = "All kinds, unless told.")
+        description = "NAT types to test (default: all).")
     private List<String> kinds = FINDINGS.keySet().stream().sorted().toList();
 
     @Override
@@ -46,8 +46,8 @@ final class ThirdPartyCases {
       for (int site = 1; site <= kinds.size(); site++) {
         String kind = kinds.get(site - 1);
         String host = Lab.site(site, kind);
-        boolean forgetful = kind.equals("port-restricted");
-        if (forgetful) {
+        boolean shortTimeout = kind.equals("port-restricted");
+        if (shortTimeout) {
           Lab.sh(
               "echo 3 | ip netns exec router"
                   + site
@@ -61,7 +61,7 @@ final class ThirdPartyCases {
                     "--stun",
                     "45.0.0.1",
                     "--lifetime",
-                    forgetful ? "4" : "0")
+                    shortTimeout ? "4" : "0")
                 .await("a diagnosis", event -> event.path("check").asText().equals("stun"))
                 .path("finding")
                 .asText();
@@ -80,15 +80,18 @@ final class ThirdPartyCases {
         "kaiku.reach.port-mapping = on, kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/4001\","
             + " \"/ip4/0.0.0.0/udp/4001/quic-v1\"]";
 
-    /** Each is the first that works at the site of its index plus 2, which drops these packets. */
-    private static final List<String> DIALECTS = List.of("PCP", "NAT-PMP", "UPnP");
+    /**
+     * The protocol at index i is tested at site i + 2, whose router drops the packets in {@code
+     * DROPPED} at index i so that this is the first protocol to work.
+     */
+    private static final List<String> PROTOCOLS = List.of("PCP", "NAT-PMP", "UPnP");
 
     private static final List<String> DROPPED =
         List.of("udp dport 1900", "udp dport 5351 @th,64,8 2", "udp dport 5351");
 
     @Option(
         names = "--no-restart",
-        description = "Leave out the restart of the routers, which takes 30 s.")
+        description = "Skip the restart of the routers, which takes 30 s.")
     private boolean noRestart;
 
     @Override
@@ -101,7 +104,7 @@ final class ThirdPartyCases {
       services.forEach(
           (site, service) ->
               Lab.step(
-                  "reached over TCP and QUIC by " + DIALECTS.get(site - 2),
+                  "reached over TCP and QUIC by " + PROTOCOLS.get(site - 2),
                   () -> mapped(site, service, 2)));
       if (!noRestart) {
         services.keySet().forEach(Mapping::restart);
@@ -124,11 +127,11 @@ final class ThirdPartyCases {
     }
 
     private static void mapped(int site, PeerProcess service, int host) {
-      Lab.until(
+      Lab.awaitState(
           service,
           "both ports mapped and reached",
           state ->
-              state.path("mapping").asText().equals("by " + DIALECTS.get(site - 2))
+              state.path("mapping").asText().equals("by " + PROTOCOLS.get(site - 2))
                   && state
                       .path("addresses")
                       .asText()
@@ -146,7 +149,10 @@ final class ThirdPartyCases {
       var unused = router(site);
     }
 
-    /** A symmetric NAT, so that nothing gets in by chance; returns its host. */
+    /**
+     * Creates a site with miniupnpd and returns its host. The NAT is symmetric, so that only mapped
+     * ports are reachable.
+     */
     private static String router(int site) {
       String host = Lab.site(site, "random");
       Lab.sh(

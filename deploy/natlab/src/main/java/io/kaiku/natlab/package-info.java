@@ -1,4 +1,7 @@
-/** Tests of peers behind NATs: real processes in the namespaces of {@code deploy/natlab/lab}. */
+/**
+ * Tests of NAT traversal with real processes, in the network namespaces that {@code
+ * deploy/natlab/lab} creates.
+ */
 @NullMarked
 package io.kaiku.natlab;
 

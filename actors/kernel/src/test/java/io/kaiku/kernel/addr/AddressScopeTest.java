@@ -50,7 +50,7 @@ class AddressScopeTest {
     "240.0.0.0, RESERVED",
     "255.255.255.255, RESERVED"
   })
-  void ofIp4(String address, AddressScope scope) {
+  void classifiesIp4Addresses(String address, AddressScope scope) {
     assertThat(Multiaddr.of("/ip4/" + address + "/tcp/1").scope()).isEqualTo(scope);
     assertThat(Multiaddr.of("/ip6/::ffff:" + address + "/tcp/1").scope()).isEqualTo(scope);
     assertThat(Multiaddr.of("/ip6/64:ff9b::" + address + "/tcp/1").scope()).isEqualTo(scope);
@@ -90,7 +90,7 @@ class AddressScopeTest {
     "fec0::1, PRIVATE",
     "ff02::1, MULTICAST"
   })
-  void ofIp6(String address, AddressScope scope) {
+  void classifiesIp6Addresses(String address, AddressScope scope) {
     assertThat(Multiaddr.of("/ip6/" + address + "/udp/1/quic-v1").scope()).isEqualTo(scope);
   }
 
@@ -112,7 +112,7 @@ class AddressScopeTest {
     "/ip4/127.0.0.1/tcp/1/p2p/QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N/p2p-circuit, RELAYED",
     "/p2p-circuit, RELAYED"
   })
-  void ofOthers(String address, AddressScope scope) {
+  void classifiesNamesRelaysAndOverlays(String address, AddressScope scope) {
     assertThat(Multiaddr.of(address).scope()).isEqualTo(scope);
   }
 }

@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Addresses in text and in binary as go-multiaddr writes them. */
+/** The text and binary forms of multiaddrs, as produced by go-multiaddr. */
 class GoMultiaddrVectors {
   record Vector(String text, Bytes bytes) {
     @Override
@@ -41,13 +41,13 @@ class GoMultiaddrVectors {
 
   @ParameterizedTest
   @MethodSource("vectors")
-  void textBecomesTheSameBytes(Vector vector) throws MalformedException {
+  void parsesTextToTheSameBytes(Vector vector) throws MalformedException {
     assertThat(Multiaddr.parse(vector.text()).bytes()).isEqualTo(vector.bytes());
   }
 
   @ParameterizedTest
   @MethodSource("vectors")
-  void bytesBecomeTheSameText(Vector vector) throws MalformedException {
+  void formatsBytesAsTheSameText(Vector vector) throws MalformedException {
     assertThat(Multiaddr.fromBytes(vector.bytes())).hasToString(vector.text());
   }
 }

@@ -43,7 +43,7 @@ class IpPrefixTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"10.0.0.0/8", "0.0.0.0/0", "1.2.3.4/32", "::/0", "2001:db8::/33", "::1/128"})
-  void printsAsItReads(String text) throws MalformedException {
+  void textRoundTrips(String text) throws MalformedException {
     IpPrefix prefix = IpPrefix.parse(text);
     assertThat(prefix).hasToString(text).isEqualTo(IpPrefix.parse(text));
     assertThat(prefix).hasSameHashCodeAs(IpPrefix.parse(text));
@@ -68,12 +68,12 @@ class IpPrefixTest {
         "x/8",
         "localhost"
       })
-  void refusesOtherText(String text) {
+  void rejectsInvalidText(String text) {
     assertThatThrownBy(() -> IpPrefix.parse(text)).isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void theBlockAroundAnAddressForgetsTheOtherBits() throws MalformedException {
+  void prefixOfAnAddressClearsTheHostBits() throws MalformedException {
     assertThat(IpPrefix.of(ip("10.1.2.3"), 8)).isEqualTo(IpPrefix.parse("10.0.0.0/8"));
     assertThat(IpPrefix.of(ip("2001:db8::1"), 56)).isEqualTo(IpPrefix.parse("2001:db8::/56"));
     assertThat(IpPrefix.of(ip("0.0.0.0"), 0)).isNotEqualTo(IpPrefix.of(ip("::"), 0));

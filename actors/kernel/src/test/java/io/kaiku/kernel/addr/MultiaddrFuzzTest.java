@@ -14,44 +14,46 @@ class MultiaddrFuzzTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void spoiledBytesAreRefusedOrRead(long seed) throws MalformedException {
+  void mutatedBytesAreRejectedOrDecoded(long seed) throws MalformedException {
     Mutator mutator = new Mutator(seed);
     for (int i = 0; i < 10_000; i++) {
-      Bytes spoiled =
-          i % 10 == 0 ? mutator.noise(60) : mutator.mutate(VALID.get(i % VALID.size()).bytes());
+      Bytes mutated =
+          i % 10 == 0
+              ? mutator.randomBytes(60)
+              : mutator.mutate(VALID.get(i % VALID.size()).bytes());
       Multiaddr read;
       try {
-        read = Multiaddr.fromBytes(spoiled);
+        read = Multiaddr.fromBytes(mutated);
       } catch (MalformedException e) {
         assertThat(e.getMessage()).isNotEmpty();
         continue;
       }
-      assertThat(read.bytes()).isEqualTo(spoiled);
-      used(read);
+      assertThat(read.bytes()).isEqualTo(mutated);
+      assertUsable(read);
     }
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void spoiledTextIsRefusedOrRead(long seed) throws MalformedException {
+  void mutatedTextIsRejectedOrParsed(long seed) throws MalformedException {
     Mutator mutator = new Mutator(seed);
     for (int i = 0; i < 10_000; i++) {
-      String spoiled = mutator.mutate(VALID.get(i % VALID.size()).text());
+      String mutated = mutator.mutate(VALID.get(i % VALID.size()).text());
       Multiaddr read;
       try {
-        read = Multiaddr.parse(spoiled);
+        read = Multiaddr.parse(mutated);
       } catch (MalformedException e) {
         assertThat(e.getMessage()).isNotEmpty();
         continue;
       }
       assertThat(Multiaddr.parse(read.toString())).isEqualTo(read);
       assertThat(Multiaddr.fromBytes(read.bytes())).isEqualTo(read);
-      used(read);
+      assertUsable(read);
     }
   }
 
-  /** Whatever could be read can be used without an exception. */
-  private static void used(Multiaddr address) {
+  /** Checks that no accessor throws for an address that was parsed successfully. */
+  private static void assertUsable(Multiaddr address) {
     assertThat(address.scope()).isNotNull();
     assertThat(address.toString()).startsWith("/");
     assertThat(address.withoutPeerId().peerId()).isEmpty();

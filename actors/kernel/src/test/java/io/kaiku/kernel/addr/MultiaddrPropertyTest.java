@@ -16,7 +16,7 @@ class MultiaddrPropertyTest {
   private static final List<Protocol> PROTOCOLS = List.of(Protocol.values());
 
   @Test
-  void anyAddressSurvivesItsTextAndItsBytes() throws MalformedException {
+  void textAndBinaryFormsRoundTrip() throws MalformedException {
     for (long seed = 0; seed < 3000; seed++) {
       Multiaddr address = Multiaddr.of(components(new Random(seed)));
       if (address.bytes().size() <= Multiaddr.MAX_SIZE) {
@@ -30,7 +30,7 @@ class MultiaddrPropertyTest {
   }
 
   @Test
-  void puttingTogetherAndTakingApartAreInverse() throws MalformedException {
+  void decapsulateReversesEncapsulate() throws MalformedException {
     for (long seed = 0; seed < 500; seed++) {
       Random random = new Random(seed);
       Multiaddr outer = Multiaddr.of(components(random)).decapsulate(Protocol.UNIX);
@@ -46,7 +46,7 @@ class MultiaddrPropertyTest {
   }
 
   @Test
-  void ip6TextIsReadByJavaAsTheSameAddress() throws UnknownHostException, MalformedException {
+  void formattedIp6MatchesTheJdkParser() throws UnknownHostException, MalformedException {
     Random random = new Random(1);
     for (int i = 0; i < 5000; i++) {
       byte[] address = bytes(random, 16).toArray();
@@ -58,7 +58,7 @@ class MultiaddrPropertyTest {
       }
       String text = IpText.format6(Bytes.wrap(address));
       assertThat(IpText.parse6(text)).as(text).isEqualTo(Bytes.wrap(address));
-      InetAddress java = InetAddress.getByName(text); // a literal, nothing is resolved
+      InetAddress java = InetAddress.getByName(text); // a literal needs no DNS lookup
       assertThat(java).as(text).isEqualTo(InetAddress.getByAddress(address));
       assertThat(IpText.parse6(expanded(address))).isEqualTo(Bytes.wrap(address));
     }
@@ -79,7 +79,7 @@ class MultiaddrPropertyTest {
       Protocol protocol = PROTOCOLS.get(random.nextInt(PROTOCOLS.size()));
       components.add(component(protocol, random));
       if (protocol == Protocol.UNIX) {
-        break; // takes all the rest of the text
+        break; // must be the last component
       }
     }
     return components;

@@ -129,7 +129,7 @@ class MultiaddrTest {
         "/udp/1234/udt/1234",
         "/ip4/127.0.0.1/tcp/9090/http/p2p-webcrt-direct"
       })
-  void refusesOtherText(String text) {
+  void rejectsInvalidText(String text) {
     assertThatThrownBy(() -> Multiaddr.parse(text))
         .isInstanceOf(MalformedException.class)
         .message()
@@ -159,7 +159,7 @@ class MultiaddrTest {
     "/http-path/a+b, /http-path/a%2Bb",
     "/unix/a//b/, /unix/a//b"
   })
-  void printsInOneForm(String text, String canonical) throws MalformedException {
+  void formatsInCanonicalForm(String text, String canonical) throws MalformedException {
     assertThat(Multiaddr.parse(text)).hasToString(canonical).isEqualTo(Multiaddr.of(canonical));
   }
 
@@ -183,21 +183,21 @@ class MultiaddrTest {
     "36012f, byte 47",
     "360107, byte 7",
     "a50300, ends early",
-    "a503021220, announces",
+    "a503021220, declares",
     "9003012f, begin with",
     "900302612f, begin with",
     "9003032f612f, begin with",
     "9003022fff, not UTF-8",
-    "9003022f6106000a, goes on after /unix",
+    "9003022f6106000a, continues after /unix",
     "e10300, empty",
     "d20300, ends early",
     "d203021220, not a multihash",
     "bc03000102030405060708090000, port 0"
   })
-  void refusesOtherBytesAndSaysWhy(String hex, String why) {
+  void rejectsInvalidBytesWithTheCause(String hex, String expectedMessage) {
     assertThatThrownBy(() -> Multiaddr.fromBytes(Bytes.fromHex(hex)))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @ParameterizedTest
@@ -217,7 +217,7 @@ class MultiaddrTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1023, 1024, 1025})
-  void sizeIsBoundedToTheByte(int size) {
+  void sizeLimitIsExact(int size) {
     Bytes address =
         Bytes.fromHex("e103").concat(Varint.delimited(Bytes.utf8("a".repeat(size - 4))));
     assertThat(address.size()).isEqualTo(size);
@@ -234,7 +234,7 @@ class MultiaddrTest {
 
   @ParameterizedTest
   @ValueSource(ints = {23, 24, 25})
-  void componentsAreBoundedToOne(int count) throws MalformedException {
+  void componentLimitIsExact(int count) throws MalformedException {
     String text = "/ws".repeat(count);
     Bytes bytes = Bytes.fromHex("dd03".repeat(count));
     if (count <= Multiaddr.MAX_COMPONENTS) {
@@ -246,7 +246,7 @@ class MultiaddrTest {
   }
 
   @Test
-  void textIsBounded() {
+  void textLengthIsLimited() {
     assertThatThrownBy(() -> Multiaddr.parse("/".repeat(4097)))
         .hasMessageContaining("limit of 4096");
     assertThatThrownBy(() -> Multiaddr.parse("/dns/" + "a".repeat(254)))
@@ -273,13 +273,13 @@ class MultiaddrTest {
     "/ip4/1.2.3.4/tcp/443/tls/http/p2p/ED/http-path/a, ED",
     "/ip4/1.2.3.4/tcp/443/tls/http/http-path/a, "
   })
-  void thePeerIsTheOneAtTheEnd(String text, String peer) throws MalformedException {
-    Multiaddr address = Multiaddr.parse(named(text));
+  void peerIdIsTheFinalP2pComponent(String text, String peer) throws MalformedException {
+    Multiaddr address = Multiaddr.parse(expandPeerIds(text));
     if (peer == null) {
       assertThat(address.peerId()).isEmpty();
       assertThat(address.withoutPeerId()).isEqualTo(address);
     } else {
-      assertThat(address.peerId()).contains(PeerId.parse(named(peer)));
+      assertThat(address.peerId()).contains(PeerId.parse(expandPeerIds(peer)));
       assertThat(address.withoutPeerId().peerId()).isEmpty();
     }
     PeerId other = PeerId.parse("12D3KooWCryG7Mon9orvQxcS1rYZjotPgpwoJNHHKcLLfE4Hf5mV");
@@ -302,7 +302,7 @@ class MultiaddrTest {
   }
 
   @Test
-  void componentsTellTheirValues() throws MalformedException {
+  void componentsExposeTheirValues() throws MalformedException {
     Multiaddr address = Multiaddr.of("/ip4/1.2.3.4/udp/4001/quic-v1/p2p/" + ED25519);
     assertThat(address.components())
         .extracting(Component::protocol)
@@ -327,7 +327,7 @@ class MultiaddrTest {
   }
 
   @Test
-  void becomesASocketAndBack() throws UnknownHostException {
+  void convertsToAndFromSocketAddresses() throws UnknownHostException {
     InetAddress ip4 = InetAddress.getByAddress(new byte[] {1, 2, 3, 4});
     Multiaddr address = Multiaddr.of(ip4, Protocol.TCP, 65_535);
     assertThat(address).hasToString("/ip4/1.2.3.4/tcp/65535");
@@ -347,7 +347,7 @@ class MultiaddrTest {
   }
 
   @Test
-  void isAValue() throws MalformedException {
+  void hasValueSemantics() throws MalformedException {
     Multiaddr address = Multiaddr.of("/ip4/1.2.3.4/tcp/1");
     Bytes padded = Bytes.wrap(new byte[5000]).concat(address.bytes());
     Multiaddr read = Multiaddr.fromBytes(padded.slice(5000));
@@ -364,7 +364,7 @@ class MultiaddrTest {
         .isEqualTo("/tcp/1/tcp/2");
   }
 
-  private static String named(String text) {
+  private static String expandPeerIds(String text) {
     return text.replace("ED", ED25519).replace("QM", HASHED);
   }
 }

@@ -18,7 +18,9 @@ class BeliefsTest {
 
   private final Beliefs beliefs = new Beliefs();
 
-  /** Beta(a, 1) has the distribution function x^a, and Beta(1/2, 1/2) that of the arcsine. */
+  /**
+   * Beta(a, 1) has the distribution function x^a, and Beta(1/2, 1/2) is the arcsine distribution.
+   */
   @ParameterizedTest
   @CsvSource({
     "1, 1, 0.05, 0.95",
@@ -26,39 +28,39 @@ class BeliefsTest {
     "1, 19, 0.00270, 0.14587",
     "0.5, 0.5, 0.00616, 0.99384"
   })
-  void intervalsAreThoseOfTheBetaDistribution(double alpha, double beta, double low, double high) {
+  void intervalsMatchTheBetaDistribution(double alpha, double beta, double low, double high) {
     Odds odds = new Odds(alpha, beta, 0, 0, 0);
     assertThat(odds.low()).isCloseTo(low, within(1e-4));
     assertThat(odds.high()).isCloseTo(high, within(1e-4));
   }
 
   @Test
-  void evidenceFadesToThePrior() {
-    beliefs.failed(about("a"), 1, 0);
-    assertThat(beliefs.odds(about("a"), HOUR.toMillis()).failures()).isEqualTo(0.5);
-    assertThat(beliefs.odds(about("a"), 20 * HOUR.toMillis()).mean()).isCloseTo(0.8, within(1e-3));
+  void estimateDecaysToThePrior() {
+    beliefs.failed(dialTo("a"), 1, 0);
+    assertThat(beliefs.odds(dialTo("a"), HOUR.toMillis()).failures()).isEqualTo(0.5);
+    assertThat(beliefs.odds(dialTo("a"), 20 * HOUR.toMillis()).mean()).isCloseTo(0.8, within(1e-3));
   }
 
   @Test
-  void manyCasesTeachOfTheirKindAndOneDoesNot() {
-    IntStream.range(0, 30).forEach(i -> beliefs.failed(about("a"), 1, 0));
-    assertThat(beliefs.odds(about("new"), 0).mean()).isGreaterThan(0.5);
-    IntStream.range(0, 30).forEach(i -> beliefs.failed(about("b" + i), 1, 0));
-    assertThat(beliefs.odds(about("new"), 0).mean()).isLessThan(0.25);
+  void manyFailingAddressesLowerTheGeneralEstimateButOneDoesNot() {
+    IntStream.range(0, 30).forEach(i -> beliefs.failed(dialTo("a"), 1, 0));
+    assertThat(beliefs.odds(dialTo("new"), 0).mean()).isGreaterThan(0.5);
+    IntStream.range(0, 30).forEach(i -> beliefs.failed(dialTo("b" + i), 1, 0));
+    assertThat(beliefs.odds(dialTo("new"), 0).mean()).isLessThan(0.25);
   }
 
   @Test
-  void theyAreBoundedAndRecalled() {
-    IntStream.range(0, 50_000).forEach(i -> beliefs.succeeded(about("a" + i), 10, 0));
+  void countsAreBoundedAndCanBeRestored() {
+    IntStream.range(0, 50_000).forEach(i -> beliefs.succeeded(dialTo("a" + i), 10, 0));
     assertThat(beliefs.notes()).hasSize(32_768);
 
-    Beliefs later = new Beliefs();
-    beliefs.notes().forEach(later::recall);
-    later.recall(Bytes.utf8("kind"), Bytes.fromHex("ff".repeat(32)));
-    assertThat(later.odds(about("a49999"), 5)).isEqualTo(beliefs.odds(about("a49999"), 5));
+    Beliefs restored = new Beliefs();
+    beliefs.notes().forEach(restored::recall);
+    restored.recall(Bytes.utf8("kind"), Bytes.fromHex("ff".repeat(32)));
+    assertThat(restored.odds(dialTo("a49999"), 5)).isEqualTo(beliefs.odds(dialTo("a49999"), 5));
   }
 
-  private static Question about(String address) {
+  private static Question dialTo(String address) {
     return new Question(0.8, List.of(new Subject("kind", 8, HOUR), new Subject(address, 2, HOUR)));
   }
 }

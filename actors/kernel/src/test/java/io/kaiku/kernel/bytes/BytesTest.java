@@ -24,14 +24,14 @@ class BytesTest {
   }
 
   @Test
-  void readsNumbersOfASliceFromTheSlice() {
+  void readsNumbersRelativeToTheSlice() {
     Bytes slice = BYTES.slice(3, 9);
     assertThat(slice.beU16(0)).isEqualTo(0x80ff);
     assertThat(slice.beInt(2)).isEqualTo(0x10203040);
   }
 
   @Test
-  void refusesIndexesOutsideTheRunEvenWhereTheArrayGoesOn() {
+  void rejectsIndexesOutsideTheSliceButInsideTheArray() {
     Bytes slice = BYTES.slice(2, 6);
     assertThatThrownBy(() -> slice.at(-1)).isInstanceOf(IndexOutOfBoundsException.class);
     assertThatThrownBy(() -> slice.at(4)).isInstanceOf(IndexOutOfBoundsException.class);
@@ -76,7 +76,7 @@ class BytesTest {
   }
 
   @Test
-  void slicesShareAndCompactDoesNot() {
+  void sliceSharesTheArrayAndCompactCopies() {
     byte[] array = {1, 2, 3, 4};
     Bytes slice = Bytes.wrap(array).slice(1, 3);
     assertThat(slice.array()).isSameAs(array);
@@ -90,7 +90,7 @@ class BytesTest {
   }
 
   @Test
-  void copiesAreTheirOwn() {
+  void copiesAreIndependentOfTheSource() {
     byte[] array = {1, 2, 3};
     Bytes copy = Bytes.copyOf(array);
     Bytes part = Bytes.copyOf(array, 1, 2);
@@ -104,7 +104,7 @@ class BytesTest {
   }
 
   @Test
-  void aBufferOfItIsReadOnlyAndShowsOnlyTheSlice() {
+  void byteBufferIsAReadOnlyViewOfTheSlice() {
     ByteBuffer buffer = BYTES.slice(2, 4).asByteBuffer();
     assertThat(buffer.remaining()).isEqualTo(2);
     assertThat(buffer.capacity()).isEqualTo(2);
@@ -112,7 +112,7 @@ class BytesTest {
   }
 
   @Test
-  void joins() {
+  void concatenatesAndMatchesPrefixes() {
     assertThat(Bytes.utf8("a").concat(Bytes.utf8("bc"), Bytes.EMPTY, Bytes.utf8("d")))
         .isEqualTo(Bytes.utf8("abcd"));
     assertThat(Bytes.join()).isSameAs(Bytes.EMPTY);
@@ -122,7 +122,7 @@ class BytesTest {
   }
 
   @Test
-  void readsTextStrictlyOrNot() throws MalformedException {
+  void decodesUtf8StrictlyOrLeniently() throws MalformedException {
     Bytes text = Bytes.utf8("kaïku");
     assertThat(text.utf8()).isEqualTo("kaïku");
     assertThat(text.strictUtf8()).isEqualTo("kaïku");
@@ -136,7 +136,7 @@ class BytesTest {
   }
 
   @Test
-  void showsItselfAbbreviated() {
+  void toStringIsAbbreviated() {
     assertThat(BYTES).hasToString("Bytes(12: 00017f80ff10203040506070)");
     assertThat(Bytes.wrap(new byte[100]).toString()).hasSizeLessThan(90).endsWith("…)");
     assertThatThrownBy(() -> Bytes.fromHex("0g")).isInstanceOf(IllegalArgumentException.class);

@@ -35,7 +35,7 @@ class FrameDecoderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {9, 10, 11})
-  void theLimitHoldsToTheByte(int size) throws MalformedException {
+  void sizeLimitIsExact(int size) throws MalformedException {
     FrameDecoder decoder = new FrameDecoder(10);
     decoder.feed(Varint.delimited(Bytes.wrap(new byte[size])));
     if (size <= 10) {
@@ -48,7 +48,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void aLengthAboveTheLimitIsRefusedBeforeItIsComplete() throws MalformedException {
+  void rejectsAnExcessiveLengthBeforeThePrefixIsComplete() throws MalformedException {
     FrameDecoder decoder = new FrameDecoder(1000);
     decoder.feed(Bytes.fromHex("ff"));
     assertThat(decoder.poll()).isNull();
@@ -58,19 +58,19 @@ class FrameDecoderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"8000", "808000", "80808080808080808080", "ffffffffffffffffff01"})
-  void refusesLengthsThatAreNoVarint(String hex) {
+  void rejectsInvalidLengthPrefixes(String hex) {
     FrameDecoder decoder = new FrameDecoder(Integer.MAX_VALUE);
     decoder.feed(Bytes.fromHex(hex));
     assertThatThrownBy(decoder::poll).isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void aNegativeLimitIsRefused() {
+  void rejectsANegativeLimit() {
     assertThatThrownBy(() -> new FrameDecoder(-1)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void anAnnouncedLengthReservesNothing() throws MalformedException {
+  void doesNotAllocateTheDeclaredLength() throws MalformedException {
     FrameDecoder decoder = new FrameDecoder(Integer.MAX_VALUE);
     decoder.feed(Varint.encode(Integer.MAX_VALUE).concat(Bytes.wrap(new byte[10])));
     assertThat(decoder.poll()).isNull();
@@ -78,7 +78,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void anyCutOfTheStreamYieldsTheSameFrames() throws MalformedException {
+  void framesDoNotDependOnChunkBoundaries() throws MalformedException {
     for (long seed = 0; seed < 200; seed++) {
       Random random = new Random(seed);
       List<Bytes> frames = new ArrayList<>();

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MultibaseTest {
   @ParameterizedTest
   @EnumSource(Multibase.class)
-  void everyBaseReadsWhatItWrote(Multibase base) throws MalformedException {
+  void everyBaseRoundTrips(Multibase base) throws MalformedException {
     Random random = new Random(7);
     for (int size = 0; size < 80; size++) {
       byte[] bytes = new byte[size];
@@ -56,12 +56,12 @@ class MultibaseTest {
         "cme=====",
         "cme======="
       })
-  void refusesWhatNoBytesEncodeTo(String text) {
+  void rejectsInvalidEncodings(String text) {
     assertThatThrownBy(() -> Multibase.decode(text)).isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void quadraticBasesAreBounded() throws MalformedException {
+  void inputLengthIsLimited() throws MalformedException {
     assertThat(Multibase.BASE58_BTC.decodeDigits("1".repeat(1024)))
         .hasToString(Bytes.wrap(new byte[1024]).toString());
     assertThatThrownBy(() -> Multibase.BASE58_BTC.decodeDigits("1".repeat(1025)))
@@ -76,10 +76,10 @@ class MultibaseTest {
 
   @ParameterizedTest
   @EnumSource(Multibase.class)
-  void spoiledTextIsRefusedOrRead(Multibase base) {
+  void mutatedTextIsRejectedOrDecoded(Multibase base) {
     Mutator mutator = new Mutator(11);
     for (int i = 0; i < 1000; i++) {
-      String text = mutator.mutate(base.encode(mutator.noise(40)));
+      String text = mutator.mutate(base.encode(mutator.randomBytes(40)));
       try {
         Bytes read = Multibase.decode(text);
         assertThat(Multibase.decode(base.encode(read))).isEqualTo(read);
@@ -90,7 +90,7 @@ class MultibaseTest {
   }
 
   @Test
-  void base58OfBitcoin() throws MalformedException {
+  void matchesBitcoinBase58Vectors() throws MalformedException {
     assertThat(Multibase.BASE58_BTC.digits(Bytes.fromHex("516b6fcd0f"))).isEqualTo("ABnLTmg");
     assertThat(
             Multibase.BASE58_BTC.digits(

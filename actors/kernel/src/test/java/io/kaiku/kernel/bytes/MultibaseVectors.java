@@ -6,7 +6,7 @@ import java.util.Locale;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Test vectors of multiformats, multibase, and of RFC 4648. */
+/** The test vectors of the multibase specification and of RFC 4648. */
 class MultibaseVectors {
   @ParameterizedTest
   @CsvSource({
@@ -27,7 +27,7 @@ class MultibaseVectors {
     "ueWVzIG1hbmkgIQ",
     "UeWVzIG1hbmkgIQ=="
   })
-  void yesMani(String text) throws MalformedException {
+  void matchesTheBasicVectors(String text) throws MalformedException {
     assertThat(Multibase.decode(text).utf8()).isEqualTo("yes mani !");
     Multibase base = baseOf(text);
     assertThat(base.encode(Bytes.utf8("yes mani !"))).isEqualTo(text);
@@ -70,7 +70,7 @@ class MultibaseVectors {
     "fooba, MZXW6YTB, Zm9vYmE=",
     "foobar, MZXW6YTBOI======, Zm9vYmFy"
   })
-  void rfc4648(String text, String base32, String base64) throws MalformedException {
+  void matchesRfc4648(String text, String base32, String base64) throws MalformedException {
     assertThat(Multibase.BASE32_PAD_UPPER.digits(Bytes.utf8(text))).isEqualTo(base32);
     assertThat(Multibase.BASE64_PAD.digits(Bytes.utf8(text))).isEqualTo(base64);
     assertThat(Multibase.BASE32_PAD_UPPER.decodeDigits(base32)).isEqualTo(Bytes.utf8(text));

@@ -4,9 +4,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** Spoils valid input in small ways, the same ways for the same seed. */
+/**
+ * Applies small random mutations to valid input, for fuzz tests. Deterministic for a given seed.
+ */
 public final class Mutator {
-  private static final int[] ODD = {0x00, 0x01, 0x7f, 0x80, 0xff, 0x12, 0x24, 0x30};
+  private static final int[] BOUNDARY_BYTES = {0x00, 0x01, 0x7f, 0x80, 0xff, 0x12, 0x24, 0x30};
 
   private final Random random;
 
@@ -14,7 +16,10 @@ public final class Mutator {
     this.random = new Random(seed);
   }
 
-  /** One to four changes: bits, bytes, cuts, insertions, repetitions. */
+  /**
+   * Applies one to four mutations: bit flips, replacements, insertions, deletions, truncations or
+   * repetitions.
+   */
   public Bytes mutate(Bytes valid) {
     List<Byte> bytes = new ArrayList<>();
     for (int i = 0; i < valid.size(); i++) {
@@ -30,7 +35,7 @@ public final class Mutator {
     return Bytes.wrap(mutated);
   }
 
-  /** The same for text; the characters are mostly such as occur in addresses. */
+  /** Mutates text. Most inserted characters are ones that occur in addresses. */
   public String mutate(String valid) {
     StringBuilder text = new StringBuilder(valid);
     for (int changes = 1 + random.nextInt(4); changes > 0; changes--) {
@@ -45,11 +50,11 @@ public final class Mutator {
     return text.length() > 20_000 ? text.substring(0, 20_000) : text.toString();
   }
 
-  /** Bytes without any form. */
-  public Bytes noise(int maxSize) {
-    byte[] noise = new byte[random.nextInt(maxSize + 1)];
-    random.nextBytes(noise);
-    return Bytes.wrap(noise);
+  /** Returns up to {@code maxSize} random bytes. */
+  public Bytes randomBytes(int maxSize) {
+    byte[] randomBytes = new byte[random.nextInt(maxSize + 1)];
+    random.nextBytes(randomBytes);
+    return Bytes.wrap(randomBytes);
   }
 
   private void change(List<Byte> bytes) {
@@ -60,8 +65,8 @@ public final class Mutator {
     }
     switch (random.nextInt(6)) {
       case 0 -> bytes.set(at, (byte) (bytes.get(at) ^ (1 << random.nextInt(8))));
-      case 1 -> bytes.set(at, (byte) ODD[random.nextInt(ODD.length)]);
-      case 2 -> bytes.add(at, (byte) ODD[random.nextInt(ODD.length)]);
+      case 1 -> bytes.set(at, (byte) BOUNDARY_BYTES[random.nextInt(BOUNDARY_BYTES.length)]);
+      case 2 -> bytes.add(at, (byte) BOUNDARY_BYTES[random.nextInt(BOUNDARY_BYTES.length)]);
       case 3 -> bytes.remove(at);
       case 4 -> bytes.subList(at, bytes.size()).clear();
       default -> bytes.addAll(at, List.copyOf(bytes.subList(at, Math.min(bytes.size(), at + 40))));

@@ -45,14 +45,14 @@ class VarintTest {
         "ffffffffffffffffff01",
         "80808080808080808001"
       })
-  void refusesWhatEndsEarlyIsTooLongOrNotTheShortestForm(String hex) {
+  void rejectsTruncatedOverlongAndNonMinimalEncodings(String hex) {
     assertThatThrownBy(() -> Varint.get(Bytes.fromHex(hex), 0))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("varint");
   }
 
   @Test
-  void everyPowerOfTwoAndItsNeighboursSurvive() throws MalformedException {
+  void powersOfTwoAndTheirNeighboursRoundTrip() throws MalformedException {
     for (int bit = 0; bit < 63; bit++) {
       for (long value = (1L << bit) - 1; value <= (1L << bit) + 1 && value >= 0; value++) {
         assertThat(Varint.get(Varint.encode(value), 0)).isEqualTo(value);
@@ -61,7 +61,7 @@ class VarintTest {
   }
 
   @Test
-  void refusesNegativeNumbers() {
+  void rejectsNegativeNumbers() {
     assertThatThrownBy(() -> Varint.encode(-1)).isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -73,7 +73,7 @@ class VarintTest {
   }
 
   @Test
-  void putsTheLengthInFront() {
+  void delimitedAddsALengthPrefix() {
     assertThat(Varint.delimited(Bytes.utf8("na\n"))).isEqualTo(Bytes.fromHex("036e610a"));
     assertThat(Varint.delimited(Bytes.wrap(new byte[200])).slice(0, 3))
         .isEqualTo(Bytes.fromHex("c80100"));

@@ -32,7 +32,7 @@ class DerTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 127, 128, 255, 256, 65_535})
-  void contentsOfEveryLengthSurvive(int size) throws MalformedException {
+  void everyLengthFormRoundTrips(int size) throws MalformedException {
     Bytes content = Bytes.wrap(new byte[size]);
     Der der = new Der(Der.value(Der.BIT_STRING, content));
     assertThat(der.content(Der.BIT_STRING)).isEqualTo(content);
@@ -40,7 +40,7 @@ class DerTest {
   }
 
   @Test
-  void longerContentsAreNotWritten() {
+  void rejectsContentAbove65535Bytes() {
     assertThatThrownBy(() -> Der.value(Der.SEQUENCE, Bytes.wrap(new byte[65_536])))
         .isInstanceOf(IllegalArgumentException.class);
   }
@@ -64,26 +64,26 @@ class DerTest {
     "0282ff, 1 or 2",
     "0281, 1 or 2",
     "0282ffff01, ends early",
-    "0301ff, tag 3 where 2 belongs",
+    "0301ff, 'tag 3, expected 2'",
     "1f0101, tag 31"
   })
-  void refusesNumbersThatAreNotTheShortestForm(String hex, String why) {
+  void rejectsInvalidAndNonMinimalIntegers(String hex, String expectedMessage) {
     assertThatThrownBy(() -> new Der(Bytes.fromHex(hex)).natural())
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
-  void refusesBytesAfterTheEnd() throws MalformedException {
+  void rejectsTrailingBytes() throws MalformedException {
     Der der = new Der(Bytes.fromHex("02010000"));
     assertThat(der.natural()).isZero();
     assertThatThrownBy(der::end).hasMessageContaining("1 bytes follow");
   }
 
   @Test
-  void rsaNumbersShowNoSecret() {
+  void rsaParametersToStringOmitsTheSecret() {
     RsaKeyParameters numbers = RsaKeyParameters.generate(2048, new Random(1));
-    assertThat(numbers).hasToString("RSA numbers of 2048 bits");
+    assertThat(numbers).hasToString("RSA key of 2048 bits");
     assertThat(numbers.agree(numbers.dp(), numbers.dq(), numbers.qInverse())).isTrue();
   }
 }

@@ -25,20 +25,20 @@ class ErrorCodeTest {
     "1, 0x1",
     "4294967295, 0xffffffff"
   })
-  void theTable(long value, String name) {
+  void namesMatchTheSpecification(long value, String name) {
     assertThat(new ErrorCode(value)).hasToString(name).isEqualTo(ErrorCode.ofWire(value));
     assertThat(new ErrorCode(value).name()).isEqualTo(name);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {-1, 0x1_0000_0000L, 0x1_0000_1000L, Long.MIN_VALUE, Long.MAX_VALUE})
-  void beyond32Bits(long value) {
+  void valuesBeyond32BitsAreOutOfRange(long value) {
     assertThat(ErrorCode.ofWire(value)).isEqualTo(ErrorCode.CODE_OUT_OF_RANGE);
     assertThatThrownBy(() -> new ErrorCode(value)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void constantsAreTheTable() {
+  void constantsAreEqualByValue() {
     assertThat(ErrorCode.GATED).isEqualTo(new ErrorCode(0x1007));
     assertThat(ErrorCode.SHUTDOWN).isNotEqualTo(ErrorCode.GATED);
   }

@@ -9,13 +9,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 class SpellingTest {
   @ParameterizedTest
   @CsvSource({"lisen, listen", "listenn, listen", "Listen, listen", "seeds, seed", "seed, seed"})
-  void aFewLettersAreForgiven(String given, String meant) {
-    assertThat(Spelling.closestMatch(given, List.of("seed", "listen", "network"))).hasValue(meant);
+  void suggestsANameWithinTwoEdits(String given, String expected) {
+    assertThat(Spelling.closestMatch(given, List.of("seed", "listen", "network")))
+        .hasValue(expected);
   }
 
   @ParameterizedTest
   @CsvSource({"lse", "net", "listener-1"})
-  void otherNamesAreOther(String given) {
+  void suggestsNothingForDistantNames(String given) {
     assertThat(Spelling.closestMatch(given, List.of("seed", "listen", "network"))).isEmpty();
   }
 }

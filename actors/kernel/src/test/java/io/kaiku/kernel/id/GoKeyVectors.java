@@ -18,8 +18,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Peer ids, signatures and sealed peer records that go-libp2p made with the keys of the
- * specification.
+ * Peer IDs, signatures and signed peer records that go-libp2p produced from the specification's
+ * test keys.
  */
 class GoKeyVectors {
   record Vector(Identity identity, String peerId, String cid, Bytes signature, Bytes envelope) {
@@ -56,7 +56,7 @@ class GoKeyVectors {
   }
 
   @Test
-  void thereIsOneForEachKeyType() {
+  void coversEveryKeyType() {
     assertThat(vectors())
         .extracting(vector -> vector.identity().publicKey().type())
         .containsExactlyInAnyOrder(KeyType.values());
@@ -82,16 +82,16 @@ class GoKeyVectors {
   @ParameterizedTest
   @MethodSource("vectors")
   void deterministicSignaturesAreTheSame(Vector vector) {
-    Bytes ours = vector.identity().sign(Bytes.utf8("a message"));
+    Bytes signature = vector.identity().sign(Bytes.utf8("a message"));
     switch (vector.identity().publicKey().type()) {
-      case ED25519, RSA, SECP256K1 -> assertThat(ours).isEqualTo(vector.signature());
-      case ECDSA -> assertThat(ours).isNotEqualTo(vector.signature());
+      case ED25519, RSA, SECP256K1 -> assertThat(signature).isEqualTo(vector.signature());
+      case ECDSA -> assertThat(signature).isNotEqualTo(vector.signature());
     }
   }
 
   @ParameterizedTest
   @MethodSource("vectors")
-  void peerRecordsOpen(Vector vector) throws MalformedException {
+  void peerRecordsVerify(Vector vector) throws MalformedException {
     PeerRecord record = SignedRecord.open(vector.envelope()).record();
     assertThat(record)
         .isEqualTo(

@@ -26,7 +26,7 @@ class IdentityTest {
 
   @ParameterizedTest
   @EnumSource(KeyType.class)
-  void aGeneratedKeySignsAndSurvivesItsEncoding(KeyType type) throws MalformedException {
+  void generatedKeySignsAndRoundTrips(KeyType type) throws MalformedException {
     Identity identity = Identity.generate(type, new Random(42));
     Identity read = Identity.decode(identity.encoded());
     assertThat(read.peerId()).isEqualTo(identity.peerId()).isEqualTo(PeerId.of(read.publicKey()));
@@ -38,14 +38,14 @@ class IdentityTest {
 
   @ParameterizedTest
   @EnumSource(KeyType.class)
-  void isGeneratedFromTheGivenRandomnessAlone(KeyType type) {
+  void generationIsDeterministicForASeed(KeyType type) {
     PeerId peer = Identity.generate(type, new Random(7)).peerId();
     assertThat(Identity.generate(type, new Random(7)).peerId()).isEqualTo(peer);
     assertThat(Identity.generate(type, new Random(8)).peerId()).isNotEqualTo(peer);
   }
 
   @Test
-  void showsNoSecret() {
+  void toStringOmitsThePrivateKey() {
     for (KeyType type : KeyType.values()) {
       Identity identity = Identity.generate(type, new Random(1));
       assertThat(identity).hasToString("Identity(" + identity.peerId() + ")");
@@ -53,7 +53,7 @@ class IdentityTest {
   }
 
   @Test
-  void rsaKeysHaveTheSizeAskedFor() throws MalformedException {
+  void rsaKeysHaveTheRequestedSize() throws MalformedException {
     Identity identity = Identity.generateRsa(3072, new Random(3));
     assertThat(identity.sign(MESSAGE).size()).isEqualTo(384);
     assertThat(Identity.decode(identity.encoded()).peerId()).isEqualTo(identity.peerId());
@@ -61,14 +61,14 @@ class IdentityTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1024, 2047, 2049, 8193, 16_384})
-  void refusesToGenerateRsaKeysOfOtherSizes(int bits) {
+  void rejectsUnsupportedRsaKeySizes(int bits) {
     assertThatThrownBy(() -> Identity.generateRsa(bits, new Random(1)))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("2048 to 8192");
   }
 
   @Test
-  void ed25519AcceptsTheOldFormWithThePublicKeyTwiceAndWritesTheNew() throws MalformedException {
+  void ed25519ReadsTheLegacyFormAndWritesTheCurrentOne() throws MalformedException {
     Identity identity = Identity.ed25519(Bytes.fromHex("07".repeat(32)));
     Bytes data = KeyCodec.decode(identity.encoded()).data();
     Bytes publicKey = identity.publicKey().data();
@@ -84,8 +84,8 @@ class IdentityTest {
             data.slice(0, 63),
             data.concat(publicKey, publicKey),
             Bytes.EMPTY);
-    for (Bytes spoiled : wrong) {
-      assertThatThrownBy(() -> Identity.decode(new KeyCodec(KeyType.ED25519, spoiled).encode()))
+    for (Bytes mutated : wrong) {
+      assertThatThrownBy(() -> Identity.decode(new KeyCodec(KeyType.ED25519, mutated).encode()))
           .isInstanceOf(MalformedException.class)
           .hasMessageContaining("Ed25519 private key");
     }
@@ -98,11 +98,11 @@ class IdentityTest {
     "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff, order",
     "01, 1 bytes"
   })
-  void secp256k1RefusesScalarsOutOfRange(String hex, String why) {
+  void secp256k1RejectsScalarsOutOfRange(String hex, String expectedMessage) {
     assertThatThrownBy(
             () -> Identity.decode(new KeyCodec(KeyType.SECP256K1, Bytes.fromHex(hex)).encode()))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
@@ -114,13 +114,13 @@ class IdentityTest {
   }
 
   @Test
-  void ecdsaRefusesAPublicKeyThatIsNotItsOwn() throws MalformedException {
+  void ecdsaRejectsAMismatchedPublicKey() throws MalformedException {
     Bytes data = KeyCodec.decode(keys().getFirst().privateKey()).data();
     byte[] other = data.toArray();
     other[20] ^= 1;
     assertThatThrownBy(
             () -> Identity.decode(new KeyCodec(KeyType.ECDSA, Bytes.wrap(other)).encode()))
-        .hasMessageContaining("not its own");
+        .hasMessageContaining("does not match");
     byte[] zero = data.toArray();
     java.util.Arrays.fill(zero, 7, 39, (byte) 0);
     assertThatThrownBy(
@@ -129,7 +129,7 @@ class IdentityTest {
   }
 
   @Test
-  void rsaRefusesNumbersThatContradictOneAnother() throws MalformedException {
+  void rsaRejectsInconsistentParameters() throws MalformedException {
     Der body = Der.enter(KeyCodec.decode(keys().getLast().privateKey()).data());
     BigInteger[] numbers = new BigInteger[9];
     for (int i = 0; i < numbers.length; i++) {
@@ -137,9 +137,9 @@ class IdentityTest {
     }
     assertThat(Identity.decode(rsa(numbers)).encoded()).isEqualTo(keys().getLast().privateKey());
     for (int i = 0; i < numbers.length; i++) {
-      BigInteger[] spoiled = numbers.clone();
-      spoiled[i] = spoiled[i].add(BigInteger.TWO);
-      assertThatThrownBy(() -> Identity.decode(rsa(spoiled)))
+      BigInteger[] mutated = numbers.clone();
+      mutated[i] = mutated[i].add(BigInteger.TWO);
+      assertThatThrownBy(() -> Identity.decode(rsa(mutated)))
           .as("number %d", i)
           .isInstanceOf(MalformedException.class);
     }
@@ -151,12 +151,12 @@ class IdentityTest {
 
   @ParameterizedTest
   @MethodSource("keys")
-  void spoiledKeysAreRefusedOrRead(KeyVectors.Vector vector) {
+  void mutatedKeysAreRejectedOrDecoded(KeyVectors.Vector vector) {
     Mutator mutator = new Mutator(5);
     for (int i = 0; i < 1000; i++) {
-      Bytes spoiled = mutator.mutate(vector.privateKey());
+      Bytes mutated = mutator.mutate(vector.privateKey());
       try {
-        Identity identity = Identity.decode(spoiled);
+        Identity identity = Identity.decode(mutated);
         assertThat(Identity.decode(identity.encoded()).peerId()).isEqualTo(identity.peerId());
       } catch (MalformedException e) {
         assertThat(e.getMessage()).isNotEmpty();
@@ -165,14 +165,14 @@ class IdentityTest {
   }
 
   @Test
-  void refusesSeedsOfAnotherSize() {
+  void rejectsSeedsOfTheWrongSize() {
     assertThatThrownBy(() -> Identity.ed25519(Bytes.wrap(new byte[31])))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @ParameterizedTest
   @EnumSource(KeyType.class)
-  void signersShowNoSecret(KeyType type) throws MalformedException {
+  void signerToStringOmitsThePrivateKey(KeyType type) throws MalformedException {
     Bytes data = KeyCodec.decode(Identity.generate(type, new Random(1)).encoded()).data();
     assertThat(SignatureAlgorithm.of(type).signer(data).toString()).endsWith("private key");
   }

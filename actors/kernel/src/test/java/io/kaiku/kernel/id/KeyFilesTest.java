@@ -43,7 +43,7 @@ class KeyFilesTest {
   }
 
   @Test
-  void aWrongPasswordIsSaidToBeOne() {
+  void reportsAWrongPassword() {
     Bytes file = encrypt(IDENTITY, "right");
     for (String wrong : new String[] {"wrong", "", "right ", "Right"}) {
       assertThatThrownBy(() -> KeyFiles.decodeEncrypted(file, wrong.toCharArray()))
@@ -60,7 +60,7 @@ class KeyFilesTest {
   }
 
   @Test
-  void saltAndNonceAreTheGivenRandomness() {
+  void saltAndNonceComeFromTheGivenGenerator() {
     Bytes first = encrypt(IDENTITY, "p");
     assertThat(encrypt(IDENTITY, "p")).isEqualTo(first);
     Bytes other = KeyFiles.encodeEncrypted(IDENTITY, "p".toCharArray(), CHEAP, new Random(2));
@@ -71,9 +71,9 @@ class KeyFilesTest {
   void everyByteIsAuthenticated() {
     Bytes file = encrypt(IDENTITY, "p");
     for (int i = 0; i < file.size(); i++) {
-      byte[] spoiled = file.toArray();
-      spoiled[i] ^= 1;
-      assertThatThrownBy(() -> KeyFiles.decodeEncrypted(Bytes.wrap(spoiled), "p".toCharArray()))
+      byte[] mutated = file.toArray();
+      mutated[i] ^= 1;
+      assertThatThrownBy(() -> KeyFiles.decodeEncrypted(Bytes.wrap(mutated), "p".toCharArray()))
           .as("byte %d", i)
           .isInstanceOf(MalformedException.class);
     }
@@ -99,7 +99,7 @@ class KeyFilesTest {
     "63, 8, 1, false",
     "0, 0, 0, false"
   })
-  void whatAFileAsksOfScryptIsBounded(int log2N, int r, int p, boolean isAllowed)
+  void scryptParametersAreLimited(int log2N, int r, int p, boolean isAllowed)
       throws MalformedException {
     if (isAllowed) {
       assertThat(KeyFiles.Cost.of(log2N, r, p)).isEqualTo(new KeyFiles.Cost(log2N, r, p));
@@ -115,35 +115,35 @@ class KeyFilesTest {
   }
 
   @Test
-  void refusesWhatIsNoKeyFile() {
+  void rejectsInvalidKeyFiles() {
     Bytes file = encrypt(IDENTITY, "p");
     assertThatThrownBy(() -> Identity.decode(file)).isInstanceOf(MalformedException.class);
     assertThatThrownBy(() -> Identity.decode(Bytes.EMPTY)).isInstanceOf(MalformedException.class);
     for (int size = 0; size < 56; size++) {
-      Bytes cut = file.slice(0, size);
-      assertThatThrownBy(() -> KeyFiles.decodeEncrypted(cut, "p".toCharArray()))
+      Bytes truncated = file.slice(0, size);
+      assertThatThrownBy(() -> KeyFiles.decodeEncrypted(truncated, "p".toCharArray()))
           .hasMessageContaining("not an encrypted key file");
     }
     Bytes huge = file.concat(Bytes.wrap(new byte[6000]));
     assertThatThrownBy(() -> KeyFiles.decodeEncrypted(huge, "p".toCharArray()))
         .hasMessageContaining("not an encrypted key file");
-    byte[] later = file.toArray();
-    later[8] = 2;
-    assertThatThrownBy(() -> KeyFiles.decodeEncrypted(Bytes.wrap(later), "p".toCharArray()))
+    byte[] futureVersion = file.toArray();
+    futureVersion[8] = 2;
+    assertThatThrownBy(() -> KeyFiles.decodeEncrypted(Bytes.wrap(futureVersion), "p".toCharArray()))
         .hasMessageContaining("version 2");
   }
 
   @Test
-  void spoiledFilesAreRefused() {
+  void mutatedFilesAreRejected() {
     Bytes file = encrypt(IDENTITY, "p");
     Mutator mutator = new Mutator(9);
     for (int i = 0; i < 300; i++) {
-      byte[] spoiled = mutator.mutate(file).toArray();
-      if (spoiled.length > 11) {
-        System.arraycopy(file.toArray(), 8, spoiled, 8, 4); // scrypt stays cheap
+      byte[] mutated = mutator.mutate(file).toArray();
+      if (mutated.length > 11) {
+        System.arraycopy(file.toArray(), 8, mutated, 8, 4); // keeps scrypt cheap
       }
-      if (!Bytes.wrap(spoiled).equals(file)) {
-        assertThatThrownBy(() -> KeyFiles.decodeEncrypted(Bytes.wrap(spoiled), "p".toCharArray()))
+      if (!Bytes.wrap(mutated).equals(file)) {
+        assertThatThrownBy(() -> KeyFiles.decodeEncrypted(Bytes.wrap(mutated), "p".toCharArray()))
             .isInstanceOf(MalformedException.class);
       }
     }

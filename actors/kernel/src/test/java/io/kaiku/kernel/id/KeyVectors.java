@@ -49,7 +49,7 @@ class KeyVectors {
 
   @ParameterizedTest
   @MethodSource("keys")
-  void aPrivateKeyYieldsItsPublicKey(Vector vector) throws MalformedException {
+  void derivesThePublicKey(Vector vector) throws MalformedException {
     Identity identity = Identity.decode(vector.privateKey());
     assertThat(identity.publicKey().encoded()).isEqualTo(vector.publicKey());
     assertThat(identity.publicKey().type()).isEqualTo(vector.type());
@@ -57,7 +57,7 @@ class KeyVectors {
 
   @ParameterizedTest
   @MethodSource("keys")
-  void keysAreEncodedAsTheyWereRead(Vector vector) throws MalformedException {
+  void keysRoundTrip(Vector vector) throws MalformedException {
     assertThat(Identity.decode(vector.privateKey()).encoded()).isEqualTo(vector.privateKey());
     assertThat(PublicKey.decode(vector.publicKey()).encoded()).isEqualTo(vector.publicKey());
   }
@@ -73,7 +73,7 @@ class KeyVectors {
   }
 
   @Test
-  void thePeerIdOfASmallKeyHoldsTheKey() throws MalformedException {
+  void peerIdEmbedsASmallKey() throws MalformedException {
     for (Vector vector : keys()) {
       PublicKey key = PublicKey.decode(vector.publicKey());
       PeerId peer = PeerId.of(key);
@@ -93,7 +93,7 @@ class KeyVectors {
   }
 
   @Test
-  void theExamplesOfPeerIdsRead() throws MalformedException {
+  void parsesTheExamplePeerIds() throws MalformedException {
     assertThat(PeerId.parse("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N"))
         .isEqualTo(PeerId.parse("bafzbeie5745rpv2m6tjyuugywy4d5ewrqgqqhfnf445he3omzpjbx5xqxe"))
         .hasToString("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N");

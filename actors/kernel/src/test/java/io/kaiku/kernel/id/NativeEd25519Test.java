@@ -10,7 +10,7 @@ import java.security.Provider;
 import java.security.Security;
 import org.junit.jupiter.api.Test;
 
-/** Providers sign and verify as BouncyCastle does. */
+/** JCA providers must sign and verify exactly as BouncyCastle does. */
 class NativeEd25519Test {
   private static final Bytes SEED = Bytes.fromHex("09".repeat(32));
   private static final Bytes MESSAGE = Bytes.utf8("a message");
@@ -19,13 +19,13 @@ class NativeEd25519Test {
   private final Bytes signature = identity.sign(MESSAGE);
 
   @Test
-  void theJdksProvider() {
+  void jdkProviderMatchesBouncyCastle() {
     check(Security.getProvider("SunEC"));
   }
 
-  /** Its jar on this class path is that for Linux on x86-64. */
+  /** The test class path contains the provider only for Linux on x86-64. */
   @Test
-  void amazonCorrettosProvider() throws ReflectiveOperationException {
+  void correttoProviderMatchesBouncyCastle() throws ReflectiveOperationException {
     assumeTrue(
         System.getProperty("os.name").equals("Linux")
             && System.getProperty("os.arch").equals("amd64"));
@@ -52,8 +52,8 @@ class NativeEd25519Test {
     assertThat(verifier.verify(Bytes.EMPTY, signature)).isFalse();
     Mutator mutator = new Mutator(7);
     for (int i = 0; i < 300; i++) {
-      Bytes spoiled = mutator.mutate(signature);
-      assertThat(verifier.verify(MESSAGE, spoiled)).isEqualTo(spoiled.equals(signature));
+      Bytes mutated = mutator.mutate(signature);
+      assertThat(verifier.verify(MESSAGE, mutated)).isEqualTo(mutated.equals(signature));
     }
   }
 }

@@ -35,13 +35,13 @@ class PeerIdTest {
         "bafzaajaiaejcalj543iwv2d7pkjt7ykvefrkfu7qjfi6sduakhso4lay6abn2d5u",
         "BAFZAAJAIAEJCALJ543IWV2D7PKJT7YKVEFRKFU7QJFI6SDUAKHSO4LAY6ABN2D5U"
       })
-  void readsTheFormsOfRfc1(String text) throws MalformedException {
+  void parsesTheFormsOfRfc0001(String text) throws MalformedException {
     assertThat(PeerId.parse(text))
         .hasToString("12D3KooWCryG7Mon9orvQxcS1rYZjotPgpwoJNHHKcLLfE4Hf5mV");
   }
 
   @Test
-  void inBase36ItFitsIntoADnsLabel() {
+  void base36CidFitsIntoADnsLabel() {
     assertThat(PEER.toCid(Multibase.BASE36)).hasSizeLessThan(63).startsWith("k51");
     assertThat(PEER.toCid()).startsWith("bafz");
   }
@@ -52,7 +52,7 @@ class PeerIdTest {
     "x, prefix of a multibase",
     "Qm, digest of",
     "1, ends early",
-    "12D3KooW, announces",
+    "12D3KooW, declares",
     "QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5, ''",
     "12D3KooWCryG7Mon9orvQxcS1rYZjotPgpwoJNHHKcLLfE4Hf5m0, not a digit of base58btc",
     "QmxoHT6iViN5xAjoz1VZ553cL31U9F94ht3QvWR1FrEbZY, ''",
@@ -63,28 +63,28 @@ class PeerIdTest {
     "12D3KooWCryG7Mon9orvQxcS1rYZjotPgpwoJNHHKcLLfE4Hf5mV/, not a digit",
     "' 12D3KooWCryG7Mon9orvQxcS1rYZjotPgpwoJNHHKcLLfE4Hf5mV', prefix of a multibase"
   })
-  void refusesOtherTextAndSaysWhy(String text, String why) {
+  void rejectsInvalidTextWithTheCause(String text, String expectedMessage) {
     assertThatThrownBy(() -> PeerId.parse(text))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
-  void refusesLongTextWithoutReadingIt() {
+  void rejectsLongTextBeforeDecodingIt() {
     assertThatThrownBy(() -> PeerId.parse("1".repeat(129)))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("limit of 128");
   }
 
   @Test
-  void refusesACidOfVersionZeroInAMultibase() throws MalformedException {
+  void rejectsAMultibaseCidOfVersionZero() throws MalformedException {
     String text = Multibase.BASE32.encode(Multibase.BASE58_BTC.decodeDigits(HASHED));
     assertThatThrownBy(() -> PeerId.parse(text)).hasMessageContaining("CID of version");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 41, 42})
-  void anInlineKeyOfUpTo42BytesIsAnId(int size) throws MalformedException {
+  void acceptsInlineKeysOfUpTo42Bytes(int size) throws MalformedException {
     Bytes multihash = Bytes.wrap(new byte[] {0, (byte) size}).concat(Bytes.wrap(new byte[size]));
     PeerId peer = PeerId.fromBytes(multihash);
     assertThat(peer.bytes()).isEqualTo(multihash);
@@ -95,23 +95,23 @@ class PeerIdTest {
   @ParameterizedTest
   @CsvSource({
     "0000, 1 to 42",
-    "002b, announces",
-    "1220, announces",
-    "121f, announces",
+    "002b, declares",
+    "1220, declares",
+    "121f, declares",
     "'', ends early",
     "00, ends early",
     "1100, kind 0x11",
     "80000100, shortest form",
     "92002000, shortest form"
   })
-  void refusesOtherMultihashes(String hex, String why) {
+  void rejectsInvalidMultihashes(String hex, String expectedMessage) {
     assertThatThrownBy(() -> PeerId.fromBytes(Bytes.fromHex(hex)))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
-  void refusesDigestsOfTheWrongSize() {
+  void rejectsDigestsOfTheWrongSize() {
     assertThatThrownBy(() -> PeerId.fromBytes(Bytes.fromHex("002b" + "00".repeat(43))))
         .hasMessageContaining("1 to 42");
     assertThatThrownBy(() -> PeerId.fromBytes(Bytes.fromHex("121f" + "00".repeat(31))))
@@ -123,7 +123,7 @@ class PeerIdTest {
   }
 
   @Test
-  void isAValue() throws MalformedException {
+  void hasValueSemantics() throws MalformedException {
     PeerId again = PeerId.fromBytes(Bytes.wrap(new byte[9]).concat(PEER.bytes()).slice(9));
     assertThat(again).isEqualTo(PEER).hasSameHashCodeAs(PEER).isEqualByComparingTo(PEER);
     assertThat(again.bytes().array()).hasSize(PEER.bytes().size());
@@ -144,7 +144,7 @@ class PeerIdTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void spoiledIdsAreRefusedOrRead(long seed) {
+  void mutatedIdsAreRejectedOrParsed(long seed) {
     Mutator mutator = new Mutator(seed);
     List<String> texts =
         List.of(PEER.toString(), HASHED, PEER.toCid(), PEER.toCid(Multibase.BASE36));

@@ -33,8 +33,7 @@ class PublicKeyTest {
 
   @ParameterizedTest
   @MethodSource("keys")
-  void aFlippedBitAnywhereInASignatureIsNoticed(KeyVectors.Vector vector)
-      throws MalformedException {
+  void anyFlippedBitInvalidatesASignature(KeyVectors.Vector vector) throws MalformedException {
     Bytes signature = Identity.decode(vector.privateKey()).sign(MESSAGE);
     PublicKey key = PublicKey.decode(vector.publicKey());
     assertThat(key.verify(MESSAGE, signature)).isTrue();
@@ -45,7 +44,7 @@ class PublicKeyTest {
 
   @ParameterizedTest
   @MethodSource("keys")
-  void signaturesOfAnotherSizeAreFalse(KeyVectors.Vector vector) throws MalformedException {
+  void signaturesOfTheWrongSizeAreInvalid(KeyVectors.Vector vector) throws MalformedException {
     Bytes signature = Identity.decode(vector.privateKey()).sign(MESSAGE);
     PublicKey key = PublicKey.decode(vector.publicKey());
     for (int size = 0; size < signature.size(); size++) {
@@ -57,7 +56,7 @@ class PublicKeyTest {
   }
 
   @Test
-  void noKeyVerifiesWhatAnotherSigned() throws MalformedException {
+  void signaturesOfOtherKeysAreInvalid() throws MalformedException {
     for (KeyVectors.Vector signer : keys()) {
       Bytes signature = Identity.decode(signer.privateKey()).sign(MESSAGE);
       for (KeyVectors.Vector other : keys()) {
@@ -69,7 +68,7 @@ class PublicKeyTest {
   }
 
   @Test
-  void secp256k1RefusesTheHigherOfTwoSignatures() throws MalformedException {
+  void secp256k1RejectsHighSSignatures() throws MalformedException {
     Identity identity = Identity.generate(KeyType.SECP256K1, new Random(1));
     for (int i = 0; i < 40; i++) {
       Bytes message = Bytes.utf8("message " + i);
@@ -88,7 +87,7 @@ class PublicKeyTest {
   @EnumSource(
       value = KeyType.class,
       names = {"SECP256K1", "ECDSA"})
-  void ecdsaSignaturesMustBeTheShortestDer(KeyType type) throws MalformedException {
+  void ecdsaSignaturesMustBeMinimalDer(KeyType type) throws MalformedException {
     Identity identity = Identity.generate(type, new Random(2));
     Der body = Der.enter(identity.sign(MESSAGE));
     Bytes r = Der.integer(body.natural());
@@ -118,7 +117,7 @@ class PublicKeyTest {
   }
 
   @Test
-  void ed25519RefusesASignatureWithTheOrderAdded() {
+  void ed25519RejectsANonCanonicalS() {
     Identity identity = Identity.ed25519(Bytes.fromHex("05".repeat(32)));
     byte[] signature = identity.sign(MESSAGE).toArray();
     BigInteger s = littleEndian(signature).add(ED25519_ORDER);
@@ -143,7 +142,7 @@ class PublicKeyTest {
         "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
         "eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f"
       })
-  void ed25519RefusesPointsOfSmallOrder(String hex) {
+  void ed25519RejectsPointsOfSmallOrder(String hex) {
     assertThat(Ed25519.validatePublicKeyFull(Bytes.fromHex(hex).toArray(), 0)).isFalse();
     assertThatThrownBy(() -> PublicKey.of(KeyType.ED25519, Bytes.fromHex(hex)))
         .isInstanceOf(MalformedException.class)
@@ -165,7 +164,7 @@ class PublicKeyTest {
   }
 
   @Test
-  void ed25519KeysThatAreNoPointVerifyNothing() throws MalformedException {
+  void ed25519KeyOffTheCurveVerifiesNothing() throws MalformedException {
     PublicKey key = PublicKey.of(KeyType.ED25519, Bytes.fromHex("02" + "00".repeat(31)));
     assertThat(Ed25519.validatePublicKeyPartial(key.data().toArray(), 0)).isFalse();
     assertThat(key.verify(MESSAGE, Bytes.wrap(new byte[64]))).isFalse();
@@ -177,7 +176,7 @@ class PublicKeyTest {
     "08, ends early",
     "0801, no data",
     "080112, ends early",
-    "08011220, announces 32",
+    "08011220, declares 32",
     "1220, no type",
     "08041200, key type 4 is unknown",
     "08ffffffff0f1200, is unknown",
@@ -188,14 +187,14 @@ class PublicKeyTest {
     "08031200, not an uncompressed point of P-256",
     "08001200, DER value ends early"
   })
-  void refusesWhatIsNoKey(String hex, String why) {
+  void rejectsInvalidKeys(String hex, String expectedMessage) {
     assertThatThrownBy(() -> PublicKey.decode(Bytes.fromHex(hex)))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
-  void refusesEncodingsThatAreNotDeterministic() {
+  void rejectsNonCanonicalEncodings() {
     Bytes data = Bytes.fromHex("1ed1e8fae2c4a144b8be8fd4b47bf3d3b34b871c3cacf6010f0e42d474fce27e");
     List<Bytes> wrong =
         List.of(
@@ -214,7 +213,7 @@ class PublicKeyTest {
   }
 
   @Test
-  void rsaEmitsItsTypeThoughItIsZero() {
+  void rsaEncodesItsTypeAlthoughItIsZero() {
     Bytes encoded = keys().getLast().publicKey();
     assertThat(keys().getLast().type()).isEqualTo(KeyType.RSA);
     assertThat(encoded.slice(0, 2)).isEqualTo(Bytes.fromHex("0800"));
@@ -230,14 +229,14 @@ class PublicKeyTest {
         "02" + "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff",
         "02" + "fffffffffffffffffffffffffffffffffffffffffffffffffffffffefffffc2f"
       })
-  void secp256k1RefusesWhatIsNoCompressedPoint(String hex) {
+  void secp256k1RejectsInvalidCompressedPoints(String hex) {
     assertThatThrownBy(() -> PublicKey.of(KeyType.SECP256K1, Bytes.fromHex(hex)))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("not a point of the curve");
   }
 
   @Test
-  void ecdsaRefusesAPointOffTheCurve() throws MalformedException {
+  void ecdsaRejectsAPointOffTheCurve() throws MalformedException {
     Bytes good = PublicKey.decode(keys().getFirst().publicKey()).data();
     assertThat(keys().getFirst().type()).isEqualTo(KeyType.ECDSA);
     assertThatThrownBy(() -> PublicKey.of(KeyType.ECDSA, flipped(good, 8 * good.size() - 1)))
@@ -248,15 +247,15 @@ class PublicKeyTest {
 
   @ParameterizedTest
   @MethodSource("keys")
-  void spoiledKeysAreRefusedOrRead(KeyVectors.Vector vector) {
+  void mutatedKeysAreRejectedOrDecoded(KeyVectors.Vector vector) {
     for (long seed = 1; seed <= 3; seed++) {
       Mutator mutator = new Mutator(seed);
       for (int i = 0; i < 1500; i++) {
-        Bytes spoiled = mutator.mutate(vector.publicKey());
+        Bytes mutated = mutator.mutate(vector.publicKey());
         try {
-          PublicKey key = PublicKey.decode(spoiled);
-          assertThat(key.encoded()).isEqualTo(spoiled);
-          assertThat(key.verify(MESSAGE, mutator.noise(80))).isFalse();
+          PublicKey key = PublicKey.decode(mutated);
+          assertThat(key.encoded()).isEqualTo(mutated);
+          assertThat(key.verify(MESSAGE, mutator.randomBytes(80))).isFalse();
         } catch (MalformedException e) {
           assertThat(e.getMessage()).isNotEmpty();
         }
@@ -265,7 +264,7 @@ class PublicKeyTest {
   }
 
   @Test
-  void isAValueAndKeepsNothingElseAlive() throws MalformedException {
+  void hasValueSemanticsAndDoesNotRetainItsSourceArray() throws MalformedException {
     Bytes encoded = keys().get(1).publicKey();
     PublicKey key = PublicKey.decode(Bytes.wrap(new byte[100]).concat(encoded).slice(100));
     assertThat(key)

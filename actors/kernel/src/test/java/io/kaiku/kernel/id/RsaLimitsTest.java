@@ -27,7 +27,7 @@ class RsaLimitsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 64, 512, 1024, 2047, 8193, 8200, 16_384, 32_768})
-  void refusesModuliOfOtherSizes(int bits) {
+  void rejectsModuliOfOtherSizes(int bits) {
     Bytes data = publicKey(modulus(bits), F4);
     assertThatThrownBy(() -> PublicKey.of(KeyType.RSA, data))
         .isInstanceOf(MalformedException.class)
@@ -35,7 +35,7 @@ class RsaLimitsTest {
   }
 
   @Test
-  void aHugeKeyIsRefusedByItsSize() {
+  void rejectsAHugeKeyWithoutParsingIt() {
     Bytes data = publicKey(modulus(16_384), F4);
     Bytes encoded = new KeyCodec(KeyType.RSA, data).encode();
     com.sun.management.ThreadMXBean threads =
@@ -53,7 +53,7 @@ class RsaLimitsTest {
 
   @ParameterizedTest
   @CsvSource({"0", "1", "2", "65536", "4294967297", "18446744073709551617"})
-  void refusesStrangeExponents(BigInteger exponent) {
+  void rejectsInvalidExponents(BigInteger exponent) {
     assertThatThrownBy(() -> PublicKey.of(KeyType.RSA, publicKey(modulus(2048), exponent)))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("exponent");
@@ -68,14 +68,14 @@ class RsaLimitsTest {
   }
 
   @Test
-  void refusesAnEvenModulus() {
+  void rejectsAnEvenModulus() {
     assertThatThrownBy(
             () -> PublicKey.of(KeyType.RSA, publicKey(modulus(2048).add(BigInteger.ONE), F4)))
         .hasMessageContaining("even modulus");
   }
 
   @Test
-  void refusesWhatIsNoPublicKeyOfRsa() {
+  void rejectsInvalidPublicKeyStructures() {
     Bytes numbers = Der.sequence(Der.integer(modulus(2048)), Der.integer(F4));
     Bytes algorithm = Bytes.fromHex("300d06092a864886f70d0101010500");
     Bytes pss = Bytes.fromHex("300d06092a864886f70d01010a0500");
@@ -104,12 +104,12 @@ class RsaLimitsTest {
   }
 
   @Test
-  void privateKeysAreBoundedToo() {
+  void rejectsOversizedAndMultiPrimePrivateKeys() {
     Bytes huge = Bytes.wrap(new byte[4_800]);
     assertThatThrownBy(() -> Identity.decode(new KeyCodec(KeyType.RSA, huge).encode()))
         .hasMessageContaining("8192 bits");
-    Bytes later = Der.sequence(Der.integer(BigInteger.ONE));
-    assertThatThrownBy(() -> Identity.decode(new KeyCodec(KeyType.RSA, later).encode()))
+    Bytes multiPrime = Der.sequence(Der.integer(BigInteger.ONE));
+    assertThatThrownBy(() -> Identity.decode(new KeyCodec(KeyType.RSA, multiPrime).encode()))
         .hasMessageContaining("version 0");
   }
 

@@ -10,8 +10,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Test vectors of RFC 8032 (section 7.1) and RFC 6979 (appendix A.2.5), and of the latter on
- * secp256k1.
+ * The test vectors of RFC 8032 (section 7.1) and RFC 6979 (appendix A.2.5), and a vector for RFC
+ * 6979 on secp256k1.
  */
 class SignatureVectors {
   @ParameterizedTest

@@ -13,15 +13,15 @@ class TokenBucketTest {
   void grantsTheBurstAndThenTheRate(long startMs) {
     var bucket = new TokenBucket(3, 2, startMs);
 
-    assertThat(taken(bucket, startMs)).isEqualTo(3);
-    assertThat(taken(bucket, startMs + 499)).isZero();
-    assertThat(taken(bucket, startMs + 500)).isEqualTo(1);
-    assertThat(taken(bucket, startMs + 1_500)).isEqualTo(2);
-    assertThat(taken(bucket, startMs + 100_000)).isEqualTo(3);
+    assertThat(takeAll(bucket, startMs)).isEqualTo(3);
+    assertThat(takeAll(bucket, startMs + 499)).isZero();
+    assertThat(takeAll(bucket, startMs + 500)).isEqualTo(1);
+    assertThat(takeAll(bucket, startMs + 1_500)).isEqualTo(2);
+    assertThat(takeAll(bucket, startMs + 100_000)).isEqualTo(3);
   }
 
   @Test
-  void takesSeveralOrNone() {
+  void takesAllRequestedTokensOrNone() {
     TokenBucket bucket = new TokenBucket(5, 1, 0);
 
     assertThat(bucket.take(6, 0)).isFalse();
@@ -41,14 +41,14 @@ class TokenBucketTest {
   }
 
   @Test
-  void refusesARateThatGrantsNothing() {
+  void rejectsANonPositiveBurstOrRate() {
     assertThatThrownBy(() -> new TokenBucket(0, 1, 0)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> new TokenBucket(1, 0, 0)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> new TokenBucket(1, Double.NaN, 0))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
-  private static int taken(TokenBucket bucket, long nowMs) {
+  private static int takeAll(TokenBucket bucket, long nowMs) {
     int taken = 0;
     while (bucket.take(nowMs)) {
       taken++;

@@ -17,7 +17,7 @@ class OutboxTest {
   private final Outbox<String, String, String> out = new Outbox<>();
 
   @Test
-  void keepsTheOrderAndForgetsWhatIsDone() {
+  void drainPerformsEffectsInOrderAndClearsThem() {
     Reason reason = new Reason(ErrorCode.PROTOCOL_VIOLATION, "why");
     out.send(PEER, "m");
     out.after(5, "t");
@@ -40,7 +40,7 @@ class OutboxTest {
   }
 
   @Test
-  void performsWhatIsWrittenMeanwhile() {
+  void drainIncludesEffectsWrittenDuringIt() {
     List<Out<String, String, String>> done = new ArrayList<>();
     out.emit("first");
     out.drain(
@@ -54,7 +54,7 @@ class OutboxTest {
   }
 
   @Test
-  void forgetsEvenWhenPerformingFails() {
+  void drainClearsEffectsEvenOnFailure() {
     out.emit("e");
     assertThatThrownBy(
             () ->
@@ -67,7 +67,7 @@ class OutboxTest {
   }
 
   @Test
-  void observersSeeOneAfterTheOther() {
+  void chainedObserversRunInOrder() {
     List<String> log = new ArrayList<>();
     Observer<String, String, String, String> first =
         (in, effects, nowMs) -> log.add("first " + nowMs);

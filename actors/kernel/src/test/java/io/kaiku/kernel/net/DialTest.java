@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class DialTest {
   @Test
-  void theNameToProveIsThatOfTheAddress() {
+  void hostIsTheSniComponent() {
     Multiaddr named = Multiaddr.of("/ip4/192.0.2.1/tcp/443/tls/sni/eu.example/ws");
     assertThat(Dial.to(named).host()).contains("eu.example");
     assertThat(Dial.to(Multiaddr.of("/ip4/192.0.2.1/tcp/4001")).host()).isEmpty();

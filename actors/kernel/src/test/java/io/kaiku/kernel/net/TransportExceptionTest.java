@@ -12,7 +12,6 @@ import java.net.SocketException;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Test;
 
-/** Which failed dials count as a missing route. */
 class TransportExceptionTest {
   @Test
   void aMissingRouteIsRecognizedInAnyLanguage() {

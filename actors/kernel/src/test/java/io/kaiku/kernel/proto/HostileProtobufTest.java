@@ -17,13 +17,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Messages that are small on the wire and large in memory, deep, or slow to parse: each is refused
- * by the walk, which allocates next to nothing whatever the bytes say.
+ * Messages that would use excessive memory, stack or time if they were parsed. The limit check must
+ * reject each of them with almost no allocation.
  */
 class HostileProtobufTest {
   private static final int MEGABYTE = 1 << 20;
 
-  /** Generous, as a message of a megabyte would have it. */
+  /** Generous limits, suitable for a message of one megabyte. */
   private static final ProtoLimits LIMITS =
       ProtoLimits.message("Rpc")
           .maxBytes(16 * MEGABYTE)
@@ -68,14 +68,14 @@ class HostileProtobufTest {
 
   @ParameterizedTest
   @MethodSource("cases")
-  void isRefusedWithoutAllocating(Case hostile) {
+  void isRejectedWithoutAllocating(Case hostile) {
     assertThatThrownBy(() -> LIMITS.check(hostile.message()))
         .isInstanceOf(MalformedException.class);
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     long before = threads.getCurrentThreadAllocatedBytes();
-    String refusal = refusal(hostile.message());
+    String rejectionMessage = rejectionMessage(hostile.message());
     long allocated = threads.getCurrentThreadAllocatedBytes() - before;
-    assertThat(refusal).contains(" ");
+    assertThat(rejectionMessage).contains(" ");
     assertThat(allocated).isLessThan(32 * 1024);
   }
 
@@ -92,7 +92,7 @@ class HostileProtobufTest {
   }
 
   @Test
-  void theStackIsAsDeepAsTheDeclarations() throws MalformedException {
+  void recursionIsBoundedByTheDeclaredNesting() throws MalformedException {
     ProtoLimits limits = ProtoLimits.message("Leaf").maxBytes(MEGABYTE).scalar(1).build();
     for (int depth = 0; depth < 50; depth++) {
       limits = ProtoLimits.message("Level").maxBytes(MEGABYTE).nested(3, limits).build();
@@ -102,7 +102,7 @@ class HostileProtobufTest {
     assertThatThrownBy(() -> deep.check(nested(10_000))).isInstanceOf(MalformedException.class);
   }
 
-  private static String refusal(Bytes message) {
+  private static String rejectionMessage(Bytes message) {
     try {
       LIMITS.check(message);
       return "";
@@ -111,7 +111,7 @@ class HostileProtobufTest {
     }
   }
 
-  /** Field 3 in field 3 in field 3, with a number innermost. */
+  /** Returns an empty message nested {@code depth} times in field 3. */
   private static Bytes nested(int depth) {
     Bytes message = Bytes.EMPTY;
     for (int i = 0; i < depth; i++) {

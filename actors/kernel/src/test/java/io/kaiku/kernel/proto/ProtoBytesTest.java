@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class ProtoBytesTest {
   @Test
-  void bytesSurviveBothWays() {
+  void bytesRoundTrip() {
     Bytes bytes = Bytes.utf8("0123456789").slice(2, 7);
     ByteString string = ProtoBytes.toByteString(bytes);
     assertThat(string.toStringUtf8()).isEqualTo("23456");
@@ -18,7 +18,7 @@ class ProtoBytesTest {
   }
 
   @Test
-  void stringsOfEveryKindBecomeBytes() {
+  void convertsEveryKindOfByteString() {
     ByteString plain = ByteString.copyFromUtf8("a".repeat(200));
     ByteString rope = plain.concat(ByteString.copyFromUtf8("b".repeat(200))).concat(plain);
     assertThat(ProtoBytes.fromByteString(rope).utf8())
@@ -31,7 +31,7 @@ class ProtoBytesTest {
   }
 
   @Test
-  void messagesBecomeBytes() {
+  void encodesMessages() {
     assertThat(ProtoBytes.encode(PeerRecordMessage.newBuilder().setSeq(1).build()))
         .isEqualTo(Bytes.fromHex("1001"));
   }

@@ -17,7 +17,7 @@ import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The walk against protobuf-java itself. */
+/** Differential fuzzing of the limit check against protobuf-java. */
 class ProtoLimitsFuzzTest {
   private static final ProtoLimits FIELD =
       ProtoLimits.message("FieldDescriptorProto")
@@ -45,7 +45,7 @@ class ProtoLimitsFuzzTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  void whatProtobufWritesIsAccepted(long seed) throws MalformedException {
+  void acceptsMessagesThatProtobufWrites(long seed) throws MalformedException {
     Random random = new Random(seed);
     for (int i = 0; i < 500; i++) {
       FileDescriptorProto file = file(random);
@@ -57,24 +57,24 @@ class ProtoLimitsFuzzTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void whatIsAcceptedProtobufCanRead(long seed) {
+  void protobufParsesEveryAcceptedMessage(long seed) {
     Random random = new Random(seed);
     Mutator mutator = new Mutator(seed);
     int accepted = 0;
     for (int i = 0; i < 10_000; i++) {
-      Bytes spoiled = mutator.mutate(ProtoBytes.encode(record(random)));
-      if (!isAccepted(spoiled)) {
+      Bytes mutated = mutator.mutate(ProtoBytes.encode(record(random)));
+      if (!isAccepted(mutated)) {
         continue;
       }
       accepted++;
       try {
-        PeerRecordMessage read = PeerRecordMessage.parseFrom(ProtoBytes.toByteString(spoiled));
+        PeerRecordMessage read = PeerRecordMessage.parseFrom(ProtoBytes.toByteString(mutated));
         assertThat(read.getAddressesCount()).isLessThanOrEqualTo(PeerRecord.MAX_ADDRESSES);
-        assertThat(UnknownFieldSet.parseFrom(ProtoBytes.toByteString(spoiled)).asMap().keySet())
+        assertThat(UnknownFieldSet.parseFrom(ProtoBytes.toByteString(mutated)).asMap().keySet())
             .filteredOn(number -> number > PeerRecordMessage.ADDRESSES_FIELD_NUMBER)
             .hasSizeLessThanOrEqualTo(16);
       } catch (InvalidProtocolBufferException e) {
-        fail("seed %d, case %d: accepted, but protobuf says: %s", seed, i, e.getMessage());
+        fail("seed %d, case %d: accepted, but protobuf rejects it: %s", seed, i, e.getMessage());
       }
     }
     assertThat(accepted).isGreaterThan(500);
@@ -104,12 +104,12 @@ class ProtoLimitsFuzzTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2})
-  void noiseIsRefusedOrAccepted(long seed) {
+  void randomBytesAreRejectedOrAccepted(long seed) {
     Mutator mutator = new Mutator(seed);
     for (int i = 0; i < 20_000; i++) {
-      Bytes noise = mutator.noise(30);
+      Bytes randomBytes = mutator.randomBytes(30);
       try {
-        FILE.check(noise);
+        FILE.check(randomBytes);
       } catch (MalformedException e) {
         assertThat(e.getMessage()).isNotEmpty();
       }

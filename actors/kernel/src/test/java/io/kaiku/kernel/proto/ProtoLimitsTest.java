@@ -30,7 +30,7 @@ class ProtoLimitsTest {
           .build();
 
   @Test
-  void acceptsWhatIsWithinTheLimits() throws MalformedException {
+  void acceptsMessagesWithinTheLimits() throws MalformedException {
     OUTER.check(Bytes.EMPTY);
     OUTER.check(
         Bytes.join(
@@ -52,39 +52,43 @@ class ProtoLimitsTest {
     ProtoLimits limits = ProtoLimits.message("M").maxBytes(200).bytes(1, 1000).build();
     Bytes message = content(1, size - 3);
     assertThat(message.size()).isEqualTo(size);
-    verdict(size <= 200, () -> limits.check(message), "M of 201 bytes exceeds the limit of 200");
+    assertOutcome(
+        size <= 200, () -> limits.check(message), "M of 201 bytes exceeds the limit of 200");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {7, 8, 9})
   void fieldsAreBoundedInBytes(int size) {
-    verdict(size <= 8, () -> OUTER.check(content(2, size)), "field 2 of Outer has 9 bytes");
+    assertOutcome(size <= 8, () -> OUTER.check(content(2, size)), "field 2 of Outer has 9 bytes");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {3, 4, 5})
   void repeatedFieldsAreBoundedInNumber(int count) {
-    verdict(count <= 4, () -> OUTER.check(times(count, content(3, 1))), "limit of 4");
-    verdict(count <= 4, () -> OUTER.check(times(count, content(3, 0))), "limit of 4");
+    assertOutcome(count <= 4, () -> OUTER.check(times(count, content(3, 1))), "limit of 4");
+    assertOutcome(count <= 4, () -> OUTER.check(times(count, content(3, 0))), "limit of 4");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
   void repeatedMessagesAreBoundedInNumber(int count) {
-    verdict(count <= 2, () -> OUTER.check(times(count, message(6, Bytes.EMPTY))), "limit of 2");
+    assertOutcome(
+        count <= 2, () -> OUTER.check(times(count, message(6, Bytes.EMPTY))), "limit of 2");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
-  void singularFieldsStandOnce(int count) {
+  void singularFieldsMayOccurOnlyOnce(int count) {
     boolean isOnce = count == 1;
-    verdict(
+    assertOutcome(
         isOnce,
         () -> OUTER.check(times(count, number(1, 1))),
-        "field 1 of Outer stands more often");
-    verdict(isOnce, () -> OUTER.check(times(count, content(2, 1))), "field 2 of Outer");
-    verdict(isOnce, () -> OUTER.check(times(count, message(5, number(1, 1)))), "field 5 of Outer");
-    verdict(isOnce, () -> OUTER.check(message(5, times(count, number(1, 1)))), "field 1 of Inner");
+        "field 1 of Outer occurs more often");
+    assertOutcome(isOnce, () -> OUTER.check(times(count, content(2, 1))), "field 2 of Outer");
+    assertOutcome(
+        isOnce, () -> OUTER.check(times(count, message(5, number(1, 1)))), "field 5 of Outer");
+    assertOutcome(
+        isOnce, () -> OUTER.check(message(5, times(count, number(1, 1)))), "field 1 of Inner");
   }
 
   @Test
@@ -92,8 +96,9 @@ class ProtoLimitsTest {
     Bytes inner = message(6, number(1, 1).concat(content(2, 1)));
     OUTER.check(times(2, inner));
     OUTER.check(Bytes.join(inner, message(5, number(1, 1)), inner, number(1, 1)));
-    verdict(false, () -> OUTER.check(message(5, content(2, 11))), "field 2 of Inner has 11 bytes");
-    verdict(
+    assertOutcome(
+        false, () -> OUTER.check(message(5, content(2, 11))), "field 2 of Inner has 11 bytes");
+    assertOutcome(
         false,
         () -> OUTER.check(message(5, Bytes.join(number(1, 1), content(2, 10), content(9, 5)))),
         "field 5 of Outer has 21 bytes and exceeds the limit of 20");
@@ -102,7 +107,7 @@ class ProtoLimitsTest {
   @ParameterizedTest
   @ValueSource(ints = {2, 3, 4})
   void unknownFieldsAreBoundedInNumber(int count) {
-    verdict(
+    assertOutcome(
         count <= 3,
         () -> OUTER.check(times(count, number(99, 1))),
         "unknown fields than the limit of 3");
@@ -113,11 +118,11 @@ class ProtoLimitsTest {
   void unknownFieldsAreBoundedInBytes(int size) {
     Bytes unknown = content(99, size - 3);
     assertThat(unknown.size()).isEqualTo(size);
-    verdict(size <= 40, () -> OUTER.check(unknown), "40 bytes");
+    assertOutcome(size <= 40, () -> OUTER.check(unknown), "40 bytes");
   }
 
   @Test
-  void unknownFieldsAreNotLookedInto() throws MalformedException {
+  void unknownFieldsAreNotInspected() throws MalformedException {
     OUTER.check(message(99, Bytes.fromHex("ffffffffff")));
     OUTER.check(Bytes.fromHex("9906").concat(Bytes.wrap(new byte[8])));
     OUTER.check(Bytes.fromHex("9d06").concat(Bytes.wrap(new byte[4])));
@@ -125,7 +130,7 @@ class ProtoLimitsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {59, 60, 61})
-  void fieldsAreBoundedInAll(int count) {
+  void totalFieldCountIsLimited(int count) {
     ProtoLimits limits =
         ProtoLimits.message("M")
             .maxFields(60)
@@ -133,14 +138,14 @@ class ProtoLimitsTest {
             .repeated(
                 2, 1000, ProtoLimits.message("N").maxFields(1).repeatedBytes(1, 1000, 9).build())
             .build();
-    verdict(
+    assertOutcome(
         count <= 60,
         () -> limits.check(times(count, content(1, 1))),
-        "M holds more than 60 fields");
+        "M contains more than 60 fields");
     Bytes nested = message(2, times(count - 1, content(1, 0)));
-    verdict(count <= 60, () -> limits.check(nested), "M holds more than 60 fields");
+    assertOutcome(count <= 60, () -> limits.check(nested), "M contains more than 60 fields");
     Bytes empty = times(count, message(2, Bytes.EMPTY));
-    verdict(count <= 60, () -> limits.check(empty), "M holds more than 60 fields");
+    assertOutcome(count <= 60, () -> limits.check(empty), "M contains more than 60 fields");
   }
 
   @ParameterizedTest
@@ -179,29 +184,30 @@ class ProtoLimitsTest {
     "0e, wire type 6",
     "9f06, wire type 7"
   })
-  void refusesBytesThatAreNoMessage(String hex, String why) {
-    verdict(why.isEmpty(), () -> OUTER.check(Bytes.fromHex(hex)), why);
+  void rejectsInvalidWireFormat(String hex, String expectedMessage) {
+    assertOutcome(
+        expectedMessage.isEmpty(), () -> OUTER.check(Bytes.fromHex(hex)), expectedMessage);
   }
 
   @Test
-  void fieldsOfANestedMessageDoNotReachBeyondIt() {
-    Bytes reaching = Bytes.fromHex("2a021205").concat(Bytes.wrap(new byte[5]));
-    verdict(false, () -> OUTER.check(reaching), "Inner holds a field that ends early");
-    verdict(
+  void nestedFieldsMustEndWithinTheirMessage() {
+    Bytes overrunning = Bytes.fromHex("2a021205").concat(Bytes.wrap(new byte[5]));
+    assertOutcome(false, () -> OUTER.check(overrunning), "Inner contains a field that ends early");
+    assertOutcome(
         false,
         () -> OUTER.check(Bytes.fromHex("2a0108").concat(number(1, 1))),
         "Inner ends within");
   }
 
   @Test
-  void aSliceIsReadFromItsBeginningToItsEnd() {
+  void checksExactlyTheGivenSlice() {
     Bytes frame = Bytes.join(Bytes.fromHex("ffff"), number(1, 1), Bytes.fromHex("ff"));
     assertThatCode(() -> OUTER.check(frame.slice(2, frame.size() - 1))).doesNotThrowAnyException();
-    verdict(false, () -> OUTER.check(frame.slice(2)), "at byte 3");
+    assertOutcome(false, () -> OUTER.check(frame.slice(2)), "at byte 3");
   }
 
   @Test
-  void parsesWhatItChecked() throws MalformedException {
+  void parseAppliesTheLimits() throws MalformedException {
     ProtoLimits limits = ProtoLimits.message("Envelope").bytes(2, 5).build();
     Bytes frame = Bytes.fromHex("00").concat(message(2, Bytes.utf8("hello")));
     EnvelopeMessage parsed = limits.parse(frame.slice(1), EnvelopeMessage.parser());
@@ -212,7 +218,7 @@ class ProtoLimitsTest {
   }
 
   @Test
-  void whatProtobufRefusesIsMalformedToo() {
+  void parserFailuresAreMalformed() {
     ProtoLimits limits = ProtoLimits.message("File").bytes(1, 10).build();
     assertThatThrownBy(
             () ->
@@ -223,13 +229,13 @@ class ProtoLimitsTest {
   }
 
   @Test
-  void tellsItsSize() {
+  void exposesItsSizeLimit() {
     assertThat(OUTER.maxBytes()).isEqualTo(200);
     assertThat(ProtoLimits.message("M").build().maxBytes()).isEqualTo(65_536);
   }
 
   @Test
-  void declarationsThatMakeNoSenseAreRefused() {
+  void rejectsInvalidDeclarations() {
     assertThatThrownBy(() -> ProtoLimits.message("M").scalar(1).bytes(1, 2).build())
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("field 1 twice");
@@ -242,11 +248,14 @@ class ProtoLimitsTest {
         .hasMessageContaining("negative");
   }
 
-  private static void verdict(boolean isAllowed, ThrowingCallable check, String why) {
+  private static void assertOutcome(
+      boolean isAllowed, ThrowingCallable check, String expectedMessage) {
     if (isAllowed) {
       assertThatCode(check).doesNotThrowAnyException();
     } else {
-      assertThatThrownBy(check).isInstanceOf(MalformedException.class).hasMessageContaining(why);
+      assertThatThrownBy(check)
+          .isInstanceOf(MalformedException.class)
+          .hasMessageContaining(expectedMessage);
     }
   }
 

@@ -25,14 +25,14 @@ class PeerRecordTest {
   private static final PeerRecord RECORD = new PeerRecord(ALICE.peerId(), 7, List.of(TCP, QUIC));
 
   @Test
-  void opensWhatItSealed() throws MalformedException {
+  void sealedRecordRoundTrips() throws MalformedException {
     SignedEnvelope sealed = RECORD.seal(ALICE);
     assertThat(sealed.payloadType()).isEqualTo(Bytes.fromHex("0301"));
     assertThat(PeerRecord.open(sealed.encoded())).isEqualTo(RECORD);
   }
 
   @Test
-  void opensTheFormOfTheRfcToo() throws MalformedException {
+  void acceptsTheDomainAndTypeOfTheRfc() throws MalformedException {
     SignedEnvelope legacy =
         SignedEnvelope.seal(
             ALICE,
@@ -50,17 +50,17 @@ class PeerRecordTest {
     "libp2p-peer-record, '', no peer record",
     "libp2p-relay-rsvp, 0301, not signed"
   })
-  void refusesOtherDomainsAndTypes(String domain, String type, String why) {
+  void rejectsOtherDomainsAndTypes(String domain, String type, String expectedMessage) {
     Bytes envelope =
         SignedEnvelope.seal(ALICE, domain, Bytes.fromHex(type), RECORD.seal(ALICE).payload())
             .encoded();
     assertThatThrownBy(() -> PeerRecord.open(envelope))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
-  void nobodySignsForAnotherPeer() {
+  void rejectsARecordSignedByAnotherPeer() {
     assertThatThrownBy(() -> RECORD.seal(BOB)).isInstanceOf(IllegalArgumentException.class);
     Bytes forged = sealed(BOB, RECORD.seal(ALICE).payload());
     assertThatThrownBy(() -> PeerRecord.open(forged))
@@ -69,7 +69,7 @@ class PeerRecordTest {
   }
 
   @Test
-  void leavesOutAddressesItCannotReadAndEmptyOnes() throws MalformedException {
+  void skipsInvalidEmptyAndDuplicateAddresses() throws MalformedException {
     Bytes payload =
         Bytes.join(
             field(1, ALICE.peerId().bytes()),
@@ -93,7 +93,7 @@ class PeerRecordTest {
 
   @ParameterizedTest
   @ValueSource(ints = {127, 128, 129})
-  void addressesAreBoundedToOne(int count) throws MalformedException {
+  void addressLimitIsExact(int count) throws MalformedException {
     List<Multiaddr> addresses =
         IntStream.range(0, count).mapToObj(i -> Multiaddr.of("/ip4/1.2.3.4/tcp/" + i)).toList();
     PeerRecord record = new PeerRecord(ALICE.peerId(), 1, addresses);
@@ -108,7 +108,7 @@ class PeerRecordTest {
   }
 
   @Test
-  void refusesRecordsWithoutAPeerOrWithTwo() {
+  void rejectsAMissingOrDuplicatePeerId() {
     Bytes peer = field(1, ALICE.peerId().bytes());
     assertThatThrownBy(() -> PeerRecord.open(sealed(ALICE, Bytes.fromHex("1007"))))
         .isInstanceOf(MalformedException.class);
@@ -119,7 +119,7 @@ class PeerRecordTest {
   }
 
   @Test
-  void aRecordOfHalfAMillionEmptyAddressesIsRefusedBySize() {
+  void rejectsHalfAMillionEmptyAddressesBySize() {
     byte[] many = new byte[1 << 20];
     for (int i = 0; i < many.length; i += 2) {
       many[i] = 0x1a;
@@ -131,7 +131,7 @@ class PeerRecordTest {
   }
 
   @Test
-  void spoiledPayloadsUnderAGoodSignatureAreRefusedOrRead() {
+  void validlySignedMutatedPayloadsAreRejectedOrDecoded() {
     Mutator mutator = new Mutator(3);
     Bytes payload = RECORD.seal(ALICE).payload();
     for (int i = 0; i < 2000; i++) {

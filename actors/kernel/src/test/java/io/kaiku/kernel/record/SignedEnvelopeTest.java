@@ -25,7 +25,7 @@ class SignedEnvelopeTest {
 
   @ParameterizedTest
   @EnumSource(KeyType.class)
-  void opensWhatItSealed(KeyType type) throws MalformedException {
+  void sealedEnvelopeRoundTrips(KeyType type) throws MalformedException {
     Identity signer = Identity.generate(type, new Random(1));
     SignedEnvelope sealed = SignedEnvelope.seal(signer, DOMAIN, TYPE, PAYLOAD);
     SignedEnvelope opened = SignedEnvelope.open(sealed.encoded(), DOMAIN);
@@ -38,7 +38,7 @@ class SignedEnvelopeTest {
   }
 
   @Test
-  void isAValueOfDomainAndBytes() {
+  void equalityIncludesDomainAndBytes() {
     SignedEnvelope sealed = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD);
     assertThat(sealed)
         .isNotEqualTo(SignedEnvelope.seal(SIGNER, "another", TYPE, PAYLOAD))
@@ -69,7 +69,7 @@ class SignedEnvelopeTest {
   }
 
   @Test
-  void aSignatureForAnotherPurposeDoesNotCount() {
+  void rejectsASignatureForAnotherDomain() {
     Bytes encoded = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD).encoded();
     for (String domain : new String[] {"", "test", "test-domain ", "libp2p-peer-record"}) {
       assertThatThrownBy(() -> SignedEnvelope.open(encoded, domain))
@@ -79,19 +79,19 @@ class SignedEnvelopeTest {
   }
 
   @Test
-  void aFlippedBitAnywhereIsNoticed() {
+  void rejectsAnyFlippedBit() {
     Bytes encoded = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD).encoded();
     for (int bit = 0; bit < 8 * encoded.size(); bit++) {
-      byte[] spoiled = encoded.toArray();
-      spoiled[bit / 8] ^= (byte) (1 << (bit % 8));
-      assertThatThrownBy(() -> SignedEnvelope.open(Bytes.wrap(spoiled), DOMAIN))
+      byte[] mutated = encoded.toArray();
+      mutated[bit / 8] ^= (byte) (1 << (bit % 8));
+      assertThatThrownBy(() -> SignedEnvelope.open(Bytes.wrap(mutated), DOMAIN))
           .as("bit %d", bit)
           .isInstanceOf(MalformedException.class);
     }
   }
 
   @Test
-  void theKeyOfAnotherPeerDoesNotOpenIt() {
+  void rejectsASubstitutedPublicKey() {
     SignedEnvelope sealed = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD);
     Bytes forged =
         Bytes.join(
@@ -104,7 +104,7 @@ class SignedEnvelopeTest {
   }
 
   @Test
-  void fieldsStandOnceAndAreThere() {
+  void rejectsMissingAndDuplicateFields() {
     SignedEnvelope sealed = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD);
     Bytes key = field(1, SIGNER.publicKey().encoded());
     Bytes type = field(2, TYPE);
@@ -128,15 +128,15 @@ class SignedEnvelopeTest {
   }
 
   @Test
-  void fieldsOfALaterTimeAreKept() throws MalformedException {
+  void preservesUnknownFields() throws MalformedException {
     SignedEnvelope sealed = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD);
-    Bytes later = sealed.encoded().concat(field(9, Bytes.utf8("later")));
-    assertThat(SignedEnvelope.open(later, DOMAIN).encoded()).isEqualTo(later);
+    Bytes extended = sealed.encoded().concat(field(9, Bytes.utf8("later")));
+    assertThat(SignedEnvelope.open(extended, DOMAIN).encoded()).isEqualTo(extended);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {8191, 8192, 8193})
-  void sizeIsBoundedToTheByte(int size) throws MalformedException {
+  void sizeLimitIsExact(int size) throws MalformedException {
     int overhead =
         SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, Bytes.wrap(new byte[8000])).encoded().size()
             - 8000;
@@ -153,7 +153,7 @@ class SignedEnvelopeTest {
   }
 
   @Test
-  void keepsNothingElseAlive() throws MalformedException {
+  void doesNotRetainItsSourceArray() throws MalformedException {
     Bytes encoded = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD).encoded();
     Bytes frame = encoded.concat(Bytes.wrap(new byte[60_000]));
     SignedEnvelope opened = SignedEnvelope.open(frame.slice(0, encoded.size()), DOMAIN);
@@ -163,13 +163,13 @@ class SignedEnvelopeTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  void spoiledEnvelopesAreRefused(long seed) {
+  void mutatedEnvelopesAreRejected(long seed) {
     Mutator mutator = new Mutator(seed);
     Bytes encoded = SignedEnvelope.seal(SIGNER, DOMAIN, TYPE, PAYLOAD).encoded();
     for (int i = 0; i < 3000; i++) {
-      Bytes spoiled = i % 10 == 0 ? mutator.noise(200) : mutator.mutate(encoded);
+      Bytes mutated = i % 10 == 0 ? mutator.randomBytes(200) : mutator.mutate(encoded);
       try {
-        SignedEnvelope opened = SignedEnvelope.open(spoiled, DOMAIN);
+        SignedEnvelope opened = SignedEnvelope.open(mutated, DOMAIN);
         assertThat(opened.payload()).isEqualTo(PAYLOAD);
         assertThat(opened.signer()).isEqualTo(SIGNER.peerId());
       } catch (MalformedException e) {

@@ -27,7 +27,7 @@ class TextReaderTest {
   @TempDir private Path directory;
 
   @Test
-  void randomLinesSurviveEveryEncodingAndLineEnding() throws Exception {
+  void randomLinesRoundTripInEveryEncodingAndLineEnding() throws Exception {
     var words = List.of("a", " ", "#", "ü", "€", "😀", "\t");
     for (int seed = 0; seed < 300; seed++) {
       var random = new SplittableRandom(seed);
@@ -138,7 +138,7 @@ class TextReaderTest {
         .hasMessage("line 2 has more than 3 bytes");
   }
 
-  /** On JDK 21, these methods of a file's stream ask for its position, which a pipe lacks. */
+  /** On JDK 21, these methods of a file stream query its position, which fails on a pipe. */
   @Test
   void aPipeIsReadWithoutSeeking() throws IOException {
     var pipe =

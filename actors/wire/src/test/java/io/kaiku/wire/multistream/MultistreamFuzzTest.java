@@ -13,20 +13,21 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 /**
- * Hostile bytes in any cut: a negotiation ends, goes on, or fails as declared; it never overreads.
+ * Mutated input in random chunks. A negotiation must complete, wait or throw {@link WireException},
+ * and must never consume bytes after its last line.
  */
 class MultistreamFuzzTest {
   private static final int CASES = 5_000;
   private static final String ECHO = "/echo/1.0.0";
 
   @Test
-  void mutatedTalkNeverDoesAnythingUndeclared() {
+  void mutatedInputFailsOnlyWithWireException() {
     for (long seed = 0; seed < CASES; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
-      Bytes input = mutated(talk(random), random);
+      Bytes input = mutated(proposals(random), random);
       try {
-        hearAll(new MultistreamResponder(ECHO::equals), input, random);
-        hearAll(new MultistreamInitiator(List.of("/a", ECHO)), input, random);
+        receiveAll(new MultistreamResponder(ECHO::equals), input, random);
+        receiveAll(new MultistreamInitiator(List.of("/a", ECHO)), input, random);
       } catch (RuntimeException e) {
         throw new AssertionError("seed " + seed + ", input " + input.hex(), e);
       }
@@ -34,22 +35,22 @@ class MultistreamFuzzTest {
   }
 
   @Test
-  void anyCutOfGoodTalkHandsOnExactlyTheRest() throws WireException {
+  void trailingBytesAreReturnedForAnyChunking() throws WireException {
     for (long seed = 0; seed < CASES; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
       byte[] data = new byte[random.nextInt(100)];
       random.nextBytes(data);
       Bytes input = Bytes.join(HEADER, line("/x"), line("ls"), line(ECHO), Bytes.wrap(data));
 
-      NegotiationDriver talk = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-      Selected selected = talk.hear(input, 1 + random.nextInt(input.size()));
+      NegotiationDriver driver = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
+      Selected selected = driver.receive(input, 1 + random.nextInt(input.size()));
 
       assertThat(selected).as("seed %d", seed).isNotNull();
       assertThat(selected.rest()).as("seed %d", seed).isEqualTo(Bytes.wrap(data));
     }
   }
 
-  private static void hearAll(
+  private static void receiveAll(
       MultistreamNegotiation negotiation, Bytes input, SplittableRandom random) {
     List<Bytes> out = new ArrayList<>();
     negotiation.start(out);
@@ -64,13 +65,13 @@ class MultistreamFuzzTest {
         }
         at = end;
       }
-    } catch (WireException declared) {
-      assertThat(declared.getMessage()).isNotBlank();
+    } catch (WireException expectedFailure) {
+      assertThat(expectedFailure.getMessage()).isNotBlank();
     }
     assertThat(out.size()).isLessThanOrEqualTo(2 + MultistreamResponder.MAX_REFUSALS);
   }
 
-  private static Bytes talk(SplittableRandom random) {
+  private static Bytes proposals(SplittableRandom random) {
     List<Bytes> lines = new ArrayList<>(List.of(HEADER));
     int count = random.nextInt(60);
     for (int i = 0; i < count; i++) {

@@ -23,7 +23,7 @@ class MultistreamTest {
   private static final Bytes DATA = Bytes.utf8("data of the protocol\n\u0000");
 
   @Test
-  void aLineIsItsLengthAsAVarintThenTextAndNewline() {
+  void lineIsVarintLengthTextAndNewline() {
     assertThat(MultistreamNegotiation.encode("na"))
         .isEqualTo(Bytes.fromHex("036e610a")); // from the specification
     assertThat(MultistreamNegotiation.encode("x".repeat(199))).isEqualTo(line("x".repeat(199)));
@@ -31,88 +31,91 @@ class MultistreamTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 5, 19, 20, 21, 1000})
-  void theResponderEchoesWhatItSpeaksAndHandsOnTheRest(int piece) throws WireException {
+  void responderEchoesASupportedProtocolAndReturnsTrailingBytes(int chunkSize)
+      throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
 
-    Selected selected = responder.hear(Bytes.join(HEADER, line(ECHO), DATA), piece);
+    Selected selected = responder.receive(Bytes.join(HEADER, line(ECHO), DATA), chunkSize);
 
     assertThat(selected).isEqualTo(new Selected(ECHO, DATA));
-    assertThat(responder.said()).isEqualTo(HEADER.concat(line(ECHO)));
+    assertThat(responder.takeSent()).isEqualTo(HEADER.concat(line(ECHO)));
   }
 
   @Test
-  void theResponderAnswersAHeaderThatComesAlone() throws WireException {
+  void responderRepliesToAHeaderWithoutAProposal() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    assertThat(responder.said()).isEqualTo(Bytes.EMPTY);
-    assertThat(responder.hear(HEADER)).isNull();
-    assertThat(responder.said()).isEqualTo(HEADER);
-    assertThat(responder.hear(line(ECHO))).isEqualTo(new Selected(ECHO, Bytes.EMPTY));
+    assertThat(responder.takeSent()).isEqualTo(Bytes.EMPTY);
+    assertThat(responder.receive(HEADER)).isNull();
+    assertThat(responder.takeSent()).isEqualTo(HEADER);
+    assertThat(responder.receive(line(ECHO))).isEqualTo(new Selected(ECHO, Bytes.EMPTY));
   }
 
   @Test
-  void theResponderRefusesUntilSomethingFits() throws WireException {
+  void responderRejectsProposalsUntilOneIsSupported() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    assertThat(responder.hear(Bytes.join(HEADER, line("/x"), line("na"), line(PING)))).isNull();
-    assertThat(responder.said()).isEqualTo(Bytes.join(HEADER, NA, NA, NA));
-    assertThat(responder.hear(line(ECHO))).isNotNull();
+    assertThat(responder.receive(Bytes.join(HEADER, line("/x"), line("na"), line(PING)))).isNull();
+    assertThat(responder.takeSent()).isEqualTo(Bytes.join(HEADER, NA, NA, NA));
+    assertThat(responder.receive(line(ECHO))).isNotNull();
   }
 
   @Test
   void simultaneousOpenIsNotAvailable() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    responder.hear(Bytes.join(HEADER, line("/libp2p/simultaneous-connect"), line(ECHO)));
-    assertThat(responder.said()).isEqualTo(Bytes.join(HEADER, NA, line(ECHO)));
+    responder.receive(Bytes.join(HEADER, line("/libp2p/simultaneous-connect"), line(ECHO)));
+    assertThat(responder.takeSent()).isEqualTo(Bytes.join(HEADER, NA, line(ECHO)));
   }
 
   @Test
-  void theTableIsAskedAtEachProposal() throws WireException {
-    StringBuilder spoken = new StringBuilder();
+  void supportedProtocolsAreCheckedForEachProposal() throws WireException {
+    StringBuilder supported = new StringBuilder();
     NegotiationDriver responder =
-        new NegotiationDriver(new MultistreamResponder(p -> p.contentEquals(spoken)));
-    assertThat(responder.hear(HEADER.concat(line(ECHO)))).isNull();
-    spoken.append(ECHO);
-    assertThat(responder.hear(line(ECHO))).isNotNull();
+        new NegotiationDriver(new MultistreamResponder(p -> p.contentEquals(supported)));
+    assertThat(responder.receive(HEADER.concat(line(ECHO)))).isNull();
+    supported.append(ECHO);
+    assertThat(responder.receive(line(ECHO))).isNotNull();
   }
 
   @Test
-  void anEmptyListIsGivenOnce() throws WireException {
+  void onlyTheFirstLsReceivesAnEmptyList() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    responder.hear(Bytes.join(HEADER, line("ls"), line("ls")));
+    responder.receive(Bytes.join(HEADER, line("ls"), line("ls")));
 
-    assertThat(responder.said()).isEqualTo(Bytes.join(HEADER, Bytes.fromHex("010a"), NA));
+    assertThat(responder.takeSent()).isEqualTo(Bytes.join(HEADER, Bytes.fromHex("010a"), NA));
   }
 
   @Test
-  void theInitiatorProposesAtOnceThenOnePerRefusal() throws WireException {
+  void initiatorSendsOneProposalInitiallyAndOnePerRejection() throws WireException {
     NegotiationDriver initiator =
         new NegotiationDriver(new MultistreamInitiator(List.of("/a", "/b", "/c")));
-    assertThat(initiator.said()).isEqualTo(HEADER.concat(line("/a")));
-    assertThat(initiator.hear(HEADER)).isNull();
-    assertThat(initiator.said()).isEqualTo(Bytes.EMPTY);
-    assertThat(initiator.hear(NA)).isNull();
-    assertThat(initiator.said()).isEqualTo(line("/b"));
-    assertThat(initiator.hear(line("/b").concat(DATA))).isEqualTo(new Selected("/b", DATA));
+    assertThat(initiator.takeSent()).isEqualTo(HEADER.concat(line("/a")));
+    assertThat(initiator.receive(HEADER)).isNull();
+    assertThat(initiator.takeSent()).isEqualTo(Bytes.EMPTY);
+    assertThat(initiator.receive(NA)).isNull();
+    assertThat(initiator.takeSent()).isEqualTo(line("/b"));
+    assertThat(initiator.receive(line("/b").concat(DATA))).isEqualTo(new Selected("/b", DATA));
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 5, 19, 20, 21, 1000})
-  void theInitiatorHandsOnTheRest(int piece) throws WireException {
+  void initiatorReturnsTrailingBytes(int chunkSize) throws WireException {
     NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
-    assertThat(initiator.hear(Bytes.join(HEADER, line(ECHO), DATA), piece))
+    assertThat(initiator.receive(Bytes.join(HEADER, line(ECHO), DATA), chunkSize))
         .isEqualTo(new Selected(ECHO, DATA));
   }
 
-  /** Of a protocol that the other side is known to speak. */
+  /** Lazy negotiation, for a protocol that the remote peer is known to support. */
   @Test
   void dataMayFollowTheProposalAtOnce() throws WireException {
     NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    assertThat(responder.hear(initiator.said().concat(DATA))).isEqualTo(new Selected(ECHO, DATA));
-    assertThat(initiator.hear(responder.said().concat(DATA))).isEqualTo(new Selected(ECHO, DATA));
+    assertThat(responder.receive(initiator.takeSent().concat(DATA)))
+        .isEqualTo(new Selected(ECHO, DATA));
+    assertThat(initiator.receive(responder.takeSent().concat(DATA)))
+        .isEqualTo(new Selected(ECHO, DATA));
   }
 
   @Test
-  void aProtocolNobodySpeaksFails() {
+  void failsWithoutACommonProtocol() {
     NegotiationDriver initiator =
         new NegotiationDriver(new MultistreamInitiator(List.of("/a", "/b")));
     WireException failure = failure(initiator, Bytes.join(HEADER, NA, NA));
@@ -122,29 +125,29 @@ class MultistreamTest {
   }
 
   @Test
-  void thirtyTwoProposalsAreRefusedAndNoMore() throws WireException {
+  void failsAfter32UnsupportedProposals() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    responder.hear(HEADER);
+    responder.receive(HEADER);
     for (int i = 0; i < 32; i++) {
-      assertThat(responder.hear(line("/unknown/" + i))).isNull();
+      assertThat(responder.receive(line("/unknown/" + i))).isNull();
     }
-    assertThat(responder.said().size()).isEqualTo(HEADER.size() + 32 * NA.size());
+    assertThat(responder.takeSent().size()).isEqualTo(HEADER.size() + 32 * NA.size());
     WireException failure = failure(responder, line("/unknown/32"));
     assertThat(failure.fault()).isEqualTo(Fault.TOO_MANY_PROPOSALS);
-    assertThat(responder.said()).isEqualTo(Bytes.EMPTY);
+    assertThat(responder.takeSent()).isEqualTo(Bytes.EMPTY);
   }
 
   @Test
-  void theThirtyThirdProposalMayStillFit() throws WireException {
+  void the33rdProposalMayStillBeAccepted() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(ECHO::equals));
-    responder.hear(HEADER);
+    responder.receive(HEADER);
     for (int i = 0; i < 32; i++) {
-      responder.hear(line("/unknown/" + i));
+      responder.receive(line("/unknown/" + i));
     }
-    assertThat(responder.hear(line(ECHO))).isNotNull();
+    assertThat(responder.receive(line(ECHO))).isNotNull();
   }
 
-  /** MS1, MS2 and their like, after the header and in place of it, whole and byte by byte. */
+  /** Each invalid line is tried in place of the header and after it, whole and byte by byte. */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -163,16 +166,16 @@ class MultistreamTest {
       })
   void malformedLinesFail(String hex) {
     Bytes bad = Bytes.fromHex(hex);
-    for (int piece : new int[] {1, 3, 100}) {
+    for (int chunkSize : new int[] {1, 3, 100}) {
       for (Bytes before : List.of(Bytes.EMPTY, HEADER)) {
         Bytes all = before.concat(bad);
         NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(p -> true));
         assertMalformed(
-            catchThrowableOfType(WireException.class, () -> responder.hear(all, piece)));
+            catchThrowableOfType(WireException.class, () -> responder.receive(all, chunkSize)));
         NegotiationDriver initiator =
             new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
         assertMalformed(
-            catchThrowableOfType(WireException.class, () -> initiator.hear(all, piece)));
+            catchThrowableOfType(WireException.class, () -> initiator.receive(all, chunkSize)));
       }
     }
   }
@@ -181,18 +184,19 @@ class MultistreamTest {
   void aLineMayHave1024BytesAndNoMore() throws WireException {
     String longest = "/" + "x".repeat(1022);
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder(longest::equals));
-    assertThat(responder.hear(HEADER.concat(line(longest)))).isNotNull();
+    assertThat(responder.receive(HEADER.concat(line(longest)))).isNotNull();
 
     NegotiationDriver other = new NegotiationDriver(new MultistreamResponder(p -> true));
     Bytes tooLong = line(longest + "x");
-    // refused as soon as the length is known
+    // rejected as soon as the length is known
     assertMalformed(failure(other, HEADER.concat(tooLong.slice(0, 2))));
   }
 
   @Test
   void aProtocolMayBeOneByteLong() throws WireException {
     NegotiationDriver responder = new NegotiationDriver(new MultistreamResponder("x"::equals));
-    assertThat(responder.hear(HEADER.concat(line("x")))).isEqualTo(new Selected("x", Bytes.EMPTY));
+    assertThat(responder.receive(HEADER.concat(line("x"))))
+        .isEqualTo(new Selected("x", Bytes.EMPTY));
   }
 
   @ParameterizedTest
@@ -206,16 +210,16 @@ class MultistreamTest {
 
   @ParameterizedTest
   @ValueSource(strings = {PING, "ls", "/multistream/1.0.0", "/echo/1.0.1", "NA"})
-  void anAnswerThatIsNeitherEchoNorRefusalFails(String answer) {
+  void aResponseOtherThanEchoOrNaFails(String response) {
     NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
-    assertMalformed(failure(initiator, HEADER.concat(line(answer))));
+    assertMalformed(failure(initiator, HEADER.concat(line(response))));
   }
 
   @Test
-  void whatThePeerWroteIsHarmlessInTheMessage() {
+  void errorMessageSanitizesRemoteText() {
     NegotiationDriver initiator = new NegotiationDriver(new MultistreamInitiator(List.of(ECHO)));
-    String nasty = "\u001b[2J\r" + "é".repeat(300);
-    WireException failure = failure(initiator, HEADER.concat(line(nasty)));
+    String hostile = "\u001b[2J\r" + "é".repeat(300);
+    WireException failure = failure(initiator, HEADER.concat(line(hostile)));
     assertThat(failure.getMessage())
         .doesNotContain("\u001b")
         .doesNotContain("\r")
@@ -225,19 +229,19 @@ class MultistreamTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "na", "ls", "/a\n", "/a\nb"})
-  void idsThatCannotBeNegotiatedAreRefused(String id) {
+  void rejectsInvalidProtocolIds(String id) {
     assertThatIllegalArgumentException().isThrownBy(() -> new MultistreamInitiator(List.of(id)));
   }
 
   @Test
-  void idsThatAreTooLongAreRefused() {
+  void rejectsOverlongIdsAndEmptyLists() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new MultistreamInitiator(List.of("/".repeat(1024))));
     assertThatIllegalArgumentException().isThrownBy(() -> new MultistreamInitiator(List.of()));
   }
 
-  private static WireException failure(NegotiationDriver talk, Bytes bytes) {
-    return catchThrowableOfType(WireException.class, () -> talk.hear(bytes));
+  private static WireException failure(NegotiationDriver driver, Bytes bytes) {
+    return catchThrowableOfType(WireException.class, () -> driver.receive(bytes));
   }
 
   private static void assertMalformed(WireException failure) {

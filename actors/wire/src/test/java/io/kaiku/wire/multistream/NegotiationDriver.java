@@ -7,20 +7,20 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One negotiation under test: feeds it in pieces and remembers what it says. */
+/** Drives one side of a negotiation: feeds it input in chunks and collects its output. */
 final class NegotiationDriver {
   static final Bytes HEADER = line("/multistream/1.0.0");
   static final Bytes NA = line("na");
 
   private final MultistreamNegotiation negotiation;
-  private final List<Bytes> said = new ArrayList<>();
+  private final List<Bytes> sent = new ArrayList<>();
 
   NegotiationDriver(MultistreamNegotiation negotiation) {
     this.negotiation = negotiation;
-    negotiation.start(said);
+    negotiation.start(sent);
   }
 
-  /** A line as the specification writes it, independent of the code under test. */
+  /** Encodes a line according to the specification, independently of the code under test. */
   static Bytes line(String text) {
     int size = Bytes.utf8(text).size() + 1;
     byte[] prefix =
@@ -30,11 +30,14 @@ final class NegotiationDriver {
     return Bytes.wrap(prefix).concat(Bytes.utf8(text + "\n"));
   }
 
-  /** Feeds pieces of at most so many bytes; those after the end are added to the rest. */
-  @Nullable Selected hear(Bytes bytes, int piece) throws WireException {
-    for (int at = 0; at < bytes.size(); at += piece) {
-      int end = Math.min(bytes.size(), at + piece);
-      Selected selected = negotiation.receive(bytes.slice(at, end), said);
+  /**
+   * Feeds the bytes in chunks. Bytes after the end of the negotiation are appended to the result's
+   * rest.
+   */
+  @Nullable Selected receive(Bytes bytes, int chunkSize) throws WireException {
+    for (int at = 0; at < bytes.size(); at += chunkSize) {
+      int end = Math.min(bytes.size(), at + chunkSize);
+      Selected selected = negotiation.receive(bytes.slice(at, end), sent);
       if (selected != null) {
         return new Selected(selected.protocol(), selected.rest().concat(bytes.slice(end)));
       }
@@ -42,14 +45,14 @@ final class NegotiationDriver {
     return null;
   }
 
-  @Nullable Selected hear(Bytes bytes) throws WireException {
-    return hear(bytes, Math.max(1, bytes.size()));
+  @Nullable Selected receive(Bytes bytes) throws WireException {
+    return receive(bytes, Math.max(1, bytes.size()));
   }
 
-  /** All that was said since the last time, in one piece. */
-  Bytes said() {
-    Bytes all = Bytes.join(said.toArray(Bytes[]::new));
-    said.clear();
+  /** Returns everything that was sent since the last call. */
+  Bytes takeSent() {
+    Bytes all = Bytes.join(sent.toArray(Bytes[]::new));
+    sent.clear();
     return all;
   }
 }

@@ -7,7 +7,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.spec.RSAPublicKeySpec;
 
-/** RSA public keys of sizes that libp2p forbids, in its protobuf form. */
+/** Creates RSA public keys in the libp2p protobuf form, with sizes that libp2p forbids. */
 final class InvalidRsaKeys {
   private InvalidRsaKeys() {}
 

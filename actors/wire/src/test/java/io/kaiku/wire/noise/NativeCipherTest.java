@@ -19,17 +19,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Native code and Java understand one another, and refuse the same. */
+/** The native and Java implementations must interoperate and reject the same input. */
 class NativeCipherTest {
   private static final byte[] ASSOCIATED = {1, 2, 3};
-  private static final byte[] NOTHING = {};
+  private static final byte[] NO_DATA = {};
 
-  private static Provider provider = new NoProvider();
+  private static Provider provider;
 
   private final SplittableRandom random = new SplittableRandom(5);
   private final SecretKey key = new SecretKeySpec(random(ChaChaPoly.KEY_SIZE), "ChaCha20");
-  private final ChaChaPoly java = new ChaChaPoly(() -> null);
-  private final ChaChaPoly natively = new ChaChaPoly(() -> provider);
+  private final ChaChaPoly javaCipher = new ChaChaPoly(() -> null);
+  private final ChaChaPoly nativeCipher = new ChaChaPoly(() -> provider);
 
   @BeforeAll
   static void load() {
@@ -39,16 +39,16 @@ class NativeCipherTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 15, 64, 1_000, 65_519})
-  void oneOpensWhatTheOtherSeals(int size) {
+  void eachDecryptsTheOthersCiphertext(int size) {
     byte[] plain = random(size + ChaChaPoly.TAG_SIZE);
     for (int nonce = 1; nonce < 4; nonce++) {
       byte[] one = plain.clone();
       byte[] other = plain.clone();
-      java.seal(key, nonce, ASSOCIATED, one, 0, size);
-      natively.seal(key, nonce, ASSOCIATED, other, 0, size);
+      javaCipher.seal(key, nonce, ASSOCIATED, one, 0, size);
+      nativeCipher.seal(key, nonce, ASSOCIATED, other, 0, size);
       assertThat(one).isEqualTo(other);
-      assertThat(natively.open(key, nonce, ASSOCIATED, one)).isTrue();
-      assertThat(java.open(key, nonce, ASSOCIATED, other)).isTrue();
+      assertThat(nativeCipher.open(key, nonce, ASSOCIATED, one)).isTrue();
+      assertThat(javaCipher.open(key, nonce, ASSOCIATED, other)).isTrue();
       assertThat(Bytes.wrap(one, 0, size)).isEqualTo(Bytes.wrap(plain, 0, size));
       assertThat(Bytes.wrap(other, 0, size)).isEqualTo(Bytes.wrap(plain, 0, size));
     }
@@ -61,12 +61,12 @@ class NativeCipherTest {
     for (ByteBuf buffer : List.of(Unpooled.buffer(), Unpooled.directBuffer())) {
       nonce++;
       byte[] plain = random(size);
-      for (ChaChaPoly cipher : List.of(java, natively)) {
+      for (ChaChaPoly cipher : List.of(javaCipher, nativeCipher)) {
         buffer.clear().writeShort(0).writeBytes(plain).writeZero(ChaChaPoly.TAG_SIZE);
         cipher.seal(key, nonce, buffer, 2, size);
         byte[] sealed = new byte[size + ChaChaPoly.TAG_SIZE];
         buffer.getBytes(2, sealed);
-        assertThat(java.open(key, nonce, NOTHING, sealed)).isTrue();
+        assertThat(javaCipher.open(key, nonce, NO_DATA, sealed)).isTrue();
         assertThat(Bytes.wrap(sealed, 0, size)).isEqualTo(Bytes.wrap(plain));
       }
       buffer.release();
@@ -74,33 +74,33 @@ class NativeCipherTest {
   }
 
   @Test
-  void forgeriesAreRefused() {
+  void rejectsTamperedCiphertext() {
     for (int i = 0; i < 100; i++) {
       byte[] text = random(50 + ChaChaPoly.TAG_SIZE);
-      natively.seal(key, i, NOTHING, text, 0, 50);
+      nativeCipher.seal(key, i, NO_DATA, text, 0, 50);
       text[random.nextInt(text.length)] ^= (byte) (1 << random.nextInt(Byte.SIZE));
-      assertThat(natively.open(key, i, NOTHING, text)).isFalse();
+      assertThat(nativeCipher.open(key, i, NO_DATA, text)).isFalse();
     }
   }
 
   @Test
   void theSharedSecretIsTheSame() throws WireException {
     byte[] scalar = random(X25519.SIZE);
-    DhKeyPair own = new DhKeyPair(new X25519(() -> provider), scalar);
-    DhKeyPair same = new DhKeyPair(new X25519(() -> null), scalar);
-    assertThat(own.publicKey()).isEqualTo(same.publicKey());
+    DhKeyPair nativeKeys = new DhKeyPair(new X25519(() -> provider), scalar);
+    DhKeyPair javaKeys = new DhKeyPair(new X25519(() -> null), scalar);
+    assertThat(nativeKeys.publicKey()).isEqualTo(javaKeys.publicKey());
     for (int i = 0; i < 100; i++) {
       Bytes other = Bytes.wrap(random(X25519.SIZE));
-      assertThat(own.agree(other)).isEqualTo(same.agree(other));
+      assertThat(nativeKeys.agree(other)).isEqualTo(javaKeys.agree(other));
     }
   }
 
   @Test
-  void aPointOfLowOrderIsRefused() {
-    DhKeyPair own = DhKeyPair.generate(new X25519(() -> provider), random);
+  void rejectsALowOrderPoint() {
+    DhKeyPair nativeKeys = DhKeyPair.generate(new X25519(() -> provider), random);
     Bytes zero = Bytes.wrap(new byte[DhKeyPair.SIZE]);
     assertThatExceptionOfType(WireException.class)
-        .isThrownBy(() -> own.agree(zero))
+        .isThrownBy(() -> nativeKeys.agree(zero))
         .withMessageContaining("low order");
   }
 
@@ -108,12 +108,5 @@ class NativeCipherTest {
     byte[] bytes = new byte[size];
     random.nextBytes(bytes);
     return bytes;
-  }
-
-  /** One that can do nothing, so that Java does it. */
-  private static final class NoProvider extends Provider {
-    NoProvider() {
-      super("none", "1", "nothing");
-    }
   }
 }

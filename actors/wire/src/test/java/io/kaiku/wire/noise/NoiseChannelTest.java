@@ -1,5 +1,6 @@
 package io.kaiku.wire.noise;
 
+import static io.kaiku.wire.noise.NoiseFixture.flipped;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -36,7 +37,7 @@ class NoiseChannelTest {
 
   @ParameterizedTest
   @MethodSource("sizes")
-  void plaintextComesOutInAsFewRecordsAsPossible(int size) throws WireException {
+  void sealUsesAsFewRecordsAsPossible(int size) throws WireException {
     Bytes text = random(size, size);
     ByteBuf sealed = Unpooled.buffer();
     sender.seal(List.of(text), sealed);
@@ -48,7 +49,10 @@ class NoiseChannelTest {
     assertThat(Bytes.join(records.toArray(Bytes[]::new))).isEqualTo(text);
   }
 
-  /** Heap, heap that begins inside its array, direct, and one that has grown. */
+  /**
+   * Returns a heap buffer, a heap buffer with an array offset, a direct buffer, and one that must
+   * grow.
+   */
   static Stream<ByteBuf> targets() {
     return Stream.of(
         Unpooled.buffer(200_000),
@@ -61,7 +65,7 @@ class NoiseChannelTest {
   @MethodSource("targets")
   void partsAreGatheredIntoAnyKindOfBuffer(ByteBuf target) throws WireException {
     Bytes all = random(150_000, 4);
-    List<Bytes> parts = cut(all, new SplittableRandom(9));
+    List<Bytes> parts = splitRandomly(all, new SplittableRandom(9));
     sender.seal(parts, target);
     assertThat(target.readableBytes()).isEqualTo(sender.sealedSize(all.size()));
     assertThat(Bytes.join(openAll(target).toArray(Bytes[]::new))).isEqualTo(all);
@@ -69,7 +73,7 @@ class NoiseChannelTest {
   }
 
   @Test
-  void sealingIntoADirectBufferKeepsNoOther() throws WireException {
+  void sealingIntoADirectBufferLeaksNoHeapBuffer() throws WireException {
     UnpooledByteBufAllocator allocator = new UnpooledByteBufAllocator(false);
     ByteBuf target = allocator.directBuffer(200_000);
     sender.seal(List.of(random(150_000, 7)), target);
@@ -79,13 +83,13 @@ class NoiseChannelTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 100, 20_000, 65_537})
-  void recordsMayBeCutAnywhere(int piece) throws WireException {
+  void recordsMayBeSplitAnywhere(int chunkSize) throws WireException {
     Bytes all = random(140_000, 5);
     ByteBuf sealed = Unpooled.buffer();
     sender.seal(List.of(all), sealed);
     List<Bytes> records = new ArrayList<>();
     while (sealed.isReadable()) {
-      ByteBuf part = sealed.readSlice(Math.min(piece, sealed.readableBytes()));
+      ByteBuf part = sealed.readSlice(Math.min(chunkSize, sealed.readableBytes()));
       records.addAll(openAll(part));
       assertThat(part.isReadable()).isFalse();
     }
@@ -93,7 +97,7 @@ class NoiseChannelTest {
   }
 
   @Test
-  void aRecordWithoutPlaintextIsNotTheEnd() throws WireException {
+  void anEmptyRecordIsNotEndOfStream() throws WireException {
     byte[] tag = new byte[16];
     CipherState other = state(1, 0);
     other.seal(Unpooled.wrappedBuffer(tag), 0, 0);
@@ -102,7 +106,7 @@ class NoiseChannelTest {
   }
 
   @Test
-  void theCallersBytesAreNotTouched() throws WireException {
+  void sealDoesNotModifyThePlaintext() throws WireException {
     Bytes text = random(100, 6);
     Bytes before = Bytes.copyOf(text.toArray());
     sender.seal(List.of(text), Unpooled.buffer());
@@ -110,7 +114,7 @@ class NoiseChannelTest {
   }
 
   @Test
-  void theSamePlaintextNeverLooksTheSame() throws WireException {
+  void equalPlaintextsHaveDifferentCiphertexts() throws WireException {
     ByteBuf sealed = Unpooled.buffer();
     sender.seal(List.of(Bytes.utf8("twice")), sealed);
     sender.seal(List.of(Bytes.utf8("twice")), sealed);
@@ -118,7 +122,7 @@ class NoiseChannelTest {
     assertThat(all.slice(0, all.size() / 2)).isNotEqualTo(all.slice(all.size() / 2));
   }
 
-  /** NO2: any flipped bit ends the channel, and good bytes do not bring it back. */
+  /** Any flipped bit breaks the channel, and a valid record afterwards is also rejected. */
   @Test
   void aTamperedRecordEndsTheChannel() throws WireException {
     ByteBuf good = Unpooled.buffer();
@@ -138,9 +142,9 @@ class NoiseChannelTest {
     }
   }
 
-  /** NO2: RUSTSEC-2024-0011 of another implementation. */
+  /** Guards against the flaw that RUSTSEC-2024-0011 describes in another implementation. */
   @Test
-  void theNonceDoesNotMoveForAForgery() throws WireException {
+  void nonceDoesNotAdvanceOnAuthenticationFailure() throws WireException {
     CipherState opening = state(1, 0);
     byte[] forged = new byte[40];
     assertThat(
@@ -158,7 +162,7 @@ class NoiseChannelTest {
   }
 
   @Test
-  void recordsThatAreReplayedReorderedOrReflectedAreForgeries() throws WireException {
+  void rejectsReplayedReorderedAndReflectedRecords() throws WireException {
     ByteBuf sealed = Unpooled.buffer();
     sender.seal(List.of(Bytes.utf8("first.")), sealed);
     sender.seal(List.of(Bytes.utf8("second")), sealed);
@@ -198,9 +202,8 @@ class NoiseChannelTest {
     assertThat(unreadable.fault()).isEqualTo(Fault.KEY_EXHAUSTED);
   }
 
-  /** NO1: what a length announces is not allocated. */
   @Test
-  void anAnnouncedRecordCostsWhatHasArrived() throws WireException {
+  void doesNotAllocateTheDeclaredRecordLength() throws WireException {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     int channels = 5_000;
     List<SecureChannel> held = new ArrayList<>();
@@ -247,7 +250,7 @@ class NoiseChannelTest {
     return Bytes.wrap(bytes);
   }
 
-  private static List<Bytes> cut(Bytes all, SplittableRandom random) {
+  private static List<Bytes> splitRandomly(Bytes all, SplittableRandom random) {
     List<Bytes> parts = new ArrayList<>();
     for (int at = 0; at < all.size(); ) {
       int end = Math.min(all.size(), at + random.nextInt(random.nextBoolean() ? 20 : 30_000));
@@ -255,11 +258,5 @@ class NoiseChannelTest {
       at = end;
     }
     return parts;
-  }
-
-  private static Bytes flipped(Bytes bytes, int bit) {
-    byte[] copy = bytes.toArray();
-    copy[bit / 8] ^= (byte) (1 << (bit % 8));
-    return Bytes.wrap(copy);
   }
 }

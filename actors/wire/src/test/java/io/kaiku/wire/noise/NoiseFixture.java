@@ -16,7 +16,10 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** Both ends of Noise handshakes under test: ours, and a peer that may say anything. */
+/**
+ * The endpoints for Noise handshake tests: the real implementation, and a peer with arbitrary
+ * payloads.
+ */
 final class NoiseFixture {
   static final String NETWORK = "acme";
   static final List<String> MUXERS = List.of("/yamux/1.0.0");
@@ -27,21 +30,21 @@ final class NoiseFixture {
     return Identity.generate(KeyType.ED25519, new SplittableRandom(seed));
   }
 
-  /** One of ours, which has started. */
-  static final class Ours {
+  /** A started handshake of the implementation under test. */
+  static final class Endpoint {
     final Handshake handshake;
     final List<Bytes> unsent = new ArrayList<>();
-    ByteBuf untaken = Unpooled.EMPTY_BUFFER;
+    ByteBuf unconsumed = Unpooled.EMPTY_BUFFER;
     @Nullable HandshakeResult secured;
 
-    Ours(Identity identity, Role role, Optional<PeerId> expected, List<String> muxers) {
+    Endpoint(Identity identity, Role role, Optional<PeerId> expected, List<String> muxers) {
       SplittableRandom random = new SplittableRandom(identity.peerId().hashCode());
       NoiseProtocol noise = new NoiseProtocol(identity, NETWORK, new ChaChaPoly(), random);
       handshake = noise.newHandshake(role, expected, muxers);
       handshake.start(unsent);
     }
 
-    Ours(Role role) {
+    Endpoint(Role role) {
       this(identity(role == Role.INITIATOR ? 0 : 1), role, Optional.empty(), MUXERS);
     }
 
@@ -51,20 +54,20 @@ final class NoiseFixture {
       return all;
     }
 
-    void hear(Bytes bytes) throws WireException {
-      untaken = Unpooled.wrappedBuffer(untaken, Unpooled.wrappedBuffer(bytes.toArray()));
+    void receive(Bytes bytes) throws WireException {
+      unconsumed = Unpooled.wrappedBuffer(unconsumed, Unpooled.wrappedBuffer(bytes.toArray()));
       if (secured == null) {
-        secured = handshake.receive(untaken, unsent);
+        secured = handshake.receive(unconsumed, unsent);
       }
     }
   }
 
-  /** A peer that goes by the pattern, and puts what it likes into the messages. */
-  static final class Peer {
+  /** A remote peer that follows the XX pattern but sends whatever payload the test supplies. */
+  static final class ScriptedPeer {
     final DhKeyPair staticKeys = DhKeyPair.generate(new X25519(), new SplittableRandom(77));
     final NoiseXX noise;
 
-    Peer(Role role) {
+    ScriptedPeer(Role role) {
       DhKeyPair ephemeral = DhKeyPair.generate(new X25519(), new SplittableRandom(78));
       noise = new NoiseXX(role, Bytes.EMPTY, staticKeys, ephemeral, new ChaChaPoly());
     }
@@ -77,9 +80,15 @@ final class NoiseFixture {
       return noise.read(framed.slice(NoiseFrameDecoder.LENGTH_SIZE));
     }
 
-    NoisePayload vouched(Identity by) {
+    NoisePayload signedPayload(Identity by) {
       return NoisePayload.create(by, "", staticKeys.publicKey());
     }
+  }
+
+  static Bytes flipped(Bytes bytes, int bit) {
+    byte[] copy = bytes.toArray();
+    copy[bit / 8] ^= (byte) (1 << (bit % 8));
+    return Bytes.wrap(copy);
   }
 
   static Bytes framed(Bytes message) {
@@ -87,25 +96,29 @@ final class NoiseFixture {
     return Bytes.wrap(length).concat(message);
   }
 
-  /** What ours makes of a peer's payload, in the second or in the third message. */
-  static HandshakeResult meet(Role ours, Optional<PeerId> expected, PayloadOf payload)
-      throws WireException {
-    Ours us = new Ours(identity(1), ours, expected, MUXERS);
-    Peer peer = new Peer(ours == Role.INITIATOR ? Role.RESPONDER : Role.INITIATOR);
-    if (ours == Role.INITIATOR) {
-      peer.read(us.takeUnsent());
-      us.hear(peer.write(payload.from(peer)));
+  /**
+   * Runs a handshake in which the remote peer sends the given payload, and returns the local
+   * result.
+   */
+  static HandshakeResult handshakeWithPayload(
+      Role localRole, Optional<PeerId> expected, PayloadFactory payload) throws WireException {
+    Endpoint local = new Endpoint(identity(1), localRole, expected, MUXERS);
+    ScriptedPeer peer =
+        new ScriptedPeer(localRole == Role.INITIATOR ? Role.RESPONDER : Role.INITIATOR);
+    if (localRole == Role.INITIATOR) {
+      peer.read(local.takeUnsent());
+      local.receive(peer.write(payload.from(peer)));
     } else {
-      us.hear(peer.write(Bytes.EMPTY));
-      peer.read(us.takeUnsent());
-      us.hear(peer.write(payload.from(peer)));
+      local.receive(peer.write(Bytes.EMPTY));
+      peer.read(local.takeUnsent());
+      local.receive(peer.write(payload.from(peer)));
     }
-    return us.secured;
+    return local.secured;
   }
 
-  /** Makes a payload that suits a peer's static key. */
+  /** Creates a payload for a peer's static key. */
   @FunctionalInterface
-  interface PayloadOf {
-    Bytes from(Peer peer);
+  interface PayloadFactory {
+    Bytes from(ScriptedPeer peer);
   }
 }

@@ -6,27 +6,29 @@ import com.sun.management.ThreadMXBean;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.noise.NoiseFixture.Ours;
-import io.kaiku.wire.noise.NoiseFixture.Peer;
+import io.kaiku.wire.noise.NoiseFixture.Endpoint;
+import io.kaiku.wire.noise.NoiseFixture.ScriptedPeer;
 import java.lang.management.ManagementFactory;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Hostile handshakes: they fail as declared, and cost no more memory than their size explains. */
+/**
+ * Mutated handshakes must fail only with {@link WireException}, and use a bounded amount of memory.
+ */
 class NoiseFuzzTest {
   private static final int CASES = 400;
   private static final long MAX_ALLOCATED = 1 << 20;
 
   private final ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
-  /** Classes load and tables are made once, which is not what is measured. */
+  /** Loads classes and builds lookup tables, so that their allocations are not measured. */
   @BeforeAll
   static void warmUp() {
     for (long seed = 0; seed < 50; seed++) {
       mutatedHandshake(new SplittableRandom(seed));
-      meet(new SplittableRandom(seed));
+      handshakeWithPayload(new SplittableRandom(seed));
     }
   }
 
@@ -38,12 +40,15 @@ class NoiseFuzzTest {
     }
   }
 
-  /** What only a peer with the keys can do: nonsense inside well-made messages. */
+  /**
+   * Sends invalid payloads inside correctly encrypted messages, as only a handshake participant
+   * can.
+   */
   @Test
-  void mutatedPayloadsFailAsDeclared() {
+  void mutatedPayloadsFailOnlyWithWireException() {
     for (long seed = 0; seed < CASES; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
-      check(seed, () -> meet(random));
+      check(seed, () -> handshakeWithPayload(random));
     }
   }
 
@@ -60,39 +65,40 @@ class NoiseFuzzTest {
   }
 
   private static void mutatedHandshake(SplittableRandom random) {
-    Ours initiator = new Ours(Role.INITIATOR);
-    Ours responder = new Ours(Role.RESPONDER);
+    Endpoint initiator = new Endpoint(Role.INITIATOR);
+    Endpoint responder = new Endpoint(Role.RESPONDER);
     int mutated = random.nextInt(NoiseXX.MESSAGES);
     try {
       for (int message = 0; message < NoiseXX.MESSAGES; message++) {
-        Ours from = message % 2 == 0 ? initiator : responder;
-        Ours to = message % 2 == 0 ? responder : initiator;
+        Endpoint from = message % 2 == 0 ? initiator : responder;
+        Endpoint to = message % 2 == 0 ? responder : initiator;
         Bytes bytes = from.takeUnsent();
-        to.hear(message == mutated ? mutated(bytes, random) : bytes);
+        to.receive(message == mutated ? mutated(bytes, random) : bytes);
       }
-    } catch (WireException declared) {
-      assertThat(declared.getMessage()).isNotBlank();
+    } catch (WireException expectedFailure) {
+      assertThat(expectedFailure.getMessage()).isNotBlank();
     }
-    // Whoever received a mutated message, or an answer to one, must not have succeeded.
+    // A side that received a mutated message, or a response to one, must not have succeeded.
     assertThat(responder.secured).isNull();
     assertThat(mutated == 2 || initiator.secured == null).isTrue();
   }
 
-  private static void meet(SplittableRandom random) {
-    Role ours = random.nextBoolean() ? Role.INITIATOR : Role.RESPONDER;
+  private static void handshakeWithPayload(SplittableRandom random) {
+    Role localRole = random.nextBoolean() ? Role.INITIATOR : Role.RESPONDER;
     try {
-      NoiseFixture.meet(ours, Optional.empty(), peer -> payload(peer, random));
-    } catch (WireException declared) {
-      assertThat(declared.getMessage()).isNotBlank();
+      NoiseFixture.handshakeWithPayload(localRole, Optional.empty(), peer -> payload(peer, random));
+    } catch (WireException expectedFailure) {
+      assertThat(expectedFailure.getMessage()).isNotBlank();
     }
   }
 
-  private static Bytes payload(Peer peer, SplittableRandom random) {
-    Bytes good = peer.vouched(NoiseFixture.identity(9)).withMuxers(NoiseFixture.MUXERS).encode();
+  private static Bytes payload(ScriptedPeer peer, SplittableRandom random) {
+    Bytes good =
+        peer.signedPayload(NoiseFixture.identity(9)).withMuxers(NoiseFixture.MUXERS).encode();
     return switch (random.nextInt(3)) {
       case 0 -> mutated(good, random);
-      case 1 -> nonsense(random.nextInt(12_000), random);
-      default -> good.concat(nonsense(random.nextInt(200), random));
+      case 1 -> randomBytes(random.nextInt(12_000), random);
+      default -> good.concat(randomBytes(random.nextInt(200), random));
     };
   }
 
@@ -100,7 +106,7 @@ class NoiseFuzzTest {
     int at = random.nextInt(bytes.size());
     return switch (random.nextInt(4)) {
       case 0 -> bytes.slice(0, at);
-      case 1 -> Bytes.join(bytes.slice(0, at), nonsense(1 + at % 50, random), bytes.slice(at));
+      case 1 -> Bytes.join(bytes.slice(0, at), randomBytes(1 + at % 50, random), bytes.slice(at));
       default -> {
         byte[] copy = bytes.toArray();
         for (int i = at; i < bytes.size(); i += 1 + random.nextInt(bytes.size())) {
@@ -111,7 +117,7 @@ class NoiseFuzzTest {
     };
   }
 
-  private static Bytes nonsense(int size, SplittableRandom random) {
+  private static Bytes randomBytes(int size, SplittableRandom random) {
     byte[] bytes = new byte[size];
     random.nextBytes(bytes);
     return Bytes.wrap(bytes);

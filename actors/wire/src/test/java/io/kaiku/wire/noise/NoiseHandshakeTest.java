@@ -1,8 +1,8 @@
 package io.kaiku.wire.noise;
 
 import static io.kaiku.wire.noise.NoiseFixture.MUXERS;
+import static io.kaiku.wire.noise.NoiseFixture.handshakeWithPayload;
 import static io.kaiku.wire.noise.NoiseFixture.identity;
-import static io.kaiku.wire.noise.NoiseFixture.meet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
@@ -11,7 +11,7 @@ import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.SecurityProtocol.HandshakeResult;
 import io.kaiku.wire.WireException;
-import io.kaiku.wire.noise.NoiseFixture.Ours;
+import io.kaiku.wire.noise.NoiseFixture.Endpoint;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
@@ -31,14 +31,14 @@ class NoiseHandshakeTest {
 
   @ParameterizedTest
   @EnumSource(KeyType.class)
-  void everyTypeOfIdentityIsProven(KeyType type) throws WireException {
+  void authenticatesEveryKeyType(KeyType type) throws WireException {
     Identity other = Identity.generate(type, new SplittableRandom(5));
-    Ours initiator = new Ours(other, Role.INITIATOR, Optional.empty(), MUXERS);
-    Ours responder = new Ours(Role.RESPONDER);
+    Endpoint initiator = new Endpoint(other, Role.INITIATOR, Optional.empty(), MUXERS);
+    Endpoint responder = new Endpoint(Role.RESPONDER);
 
-    responder.hear(initiator.takeUnsent());
-    initiator.hear(responder.takeUnsent());
-    responder.hear(initiator.takeUnsent());
+    responder.receive(initiator.takeUnsent());
+    initiator.receive(responder.takeUnsent());
+    responder.receive(initiator.takeUnsent());
 
     assertThat(responder.secured.remotePeer()).isEqualTo(other.peerId());
     assertThat(responder.secured.remoteKey()).isEqualTo(other.publicKey());
@@ -47,16 +47,16 @@ class NoiseHandshakeTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 7, 33, 64})
-  void messagesMayBeCutAnywhere(int piece) throws WireException {
-    Ours initiator = new Ours(Role.INITIATOR);
-    Ours responder = new Ours(Role.RESPONDER);
+  void messagesMayBeSplitAnywhere(int chunkSize) throws WireException {
+    Endpoint initiator = new Endpoint(Role.INITIATOR);
+    Endpoint responder = new Endpoint(Role.RESPONDER);
     for (int message = 0; message < NoiseXX.MESSAGES; message++) {
-      Ours from = message % 2 == 0 ? initiator : responder;
-      Ours to = message % 2 == 0 ? responder : initiator;
+      Endpoint from = message % 2 == 0 ? initiator : responder;
+      Endpoint to = message % 2 == 0 ? responder : initiator;
       Bytes bytes = from.takeUnsent();
-      for (int at = 0; at < bytes.size(); at += piece) {
+      for (int at = 0; at < bytes.size(); at += chunkSize) {
         assertThat(to.secured).isNull();
-        to.hear(bytes.slice(at, Math.min(bytes.size(), at + piece)));
+        to.receive(bytes.slice(at, Math.min(bytes.size(), at + chunkSize)));
       }
     }
     assertThat(initiator.secured).isNotNull();
@@ -65,78 +65,86 @@ class NoiseHandshakeTest {
 
   @ParameterizedTest
   @EnumSource(Role.class)
-  void eachSideSaysItsNetwork(Role ours) throws WireException {
+  void reportsTheRemoteNetworkName(Role localRole) throws WireException {
     HandshakeResult named =
-        meet(
-            ours,
+        handshakeWithPayload(
+            localRole,
             Optional.empty(),
             peer -> NoisePayload.create(PEER, "production", peer.staticKeys.publicKey()).encode());
     assertThat(named.network()).isEqualTo("production");
-    assertThat(meet(ours, Optional.empty(), peer -> peer.vouched(PEER).encode()).network())
+    assertThat(
+            handshakeWithPayload(
+                    localRole, Optional.empty(), peer -> peer.signedPayload(PEER).encode())
+                .network())
         .isEmpty();
   }
 
   @Test
-  void ourNetworkTravelsInTheHandshake() throws WireException {
-    Ours responder = new Ours(Role.RESPONDER);
-    NoiseFixture.Peer peer = new NoiseFixture.Peer(Role.INITIATOR);
-    responder.hear(peer.write(Bytes.EMPTY));
+  void sendsTheLocalNetworkName() throws WireException {
+    Endpoint responder = new Endpoint(Role.RESPONDER);
+    NoiseFixture.ScriptedPeer peer = new NoiseFixture.ScriptedPeer(Role.INITIATOR);
+    responder.receive(peer.write(Bytes.EMPTY));
     assertThat(NoisePayload.decode(peer.read(responder.takeUnsent())).network())
         .isEqualTo(NoiseFixture.NETWORK);
   }
 
   @Test
   void theFirstMessageIsAKeyAndNothingElse() {
-    assertThat(new Ours(Role.INITIATOR).takeUnsent().size()).isEqualTo(2 + 32);
-    assertThat(new Ours(Role.RESPONDER).takeUnsent()).isEqualTo(Bytes.EMPTY);
+    assertThat(new Endpoint(Role.INITIATOR).takeUnsent().size()).isEqualTo(2 + 32);
+    assertThat(new Endpoint(Role.RESPONDER).takeUnsent()).isEqualTo(Bytes.EMPTY);
   }
 
   @Test
-  void whatFollowsTheLastMessageIsLeftForTheChannel() throws WireException {
-    Ours initiator = new Ours(Role.INITIATOR);
-    Ours responder = new Ours(Role.RESPONDER);
-    responder.hear(initiator.takeUnsent());
-    initiator.hear(responder.takeUnsent());
+  void trailingBytesAreLeftForTheChannel() throws WireException {
+    Endpoint initiator = new Endpoint(Role.INITIATOR);
+    Endpoint responder = new Endpoint(Role.RESPONDER);
+    responder.receive(initiator.takeUnsent());
+    initiator.receive(responder.takeUnsent());
     Bytes third = initiator.takeUnsent();
     ByteBuf data = Unpooled.buffer();
     initiator.secured.channel().seal(List.of(Bytes.utf8("first data")), data);
 
-    responder.hear(third.concat(Bytes.copyOf(data.nioBuffer())));
+    responder.receive(third.concat(Bytes.copyOf(data.nioBuffer())));
 
-    assertThat(responder.secured.channel().open(responder.untaken, new ArrayList<>()))
+    assertThat(responder.secured.channel().open(responder.unconsumed, new ArrayList<>()))
         .isEqualTo(Bytes.utf8("first data"));
   }
 
   @ParameterizedTest
   @EnumSource(Role.class)
-  void theExpectedPeerWillDo(Role ours) throws WireException {
-    HandshakeResult secured = meet(ours, Optional.of(PEER.peerId()), p -> p.vouched(PEER).encode());
+  void acceptsTheExpectedPeer(Role localRole) throws WireException {
+    HandshakeResult secured =
+        handshakeWithPayload(
+            localRole, Optional.of(PEER.peerId()), p -> p.signedPayload(PEER).encode());
     assertThat(secured.remotePeer()).isEqualTo(PEER.peerId());
   }
 
-  /** NO6: the key itself may begin with zeros. */
   @Test
-  void aKeyWithALeadingZeroIsAsGoodAsAnyOther() throws WireException {
+  void acceptsAKeyWithALeadingZeroByte() throws WireException {
     Identity zero =
         Stream.iterate(0L, seed -> seed + 1)
             .map(NoiseFixture::identity)
             .filter(i -> i.publicKey().data().at(0) == 0)
             .findFirst()
             .orElseThrow();
-    for (Role ours : Role.values()) {
+    for (Role localRole : Role.values()) {
       HandshakeResult secured =
-          meet(ours, Optional.of(zero.peerId()), p -> p.vouched(zero).encode());
+          handshakeWithPayload(
+              localRole, Optional.of(zero.peerId()), p -> p.signedPayload(zero).encode());
       assertThat(secured.remotePeer()).isEqualTo(zero.peerId());
     }
   }
 
   @Test
   void unknownAndRetiredFieldsAreIgnored() throws WireException {
-    for (Role ours : Role.values()) {
+    for (Role localRole : Role.values()) {
       Bytes retired = Bytes.fromHex("1a03010203"); // field 3, three bytes
       Bytes unknown = Bytes.fromHex("480f"); // field 9, a varint
       HandshakeResult secured =
-          meet(ours, Optional.empty(), p -> Bytes.join(retired, p.vouched(PEER).encode(), unknown));
+          handshakeWithPayload(
+              localRole,
+              Optional.empty(),
+              p -> Bytes.join(retired, p.signedPayload(PEER).encode(), unknown));
       assertThat(secured.remotePeer()).isEqualTo(PEER.peerId());
       assertThat(secured.muxer()).isEmpty();
     }
@@ -149,16 +157,15 @@ class NoiseHandshakeTest {
     Bytes experimental = Bytes.fromHex("8a4001ff"); // field 1025
     Bytes extensions = Bytes.join(hash, muxer, hash, experimental);
     Bytes field = Bytes.wrap(new byte[] {0x22, (byte) extensions.size()}).concat(extensions);
-    for (Role ours : Role.values()) {
+    for (Role localRole : Role.values()) {
       HandshakeResult secured =
-          meet(ours, Optional.empty(), p -> p.vouched(PEER).encode().concat(field));
+          handshakeWithPayload(
+              localRole, Optional.empty(), p -> p.signedPayload(PEER).encode().concat(field));
       assertThat(secured.muxer()).contains("/yamux/1.0.0");
     }
   }
 
-  /**
-   * Muxers of the initiator, of the responder, and what is agreed on; inlined-muxer-negotiation.
-   */
+  /** Returns the initiator's muxers, the responder's muxers and the expected selection. */
   static Stream<Arguments> muxers() {
     return Stream.of(
         Arguments.of(List.of("/y", "/m"), List.of("/m", "/y"), "/y"),
@@ -174,11 +181,11 @@ class NoiseHandshakeTest {
   @MethodSource("muxers")
   void theInitiatorsPreferenceWins(List<String> initiators, List<String> responders, String agreed)
       throws WireException {
-    Ours initiator = new Ours(identity(1), Role.INITIATOR, Optional.empty(), initiators);
-    Ours responder = new Ours(identity(2), Role.RESPONDER, Optional.empty(), responders);
-    responder.hear(initiator.takeUnsent());
-    initiator.hear(responder.takeUnsent());
-    responder.hear(initiator.takeUnsent());
+    Endpoint initiator = new Endpoint(identity(1), Role.INITIATOR, Optional.empty(), initiators);
+    Endpoint responder = new Endpoint(identity(2), Role.RESPONDER, Optional.empty(), responders);
+    responder.receive(initiator.takeUnsent());
+    initiator.receive(responder.takeUnsent());
+    responder.receive(initiator.takeUnsent());
     assertThat(initiator.secured.muxer()).isEqualTo(Optional.ofNullable(agreed));
     assertThat(responder.secured.muxer()).isEqualTo(Optional.ofNullable(agreed));
   }
@@ -187,9 +194,9 @@ class NoiseHandshakeTest {
   void everyHandshakeHasItsOwnEphemeralKey() {
     NoiseProtocol noise =
         new NoiseProtocol(identity(1), "", new ChaChaPoly(), new SplittableRandom(3));
-    List<Bytes> said = new ArrayList<>();
-    noise.newHandshake(Role.INITIATOR, Optional.empty(), MUXERS).start(said);
-    noise.newHandshake(Role.INITIATOR, Optional.empty(), MUXERS).start(said);
-    assertThat(said).hasSize(2).doesNotHaveDuplicates();
+    List<Bytes> sent = new ArrayList<>();
+    noise.newHandshake(Role.INITIATOR, Optional.empty(), MUXERS).start(sent);
+    noise.newHandshake(Role.INITIATOR, Optional.empty(), MUXERS).start(sent);
+    assertThat(sent).hasSize(2).doesNotHaveDuplicates();
   }
 }

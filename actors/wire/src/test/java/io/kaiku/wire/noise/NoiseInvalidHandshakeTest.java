@@ -1,9 +1,10 @@
 package io.kaiku.wire.noise;
 
 import static io.kaiku.wire.noise.NoiseFixture.MUXERS;
+import static io.kaiku.wire.noise.NoiseFixture.flipped;
 import static io.kaiku.wire.noise.NoiseFixture.framed;
+import static io.kaiku.wire.noise.NoiseFixture.handshakeWithPayload;
 import static io.kaiku.wire.noise.NoiseFixture.identity;
-import static io.kaiku.wire.noise.NoiseFixture.meet;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -14,8 +15,8 @@ import io.kaiku.kernel.net.Role;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
 import io.kaiku.wire.WireException.UnexpectedPeer;
-import io.kaiku.wire.noise.NoiseFixture.Ours;
-import io.kaiku.wire.noise.NoiseFixture.Peer;
+import io.kaiku.wire.noise.NoiseFixture.Endpoint;
+import io.kaiku.wire.noise.NoiseFixture.ScriptedPeer;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -26,19 +27,22 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Peers that lie, forge or send nonsense during the handshake. */
+/**
+ * Handshakes with a remote peer that has the wrong identity or sends forged or malformed messages.
+ */
 class NoiseInvalidHandshakeTest {
   private static final Identity PEER = identity(42);
 
-  /** NO5. */
   @ParameterizedTest
   @EnumSource(Role.class)
-  void anotherPeerWillNotDo(Role ours) {
+  void rejectsAnUnexpectedPeer(Role localRole) {
     PeerId expected = identity(43).peerId();
     UnexpectedPeer mismatch =
         catchThrowableOfType(
             UnexpectedPeer.class,
-            () -> meet(ours, Optional.of(expected), p -> p.vouched(PEER).encode()));
+            () ->
+                handshakeWithPayload(
+                    localRole, Optional.of(expected), p -> p.signedPayload(PEER).encode()));
     assertThat(mismatch.expected()).isEqualTo(expected);
     assertThat(mismatch.actual()).isEqualTo(PEER.peerId());
     assertThat(mismatch)
@@ -47,16 +51,17 @@ class NoiseInvalidHandshakeTest {
   }
 
   @Test
-  void theThirdMessageIsForTheExpectedPeerOnly() throws WireException {
-    Ours us = new Ours(identity(1), Role.INITIATOR, Optional.of(identity(43).peerId()), MUXERS);
-    Peer peer = new Peer(Role.RESPONDER);
-    peer.read(us.takeUnsent());
-    Bytes second = peer.write(peer.vouched(PEER).encode());
-    assertThat(catchThrowableOfType(WireException.class, () -> us.hear(second))).isNotNull();
-    assertThat(us.takeUnsent()).isEqualTo(Bytes.EMPTY);
+  void initiatorDoesNotRevealItsIdentityToAnUnexpectedPeer() throws WireException {
+    Endpoint local =
+        new Endpoint(identity(1), Role.INITIATOR, Optional.of(identity(43).peerId()), MUXERS);
+    ScriptedPeer peer = new ScriptedPeer(Role.RESPONDER);
+    peer.read(local.takeUnsent());
+    Bytes second = peer.write(peer.signedPayload(PEER).encode());
+    assertThat(catchThrowableOfType(WireException.class, () -> local.receive(second))).isNotNull();
+    assertThat(local.takeUnsent()).isEqualTo(Bytes.EMPTY);
   }
 
-  /** NO4, NO6 and their class: payloads that prove nothing. */
+  /** Returns payloads that do not authenticate their sender. */
   static Stream<Arguments> badPayloads() {
     return Stream.of(
         bad("nothing at all", Fault.BAD_IDENTITY, p -> Bytes.EMPTY),
@@ -67,7 +72,7 @@ class NoiseInvalidHandshakeTest {
             p ->
                 new NoisePayload(
                         PEER.publicKey().encoded(),
-                        p.vouched(identity(43)).signature(),
+                        p.signedPayload(identity(43)).signature(),
                         List.of(),
                         "")
                     .encode()),
@@ -83,47 +88,55 @@ class NoiseInvalidHandshakeTest {
         bad(
             "a flipped bit in the signature",
             Fault.BAD_IDENTITY,
-            p -> payload(flipped(p.vouched(PEER).signature(), 7))),
-        bad("an unknown key type", Fault.BAD_IDENTITY, p -> keyed(Bytes.fromHex("08041202aabb"))),
+            p -> payload(flipped(p.signedPayload(PEER).signature(), 7))),
+        bad(
+            "an unknown key type",
+            Fault.BAD_IDENTITY,
+            p -> payloadWithKey(Bytes.fromHex("08041202aabb"))),
         bad(
             "a truncated key",
             Fault.BAD_IDENTITY,
-            p -> keyed(PEER.publicKey().encoded().slice(0, 30))),
-        bad("RSA of 1,024 bits", Fault.BAD_IDENTITY, p -> keyed(InvalidRsaKeys.encoded(1024))),
+            p -> payloadWithKey(PEER.publicKey().encoded().slice(0, 30))),
+        bad(
+            "RSA of 1,024 bits",
+            Fault.BAD_IDENTITY,
+            p -> payloadWithKey(InvalidRsaKeys.encoded(1024))),
         bad(
             "RSA of 16,384 bits",
             Fault.MALFORMED_HANDSHAKE,
-            p -> keyed(InvalidRsaKeys.encoded(16_384))),
+            p -> payloadWithKey(InvalidRsaKeys.encoded(16_384))),
         bad(
             "a key of 64 KiB",
             Fault.MALFORMED_HANDSHAKE,
-            p -> keyed(Bytes.wrap(new byte[8 * 1024]))),
+            p -> payloadWithKey(Bytes.wrap(new byte[8 * 1024]))),
         bad(
             "the key twice",
             Fault.MALFORMED_HANDSHAKE,
-            p -> p.vouched(PEER).encode().concat(p.vouched(PEER).encode())),
+            p -> p.signedPayload(PEER).encode().concat(p.signedPayload(PEER).encode())),
         bad(
             "a thousand muxers",
             Fault.MALFORMED_HANDSHAKE,
             p ->
-                p.vouched(PEER)
+                p.signedPayload(PEER)
                     .withMuxers(Stream.generate(() -> "/m").limit(1_000).toList())
                     .encode()));
   }
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("badPayloads")
-  void aBadPayloadFails(String name, Fault fault, NoiseFixture.PayloadOf payload) {
-    for (Role ours : Role.values()) {
+  void aBadPayloadFails(String name, Fault fault, NoiseFixture.PayloadFactory payload) {
+    for (Role localRole : Role.values()) {
       WireException failure =
-          catchThrowableOfType(WireException.class, () -> meet(ours, Optional.empty(), payload));
+          catchThrowableOfType(
+              WireException.class,
+              () -> handshakeWithPayload(localRole, Optional.empty(), payload));
       assertThat(failure).as(name).isNotNull();
       assertThat(failure.fault()).as(name).isEqualTo(fault);
       assertThat(failure.getStackTrace()).isEmpty();
     }
   }
 
-  /** NO1, and payloads where none may be. */
+  /** The first message must contain an ephemeral key and no payload. */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -133,50 +146,50 @@ class NoiseInvalidHandshakeTest {
         "ffff"
       })
   void aFirstMessageOfAnotherSizeThanAKeyFails(String length) {
-    Ours responder = new Ours(Role.RESPONDER);
+    Endpoint responder = new Endpoint(Role.RESPONDER);
     WireException failure =
-        catchThrowableOfType(WireException.class, () -> responder.hear(Bytes.fromHex(length)));
+        catchThrowableOfType(WireException.class, () -> responder.receive(Bytes.fromHex(length)));
     assertThat(failure.fault()).isEqualTo(Fault.MALFORMED_HANDSHAKE);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"0000", "0020", "003f", "3fff", "ffff"})
   void aSecondMessageOfAnImpossibleSizeFails(String length) {
-    Ours initiator = new Ours(Role.INITIATOR);
+    Endpoint initiator = new Endpoint(Role.INITIATOR);
     WireException failure =
-        catchThrowableOfType(WireException.class, () -> initiator.hear(Bytes.fromHex(length)));
+        catchThrowableOfType(WireException.class, () -> initiator.receive(Bytes.fromHex(length)));
     assertThat(failure.fault()).isEqualTo(Fault.MALFORMED_HANDSHAKE);
   }
 
-  /** NO2: a flipped bit in any byte of any message. */
+  /** Flips a bit in each byte of each message. */
   @Test
   void everyTamperedMessageFails() throws WireException {
-    Handshake good = Handshake.recorded();
+    Transcript good = Transcript.recorded();
     for (int bit = 0; bit < good.second.size() * 8; bit += 7) {
-      Ours initiator = good.initiator();
+      Endpoint initiator = good.initiator();
       Bytes second = flipped(good.second, bit);
       assertFails(initiator, second, "second message, bit " + bit);
       assertThat(initiator.takeUnsent()).isEqualTo(Bytes.EMPTY);
     }
     for (int bit = 0; bit < good.third.size() * 8; bit += 7) {
-      Ours responder = good.responder();
-      responder.hear(good.first);
+      Endpoint responder = good.responder();
+      responder.receive(good.first);
       assertFails(responder, flipped(good.third, bit), "third message, bit " + bit);
     }
     for (int bit = 16; bit < good.first.size() * 8; bit += 7) {
-      Ours responder = good.responder();
+      Endpoint responder = good.responder();
       try {
-        responder.hear(flipped(good.first, bit));
+        responder.receive(flipped(good.first, bit));
       } catch (WireException lowOrder) {
         continue;
       }
-      // the highest bit of a point has no meaning, but it is part of the hash
-      Ours initiator = good.initiator();
+      // X25519 ignores the highest bit of a point, but the transcript hash includes it.
+      Endpoint initiator = good.initiator();
       assertFails(initiator, responder.takeUnsent(), "first message, bit " + bit);
     }
   }
 
-  /** NO3, with the points of low order and their other encodings (RFC 7748, section 7). */
+  /** Uses the low-order points and their non-canonical encodings (RFC 7748, section 7). */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -194,46 +207,51 @@ class NoiseInvalidHandshakeTest {
         "ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff"
       })
   void pointsOfLowOrderFail(String point) {
-    Ours responder = new Ours(Role.RESPONDER);
+    Endpoint responder = new Endpoint(Role.RESPONDER);
     WireException failure =
         catchThrowableOfType(
-            WireException.class, () -> responder.hear(framed(Bytes.fromHex(point))));
+            WireException.class, () -> responder.receive(framed(Bytes.fromHex(point))));
     assertThat(failure.fault()).isEqualTo(Fault.LOW_ORDER_POINT);
     assertThat(responder.takeUnsent()).isEqualTo(Bytes.EMPTY);
 
-    Ours initiator = new Ours(Role.INITIATOR);
+    Endpoint initiator = new Endpoint(Role.INITIATOR);
     Bytes second = framed(Bytes.fromHex(point).concat(Bytes.wrap(new byte[200])));
-    WireException other = catchThrowableOfType(WireException.class, () -> initiator.hear(second));
+    WireException other =
+        catchThrowableOfType(WireException.class, () -> initiator.receive(second));
     assertThat(other.fault()).isEqualTo(Fault.LOW_ORDER_POINT);
   }
 
-  /** The messages of one good handshake; the sides are made anew with the same keys. */
-  private record Handshake(Bytes first, Bytes second, Bytes third) {
-    static Handshake recorded() throws WireException {
-      Ours initiator = new Ours(Role.INITIATOR);
-      Ours responder = new Ours(Role.RESPONDER);
+  /**
+   * The messages of a valid handshake, with factories for new endpoints that have the same keys.
+   */
+  private record Transcript(Bytes first, Bytes second, Bytes third) {
+    static Transcript recorded() throws WireException {
+      Endpoint initiator = new Endpoint(Role.INITIATOR);
+      Endpoint responder = new Endpoint(Role.RESPONDER);
       Bytes first = initiator.takeUnsent();
-      responder.hear(first);
+      responder.receive(first);
       Bytes second = responder.takeUnsent();
-      initiator.hear(second);
-      return new Handshake(first, second, initiator.takeUnsent());
+      initiator.receive(second);
+      return new Transcript(first, second, initiator.takeUnsent());
     }
 
-    Ours initiator() {
-      Ours initiator = new Ours(Role.INITIATOR);
+    Endpoint initiator() {
+      Endpoint initiator = new Endpoint(Role.INITIATOR);
       assertThat(initiator.takeUnsent()).isEqualTo(first);
       return initiator;
     }
 
-    Ours responder() {
-      return new Ours(Role.RESPONDER);
+    Endpoint responder() {
+      return new Endpoint(Role.RESPONDER);
     }
   }
 
-  /** A longer length that is not there yet keeps the side waiting; it never succeeds. */
-  private static void assertFails(Ours side, Bytes bytes, String as) {
+  /**
+   * Asserts that the side fails, or that it keeps waiting because the length prefix was increased.
+   */
+  private static void assertFails(Endpoint side, Bytes bytes, String as) {
     try {
-      side.hear(bytes);
+      side.receive(bytes);
       assertThat(side.secured).as(as).isNull();
       assertThat(bytes.beU16(0)).as(as).isGreaterThan(bytes.size() - 2);
     } catch (WireException e) {
@@ -243,7 +261,7 @@ class NoiseInvalidHandshakeTest {
     }
   }
 
-  private static Arguments bad(String name, Fault fault, NoiseFixture.PayloadOf payload) {
+  private static Arguments bad(String name, Fault fault, NoiseFixture.PayloadFactory payload) {
     return Arguments.of(name, fault, payload);
   }
 
@@ -251,13 +269,7 @@ class NoiseInvalidHandshakeTest {
     return new NoisePayload(PEER.publicKey().encoded(), signature, List.of(), "").encode();
   }
 
-  private static Bytes keyed(Bytes key) {
+  private static Bytes payloadWithKey(Bytes key) {
     return new NoisePayload(key, Bytes.wrap(new byte[64]), List.of(), "").encode();
-  }
-
-  private static Bytes flipped(Bytes bytes, int bit) {
-    byte[] copy = bytes.toArray();
-    copy[bit / 8] ^= (byte) (1 << (bit % 8));
-    return Bytes.wrap(copy);
   }
 }

@@ -11,8 +11,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * The published vectors of {@code Noise_XX_25519_ChaChaPoly_SHA256}, as cacophony and snow carry
- * them.
+ * The test vectors for {@code Noise_XX_25519_ChaChaPoly_SHA256} from the cacophony and snow
+ * libraries.
  */
 class NoiseVectors {
   @Test
@@ -84,7 +84,7 @@ class NoiseVectors {
         .check();
   }
 
-  /** Keys, hash and messages in hexadecimal. */
+  /** One test vector, with its keys, handshake hash and messages in hexadecimal. */
   private static final class Vector {
     private final NoiseXX initiator;
     private final NoiseXX responder;
@@ -124,7 +124,10 @@ class NoiseVectors {
       checkTransport(initiator.split(), responder.split());
     }
 
-    /** The sides go on taking turns; the first of the keys is the initiator's. */
+    /**
+     * Checks the transport messages, which continue to alternate. Key 0 is the initiator's sending
+     * key.
+     */
     private void checkTransport(CipherState[] initiators, CipherState[] responders)
         throws WireException {
       assertThat(messages).hasSizeGreaterThan(NoiseXX.MESSAGES);

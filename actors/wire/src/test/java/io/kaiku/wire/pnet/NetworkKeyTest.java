@@ -34,7 +34,7 @@ class NetworkKeyTest {
     assertThat(NetworkKey.parse(utf16)).isEqualTo(NetworkKey.parse(text));
   }
 
-  /** Binary keys here consist mostly of the bytes that mean something in text. */
+  /** The binary keys consist mostly of bytes that are special in text, such as line endings. */
   @Test
   void readsRandomKeysInMixedEncodings() throws MalformedException {
     byte[] alphabet = {'\n', '\r', '#', ' ', 0, (byte) 0xff, 'a'};

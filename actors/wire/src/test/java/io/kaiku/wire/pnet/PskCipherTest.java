@@ -24,10 +24,10 @@ class PskCipherTest {
   private static final NetworkKey FOREIGN = NetworkKey.generate(new SplittableRandom(3));
   private static final Bytes HELLO = Bytes.utf8("\u0013/multistream/1.0.0\n\u0007/noise\n");
 
-  /** What go-libp2p (p2p/net/pnet) writes with the key 00 01 … 1f and the nonce 64 65 … 7b. */
+  /** Uses output of go-libp2p (p2p/net/pnet) for the key 00 01 … 1f and the nonce 64 65 … 7b. */
   @ParameterizedTest
   @ValueSource(ints = {1, 7, 23, 24, 43, 44, 45, 1_000})
-  void readsWhatGoWrites(int piece) throws Exception {
+  void decryptsOutputOfGoLibp2p(int chunkSize) throws Exception {
     Bytes written =
         Bytes.fromHex(
             "6465666768696a6b6c6d6e6f707172737475767778797a7b"
@@ -37,46 +37,46 @@ class PskCipherTest {
                 + "438b4c6dc83c488ab98f1ff240c3ed9354978d07a7ff7b02929b892778e6e5c6");
     String digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
     List<NetworkKey> keys = NetworkKey.parse("/key/swarm/psk/1.0.0/\n/base16/\n" + digits);
-    PskCipher pipe = new PskCipher(Role.RESPONDER, keys, RANDOM);
+    PskCipher cipher = new PskCipher(Role.RESPONDER, keys, RANDOM);
 
-    assertThat(read(pipe, written, piece)).isEqualTo(HELLO.concat(Bytes.wrap(new byte[100])));
+    assertThat(read(cipher, written, chunkSize)).isEqualTo(HELLO.concat(Bytes.wrap(new byte[100])));
   }
 
   @Test
-  void theResponderFindsTheKeyAndAnswersWithIt() throws WireException {
+  void responderIdentifiesTheKeyAndRespondsWithIt() throws WireException {
     PskCipher dialer = new PskCipher(Role.INITIATOR, List.of(OLD, NEW), RANDOM);
     PskCipher listener = new PskCipher(Role.RESPONDER, List.of(NEW, OLD), RANDOM);
     assertThat(listener.key()).isNull();
 
-    Bytes said = dialer.nonce().concat(written(dialer, HELLO), written(dialer, HELLO));
-    assertThat(read(listener, said, 50)).isEqualTo(HELLO.concat(HELLO));
+    Bytes sent = dialer.nonce().concat(encrypt(dialer, HELLO), encrypt(dialer, HELLO));
+    assertThat(read(listener, sent, 50)).isEqualTo(HELLO.concat(HELLO));
     assertThat(listener.key()).isEqualTo(OLD);
-    Bytes answer = listener.nonce().concat(written(listener, HELLO));
-    assertThat(read(dialer, answer, 5)).isEqualTo(HELLO);
+    Bytes response = listener.nonce().concat(encrypt(listener, HELLO));
+    assertThat(read(dialer, response, 5)).isEqualTo(HELLO);
   }
 
   @Test
-  void whatIsSentIsEncryptedAndNeverTheSame() {
+  void eachConnectionHasItsOwnNonceAndCiphertext() {
     PskCipher first = new PskCipher(Role.INITIATOR, List.of(OLD), RANDOM);
     PskCipher second = new PskCipher(Role.INITIATOR, List.of(OLD), RANDOM);
 
     assertThat(first.nonce()).isNotEqualTo(second.nonce());
-    assertThat(written(first, HELLO)).isNotEqualTo(HELLO).isNotEqualTo(written(second, HELLO));
+    assertThat(encrypt(first, HELLO)).isNotEqualTo(HELLO).isNotEqualTo(encrypt(second, HELLO));
   }
 
   @Test
-  void anotherKeyIsNotTaken() {
+  void rejectsAnUnknownKey() {
     PskCipher outsider = new PskCipher(Role.INITIATOR, List.of(FOREIGN, OLD), RANDOM);
-    isRefused(outsider.nonce().concat(written(outsider, HELLO)));
+    assertRejected(outsider.nonce().concat(encrypt(outsider, HELLO)));
   }
 
   @Test
-  void noKeyIsNotTaken() {
-    isRefused(HELLO.concat(HELLO));
+  void rejectsAnUnencryptedConnection() {
+    assertRejected(HELLO.concat(HELLO));
   }
 
   @Test
-  void aFileHoldsSeveralKeys() throws MalformedException {
+  void aFileMayContainSeveralKeys() throws MalformedException {
     assertThat(NetworkKey.parse(NEW.encoded() + OLD.encoded())).containsExactly(NEW, OLD);
     assertThat(NetworkKey.parse(NEW.encoded().replace("\n", "\r\n"))).containsExactly(NEW);
     assertThat(NEW.toString()).doesNotContain(NEW.encoded().lines().toList().getLast());
@@ -91,7 +91,7 @@ class PskCipherTest {
         "/key/swarm/psk/1.0.0/\n/base64/\nAAAA\n",
         "0000000000000000000000000000000000000000000000000000000000000000"
       })
-  void otherFilesAreRefused(String text) {
+  void rejectsInvalidKeyFiles(String text) {
     assertThatThrownBy(() -> NetworkKey.parse(text)).isInstanceOf(MalformedException.class);
     assertThatThrownBy(() -> NetworkKey.parse(OLD.encoded() + text + "x"))
         .isInstanceOf(MalformedException.class);
@@ -99,32 +99,32 @@ class PskCipherTest {
         .isInstanceOf(MalformedException.class);
   }
 
-  private static void isRefused(Bytes said) {
+  private static void assertRejected(Bytes sent) {
     PskCipher listener = new PskCipher(Role.RESPONDER, List.of(NEW, OLD), RANDOM);
-    assertThatThrownBy(() -> read(listener, said, 1_000))
+    assertThatThrownBy(() -> read(listener, sent, 1_000))
         .isInstanceOfSatisfying(
             WireException.class, e -> assertThat(e.fault()).isEqualTo(Fault.FOREIGN_NETWORK));
     assertThat(listener.key()).isNull();
   }
 
-  private static Bytes written(PskCipher pipe, Bytes plain) {
+  private static Bytes encrypt(PskCipher cipher, Bytes plain) {
     ByteBuf buffer = Unpooled.directBuffer().writeBytes(plain.toArray());
-    pipe.encrypt(buffer);
-    return taken(buffer);
+    cipher.encrypt(buffer);
+    return drain(buffer);
   }
 
-  /** Gives it the bytes in pieces of this size. */
-  private static Bytes read(PskCipher pipe, Bytes received, int piece) throws WireException {
+  /** Decrypts the bytes in chunks of the given size. */
+  private static Bytes read(PskCipher cipher, Bytes received, int chunkSize) throws WireException {
     Bytes all = Bytes.EMPTY;
-    for (int at = 0; at < received.size(); at += piece) {
-      Bytes next = received.slice(at, Math.min(received.size(), at + piece));
+    for (int at = 0; at < received.size(); at += chunkSize) {
+      Bytes next = received.slice(at, Math.min(received.size(), at + chunkSize));
       ByteBuf buffer = Unpooled.directBuffer().writeBytes(next.toArray());
-      all = all.concat(pipe.decrypt(buffer), taken(buffer));
+      all = all.concat(cipher.decrypt(buffer), drain(buffer));
     }
     return all;
   }
 
-  private static Bytes taken(ByteBuf buffer) {
+  private static Bytes drain(ByteBuf buffer) {
     byte[] bytes = new byte[buffer.readableBytes()];
     buffer.readBytes(bytes).release();
     return Bytes.wrap(bytes);

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 /** The keys of RFC 9001, appendix A.1. */
 class ConnectionRefusedPacketVectors {
   @Test
-  void keysOfTheServer() {
+  void derivesTheServerInitialKeys() {
     Bytes salt = Bytes.fromHex("38762cf7f55934b34d179ae6a4c80cadccbb7f0a");
     Bytes id = Bytes.fromHex("8394c8f03e515708");
     byte[] secret =

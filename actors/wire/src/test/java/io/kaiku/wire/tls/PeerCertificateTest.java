@@ -35,18 +35,17 @@ class PeerCertificateTest {
 
   @ParameterizedTest
   @EnumSource(KeyType.class)
-  void provesWhoAndWhere(KeyType type) throws WireException {
+  void verifiesIdentityAndNetworkName(KeyType type) throws WireException {
     var identity = Identity.generate(type, new SecureRandom());
 
-    var proven = PeerCertificate.verify(chain(certificate(identity)), NOW);
+    var verified = PeerCertificate.verify(chain(certificate(identity)), NOW);
 
-    assertThat(proven.key()).isEqualTo(identity.publicKey());
-    assertThat(proven.network()).isEqualTo("staging");
+    assertThat(verified.key()).isEqualTo(identity.publicKey());
+    assertThat(verified.network()).isEqualTo("staging");
   }
 
-  /** TL2. */
   @Test
-  void refusesChainsAndOtherTimes() {
+  void rejectsChainsAndCertificatesOutsideTheirValidity() {
     var own = certificate(IDENTITY);
     assertThatThrownBy(() -> PeerCertificate.verify(chain(own, own), NOW))
         .hasMessageContaining("not 2");
@@ -57,12 +56,12 @@ class PeerCertificateTest {
     }
   }
 
-  /** TL2: whatever is not as it was signed proves nothing, and breaks nothing. */
+  /** A certificate with any flipped bit must be rejected with a {@link WireException}. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void refusesWhatWasChanged(boolean natively) throws CertificateException {
-    if (natively) {
-      NativeCrypto.load(); // for the rest of the tests in this process
+  void rejectsTamperedCertificates(boolean useNativeCrypto) throws CertificateException {
+    if (useNativeCrypto) {
+      NativeCrypto.load(); // stays loaded for later tests in this JVM
     }
     byte[] valid = certificate(IDENTITY).getEncoded();
     var factory = CertificateFactory.getInstance("X.509");
@@ -71,14 +70,14 @@ class PeerCertificateTest {
     for (int i = 0; i < 3_000; i++) {
       byte[] changed = valid.clone();
       changed[random.nextInt(changed.length)] ^= (byte) (1 << random.nextInt(8));
-      X509Certificate shown;
+      X509Certificate tampered;
       try {
-        shown = (X509Certificate) factory.generateCertificate(new ByteArrayInputStream(changed));
+        tampered = (X509Certificate) factory.generateCertificate(new ByteArrayInputStream(changed));
       } catch (CertificateException unreadable) {
         continue;
       }
       read++;
-      assertThatThrownBy(() -> PeerCertificate.verify(chain(shown), NOW))
+      assertThatThrownBy(() -> PeerCertificate.verify(chain(tampered), NOW))
           .isInstanceOf(WireException.class);
     }
     assertThat(read).isGreaterThan(1_000);

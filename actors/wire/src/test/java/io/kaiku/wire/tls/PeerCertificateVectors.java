@@ -83,14 +83,14 @@ class PeerCertificateVectors {
   }
 
   @Test
-  void eachKindOfKeyProvesItsPeer() throws CertificateException, WireException {
+  void verifiesEachKeyType() throws CertificateException, WireException {
     assertThat(peer(ED25519)).isEqualTo("12D3KooWM6CgA9iBFZmcYAHA6A2qvbAxqfkmrYiRQuz3XEsk4Ksv");
     assertThat(peer(ECDSA)).isEqualTo("QmfXbAwNjJLXfesgztEHe8HwgVDCMMpZ9Eax1HYq6hn9uE");
     assertThat(peer(SECP256K1)).isEqualTo("16Uiu2HAkutTMoTzDw1tCvSRtu6YoixJwS46S1ZFxW8hSx9fWHiPs");
   }
 
   @Test
-  void aKeyThatSignedAnotherOneProvesNothing() {
+  void rejectsASignatureOverAnotherKey() {
     assertThatThrownBy(() -> peer(FORGED)).isInstanceOf(WireException.class);
   }
 }

@@ -10,31 +10,29 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/**
- * Connections that are tampered with at any point: they fail as declared or wait, whatever comes.
- */
+/** An upgrade whose bytes are corrupted at any point must wait or throw {@link WireException}. */
 class ConnectionUpgradeFuzzTest {
   private static final int CASES = 400;
 
   @Test
-  void tamperedConnectionsFailAsDeclared() {
+  void tamperedConnectionsFailOnlyWithWireException() {
     for (long seed = 0; seed < CASES; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
       UpgradeDriver dialer = UpgradeDriver.of(Role.INITIATOR, 1);
       UpgradeDriver listener =
-          random.nextBoolean() ? UpgradeDriver.of(Role.RESPONDER, 2) : silentListener();
+          random.nextBoolean() ? UpgradeDriver.of(Role.RESPONDER, 2) : listenerWithoutEarlyMuxers();
       try {
-        converse(dialer, listener, random);
-      } catch (WireException declared) {
-        assertThat(declared.getMessage()).isNotBlank();
+        exchange(dialer, listener, random);
+      } catch (WireException expectedFailure) {
+        assertThat(expectedFailure.getMessage()).isNotBlank();
       } catch (RuntimeException e) {
         throw new AssertionError("seed " + seed, e);
       }
     }
   }
 
-  /** Every fourth flight or so has some bytes changed, or more added. */
-  private static void converse(
+  /** Exchanges flights, overwriting or inserting bytes in about one of four. */
+  private static void exchange(
       UpgradeDriver dialer, UpgradeDriver listener, SplittableRandom random) throws WireException {
     while (!dialer.unsent.isEmpty() || !listener.unsent.isEmpty()) {
       deliver(tampered(dialer.takeUnsent(), random), listener, random);
@@ -55,14 +53,14 @@ class ConnectionUpgradeFuzzTest {
     if (bytes.isEmpty() || random.nextInt(4) != 0) {
       return bytes;
     }
-    byte[] noise = new byte[random.nextInt(100)];
-    random.nextBytes(noise);
+    byte[] garbage = new byte[random.nextInt(100)];
+    random.nextBytes(garbage);
     int at = random.nextInt(bytes.size());
-    int resume = random.nextBoolean() ? at : Math.min(bytes.size(), at + noise.length);
-    return Bytes.join(bytes.slice(0, at), Bytes.wrap(noise), bytes.slice(resume));
+    int resume = random.nextBoolean() ? at : Math.min(bytes.size(), at + garbage.length);
+    return Bytes.join(bytes.slice(0, at), Bytes.wrap(garbage), bytes.slice(resume));
   }
 
-  private static UpgradeDriver silentListener() {
+  private static UpgradeDriver listenerWithoutEarlyMuxers() {
     NoEarlyMuxerProtocol noise =
         new NoEarlyMuxerProtocol(UpgradeDriver.noise(UpgradeDriver.identity(2)));
     ConnectionUpgrade.Offer config =

@@ -38,11 +38,11 @@ class ConnectionUpgradeTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 17, 100, 100_000})
-  void bothSidesEndWithTheSameMuxerAndTheOthersIdentity(int piece) throws WireException {
+  void bothSidesEndWithTheSameMuxerAndTheOthersIdentity(int chunkSize) throws WireException {
     UpgradeDriver dialer = UpgradeDriver.of(Role.INITIATOR, 1);
     UpgradeDriver listener = UpgradeDriver.of(Role.RESPONDER, 2);
 
-    UpgradeDriver.converse(dialer, listener, piece);
+    UpgradeDriver.exchange(dialer, listener, chunkSize);
 
     assertThat(dialer.upgraded.secured().remotePeer()).isEqualTo(LISTENER.peerId());
     assertThat(dialer.upgraded.secured().remoteKey()).isEqualTo(LISTENER.publicKey());
@@ -55,7 +55,7 @@ class ConnectionUpgradeTest {
   }
 
   @Test
-  void aSingleSecurityProtocolCostsTwoFlightsAndAHalf() throws WireException {
+  void aSingleSecurityProtocolTakesThreeFlights() throws WireException {
     UpgradeDriver dialer = UpgradeDriver.of(Role.INITIATOR, 1);
     UpgradeDriver listener = UpgradeDriver.of(Role.RESPONDER, 2);
     Bytes proposal = dialer.takeUnsent();
@@ -81,11 +81,11 @@ class ConnectionUpgradeTest {
     listener.receive(dialer.takeUnsent().concat(Bytes.copyOf(frames.nioBuffer())));
 
     assertThat(listener.upgraded.received()).isEqualTo(Bytes.EMPTY);
-    assertThat(listener.upgraded.secured().channel().open(listener.untaken, new ArrayList<>()))
+    assertThat(listener.upgraded.secured().channel().open(listener.unconsumed, new ArrayList<>()))
         .isEqualTo(Bytes.utf8("frames"));
   }
 
-  /** Muxers of the initiator, of the responder, the agreed one; lists are never empty here. */
+  /** Returns the initiator's muxers, the responder's muxers and the expected selection. */
   static Stream<Arguments> muxers() {
     return Stream.of(
         Arguments.of(List.of("/a", "/b"), List.of("/b", "/a"), "/a"),
@@ -98,7 +98,7 @@ class ConnectionUpgradeTest {
       List<String> initiators, List<String> responders, String agreed) throws WireException {
     UpgradeDriver dialer = side(Role.INITIATOR, config(DIALER, initiators));
     UpgradeDriver listener = side(Role.RESPONDER, config(LISTENER, responders));
-    UpgradeDriver.converse(dialer, listener, 1_000);
+    UpgradeDriver.exchange(dialer, listener, 1_000);
     assertThat(dialer.upgraded.muxer()).isEqualTo(agreed);
     assertThat(listener.upgraded.muxer()).isEqualTo(agreed);
   }
@@ -107,27 +107,27 @@ class ConnectionUpgradeTest {
   @MethodSource("muxers")
   void withoutMuxersInTheHandshakeTheyAreNegotiatedAfterIt(
       List<String> initiators, List<String> responders, String agreed) throws WireException {
-    for (int piece : new int[] {1, 1_000}) {
-      UpgradeDriver dialer = side(Role.INITIATOR, silent(DIALER, initiators));
+    for (int chunkSize : new int[] {1, 1_000}) {
+      UpgradeDriver dialer = side(Role.INITIATOR, withoutEarlyMuxers(DIALER, initiators));
       UpgradeDriver listener = side(Role.RESPONDER, config(LISTENER, responders));
-      UpgradeDriver.converse(dialer, listener, piece);
+      UpgradeDriver.exchange(dialer, listener, chunkSize);
       assertThat(dialer.upgraded.muxer()).isEqualTo(agreed);
       assertThat(listener.upgraded.muxer()).isEqualTo(agreed);
       assertChannelsMatch(dialer, listener);
 
       UpgradeDriver other = side(Role.INITIATOR, config(DIALER, initiators));
-      UpgradeDriver mute = side(Role.RESPONDER, silent(LISTENER, responders));
-      UpgradeDriver.converse(other, mute, piece);
+      UpgradeDriver plainResponder = side(Role.RESPONDER, withoutEarlyMuxers(LISTENER, responders));
+      UpgradeDriver.exchange(other, plainResponder, chunkSize);
       assertThat(other.upgraded.muxer()).isEqualTo(agreed);
-      assertThat(mute.upgraded.muxer()).isEqualTo(agreed);
-      assertChannelsMatch(mute, other);
+      assertThat(plainResponder.upgraded.muxer()).isEqualTo(agreed);
+      assertChannelsMatch(plainResponder, other);
     }
   }
 
   @Test
-  void aMuxerProposalTravelsWithTheThirdMessage() throws WireException {
+  void muxerProposalIsSentWithTheThirdMessage() throws WireException {
     UpgradeDriver dialer = side(Role.INITIATOR, config(DIALER, List.of(YAMUX)));
-    UpgradeDriver listener = side(Role.RESPONDER, silent(LISTENER, List.of(YAMUX)));
+    UpgradeDriver listener = side(Role.RESPONDER, withoutEarlyMuxers(LISTENER, List.of(YAMUX)));
     listener.receive(dialer.takeUnsent());
     dialer.receive(listener.takeUnsent());
     assertThat(dialer.upgrade.phase()).isEqualTo(ConnectionUpgrade.Phase.MUXER);
@@ -137,10 +137,13 @@ class ConnectionUpgradeTest {
     assertThat(dialer.upgraded.muxer()).isEqualTo(YAMUX);
   }
 
-  /** A lazy initiator writes frames behind its proposal, in the same record and in the next one. */
+  /**
+   * An optimistic initiator sends frames after its proposal, both in the same record and in the
+   * next.
+   */
   @Test
-  void framesBehindTheMuxerProposalBelongToTheMuxer() throws WireException {
-    UpgradeDriver listener = side(Role.RESPONDER, silent(LISTENER, List.of(YAMUX)));
+  void framesAfterTheMuxerProposalArePassedToTheMuxer() throws WireException {
+    UpgradeDriver listener = side(Role.RESPONDER, withoutEarlyMuxers(LISTENER, List.of(YAMUX)));
     OptimisticDialer dialer = new OptimisticDialer(DIALER, LISTENER.peerId());
     listener.receive(dialer.first());
     listener.receive(
@@ -151,7 +154,7 @@ class ConnectionUpgradeTest {
                 Bytes.utf8("two")),
             listener.takeUnsent()));
     assertThat(listener.upgraded.received()).isEqualTo(Bytes.utf8("one"));
-    assertThat(listener.upgraded.secured().channel().open(listener.untaken, new ArrayList<>()))
+    assertThat(listener.upgraded.secured().channel().open(listener.unconsumed, new ArrayList<>()))
         .isEqualTo(Bytes.utf8("two"));
   }
 
@@ -161,14 +164,13 @@ class ConnectionUpgradeTest {
     UpgradeDriver listener = side(Role.RESPONDER, config(LISTENER, List.of("/c")));
     WireException failure =
         catchThrowableOfType(
-            WireException.class, () -> UpgradeDriver.converse(dialer, listener, 1_000));
+            WireException.class, () -> UpgradeDriver.exchange(dialer, listener, 1_000));
     assertThat(failure.fault()).isEqualTo(Fault.NO_COMMON_PROTOCOL);
     assertThat(failure).hasMessageContaining("/a").hasMessageContaining("/b");
   }
 
-  /** MS6. */
   @Test
-  void aRefusalOfSecurityEndsItWithoutAFallback() {
+  void rejectedSecurityProtocolFailsWithoutFallback() {
     UpgradeDriver dialer = UpgradeDriver.of(Role.INITIATOR, 1);
     dialer.takeUnsent();
     WireException failure =
@@ -187,20 +189,20 @@ class ConnectionUpgradeTest {
             List.of(new RenamedProtocol(noise(DIALER), "/better"), noise(DIALER)), List.of(YAMUX));
     UpgradeDriver dialer = side(Role.INITIATOR, both);
     assertThat(dialer.takeUnsent())
-        .as("no handshake before it is known which")
+        .as("no handshake before a protocol is selected")
         .isEqualTo(Bytes.join(HEADER, Bytes.fromHex("08"), Bytes.utf8("/better\n")));
     UpgradeDriver listener = UpgradeDriver.of(Role.RESPONDER, 2);
     dialer.receive(HEADER.concat(NA));
     assertThat(dialer.takeUnsent()).isEqualTo(NOISE);
     listener.receive(HEADER.concat(NOISE));
     dialer.receive(listener.takeUnsent().slice(HEADER.size()));
-    UpgradeDriver.converse(dialer, listener, 1_000);
+    UpgradeDriver.exchange(dialer, listener, 1_000);
     assertThat(dialer.upgraded.security()).isEqualTo("/noise");
     assertThat(listener.upgraded).isNotNull();
   }
 
   @Test
-  void theSecurityProtocolIsTheOneThatWasAgreedOn() throws WireException {
+  void reportsTheNegotiatedSecurityProtocol() throws WireException {
     ConnectionUpgrade.Offer dials =
         new ConnectionUpgrade.Offer(
             List.of(new RenamedProtocol(noise(DIALER), "/b")), List.of(YAMUX));
@@ -209,11 +211,13 @@ class ConnectionUpgradeTest {
             List.of(noise(LISTENER), new RenamedProtocol(noise(LISTENER), "/b")), List.of(YAMUX));
     UpgradeDriver dialer = side(Role.INITIATOR, dials);
     UpgradeDriver listener = side(Role.RESPONDER, listens);
-    UpgradeDriver.converse(dialer, listener, 1_000);
+    UpgradeDriver.exchange(dialer, listener, 1_000);
     assertThat(listener.upgraded.security()).isEqualTo("/b");
   }
 
-  /** The muxer needs no flight of its own, however many security protocols there are. */
+  /**
+   * Selecting the muxer takes no extra round trip, regardless of the number of security protocols.
+   */
   @Test
   void withTwoSecurityProtocolsTheMuxerIsChosenInsideTheHandshake() throws WireException {
     UpgradeDriver dialer =
@@ -246,12 +250,12 @@ class ConnectionUpgradeTest {
     UpgradeDriver listener = UpgradeDriver.of(Role.RESPONDER, 2);
     UnexpectedPeer failure =
         catchThrowableOfType(
-            UnexpectedPeer.class, () -> UpgradeDriver.converse(dialer, listener, 1_000));
+            UnexpectedPeer.class, () -> UpgradeDriver.exchange(dialer, listener, 1_000));
     assertThat(failure.actual()).isEqualTo(LISTENER.peerId());
   }
 
   @Test
-  void anEndSaysHowFarItCame() throws WireException {
+  void earlyCloseReportsThePhase() throws WireException {
     UpgradeDriver dialer = UpgradeDriver.of(Role.INITIATOR, 1);
     UpgradeDriver listener = UpgradeDriver.of(Role.RESPONDER, 2);
     assertThat(listener.upgrade.endedEarly())
@@ -264,13 +268,13 @@ class ConnectionUpgradeTest {
   }
 
   @Test
-  void itIsDrivenInOrder() throws WireException {
+  void rejectsCallsOutOfOrderAndEmptyOffers() throws WireException {
     ConnectionUpgrade unstarted =
         new ConnectionUpgrade(config(DIALER, List.of(YAMUX)), Role.RESPONDER, Optional.empty());
     assertThatIllegalStateException()
         .isThrownBy(() -> unstarted.receive(Unpooled.EMPTY_BUFFER, new ArrayList<>()));
     UpgradeDriver dialer = UpgradeDriver.of(Role.INITIATOR, 1);
-    UpgradeDriver.converse(dialer, UpgradeDriver.of(Role.RESPONDER, 2), 1_000);
+    UpgradeDriver.exchange(dialer, UpgradeDriver.of(Role.RESPONDER, 2), 1_000);
     assertThatIllegalStateException()
         .isThrownBy(() -> dialer.upgrade.receive(Unpooled.EMPTY_BUFFER, new ArrayList<>()));
     assertThatIllegalArgumentException()
@@ -283,8 +287,9 @@ class ConnectionUpgradeTest {
     return new UpgradeDriver(own, role, Optional.empty(), config);
   }
 
-  /** A side that offers no muxers inside the handshake. */
-  private static ConnectionUpgrade.Offer silent(Identity identity, List<String> muxers) {
+  /** Returns an offer without early muxer negotiation. */
+  private static ConnectionUpgrade.Offer withoutEarlyMuxers(
+      Identity identity, List<String> muxers) {
     return new ConnectionUpgrade.Offer(List.of(new NoEarlyMuxerProtocol(noise(identity))), muxers);
   }
 

@@ -7,7 +7,7 @@ import io.kaiku.wire.SecurityProtocol.Handshake;
 import java.util.List;
 import java.util.Optional;
 
-/** A security protocol that negotiates no muxer inside its handshake, as rust-libp2p's Noise. */
+/** A security protocol without early muxer negotiation, like Noise in rust-libp2p. */
 record NoEarlyMuxerProtocol(SecurityProtocol protocol) implements SecurityProtocol {
   @Override
   public String id() {

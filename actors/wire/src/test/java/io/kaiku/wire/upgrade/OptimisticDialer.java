@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** A dialer that awaits no echo at all, as rust-libp2p's. */
+/** A dialer that, like rust-libp2p, sends data without waiting for its proposals to be accepted. */
 final class OptimisticDialer {
   private static final int ECHO = 20 + 8;
 
@@ -33,10 +33,10 @@ final class OptimisticDialer {
     return Bytes.join(out.toArray(Bytes[]::new));
   }
 
-  /** The third message and records of these texts. */
-  Bytes last(List<Bytes> texts, Bytes answer) throws WireException {
+  /** Returns the third handshake message, followed by one encrypted record for each text. */
+  Bytes last(List<Bytes> texts, Bytes response) throws WireException {
     List<Bytes> out = new ArrayList<>();
-    ByteBuf in = Unpooled.wrappedBuffer(answer.slice(ECHO).toArray());
+    ByteBuf in = Unpooled.wrappedBuffer(response.slice(ECHO).toArray());
     HandshakeResult secured = handshake.receive(in, out);
     ByteBuf records = Unpooled.buffer();
     for (Bytes text : texts) {

@@ -7,7 +7,7 @@ import io.kaiku.wire.SecurityProtocol.Handshake;
 import java.util.List;
 import java.util.Optional;
 
-/** A security protocol under another id, as a second candidate. */
+/** Offers a security protocol under another ID, so that a test has two to choose from. */
 record RenamedProtocol(SecurityProtocol protocol, String id) implements SecurityProtocol {
   @Override
   public Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {

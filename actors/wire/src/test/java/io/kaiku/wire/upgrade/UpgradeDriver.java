@@ -16,7 +16,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** One end of an upgrade under test, driven as a transport would. */
+/** Drives one side of an upgrade as a transport would. */
 final class UpgradeDriver {
   static final String YAMUX = "/yamux/1.0.0";
 
@@ -24,8 +24,8 @@ final class UpgradeDriver {
   final ConnectionUpgrade upgrade;
   final List<Bytes> unsent = new ArrayList<>();
 
-  /** What was received and not taken; a slice of what the transport read. */
-  ByteBuf untaken = Unpooled.EMPTY_BUFFER;
+  /** The received bytes that the upgrade has not consumed. */
+  ByteBuf unconsumed = Unpooled.EMPTY_BUFFER;
 
   ConnectionUpgrade.@Nullable Upgraded upgraded;
 
@@ -54,7 +54,7 @@ final class UpgradeDriver {
     return new NoiseProtocol(identity, "", new ChaChaPoly(), new SplittableRandom(seed));
   }
 
-  /** All that is to be sent, as one piece. */
+  /** Removes and returns all pending output. */
   Bytes takeUnsent() {
     Bytes all = Bytes.join(unsent.toArray(Bytes[]::new));
     unsent.clear();
@@ -62,24 +62,24 @@ final class UpgradeDriver {
   }
 
   void receive(Bytes bytes) throws WireException {
-    ByteBuf in = Unpooled.wrappedBuffer(untaken, Unpooled.wrappedBuffer(bytes.toArray()));
+    ByteBuf in = Unpooled.wrappedBuffer(unconsumed, Unpooled.wrappedBuffer(bytes.toArray()));
     if (upgraded == null) {
       upgraded = upgrade.receive(in, unsent);
     }
-    untaken = in;
+    unconsumed = in;
   }
 
-  /** Lets both talk, in pieces of at most so many bytes, until both have nothing more to say. */
-  static void converse(UpgradeDriver a, UpgradeDriver b, int piece) throws WireException {
+  /** Delivers each side's output to the other in chunks, until neither has any left. */
+  static void exchange(UpgradeDriver a, UpgradeDriver b, int chunkSize) throws WireException {
     while (!a.unsent.isEmpty() || !b.unsent.isEmpty()) {
-      deliver(a.takeUnsent(), b, piece);
-      deliver(b.takeUnsent(), a, piece);
+      deliver(a.takeUnsent(), b, chunkSize);
+      deliver(b.takeUnsent(), a, chunkSize);
     }
   }
 
-  private static void deliver(Bytes bytes, UpgradeDriver to, int piece) throws WireException {
-    for (int at = 0; at < bytes.size(); at += piece) {
-      to.receive(bytes.slice(at, Math.min(bytes.size(), at + piece)));
+  private static void deliver(Bytes bytes, UpgradeDriver to, int chunkSize) throws WireException {
+    for (int at = 0; at < bytes.size(); at += chunkSize) {
+      to.receive(bytes.slice(at, Math.min(bytes.size(), at + chunkSize)));
     }
   }
 }

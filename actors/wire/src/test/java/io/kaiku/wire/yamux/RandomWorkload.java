@@ -16,11 +16,11 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * One side of a session that does random things and holds every event against what the other side
- * is known to have done.
+ * One side of a session that performs random operations and checks each event against a model of
+ * both sides.
  *
- * <p>The reference model is a count of bytes: byte k of a substream's direction is a function of
- * its id, the direction and k, so that a reader knows what must come next.
+ * <p>The model counts bytes. Byte k in one direction of a substream is a function of the stream ID,
+ * the direction and k, so the reader can verify every byte.
  */
 final class RandomWorkload {
   static final YamuxConfig CONFIG =
@@ -30,8 +30,8 @@ final class RandomWorkload {
           new YamuxConfig.Limits(8, 20, 20, 200, 64L << 20));
   private static final int LARGEST_WRITE = 60_000;
 
-  /** What the model knows of one side of a substream. */
-  private static final class Half {
+  /** The model of one side of a substream. */
+  private static final class StreamModel {
     final YamuxStream stream;
     long written;
     long received;
@@ -41,7 +41,7 @@ final class RandomWorkload {
     ErrorCode resetWith;
     End end;
 
-    Half(YamuxStream stream) {
+    StreamModel(YamuxStream stream) {
       this.stream = stream;
     }
 
@@ -51,7 +51,7 @@ final class RandomWorkload {
   }
 
   final YamuxSession session;
-  private final Map<Long, Half> halves = new TreeMap<>();
+  private final Map<Long, StreamModel> models = new TreeMap<>();
   private final ArrayDeque<Bytes> wire = new ArrayDeque<>();
   private final RandomGenerator random;
   private final Role role;
@@ -69,67 +69,72 @@ final class RandomWorkload {
     another.other = one;
   }
 
-  /** Does one random thing. */
+  /** Performs one random operation. */
   void act(long nowNanos) {
     this.nowNanos = nowNanos;
     switch (random.nextInt(14)) {
       case 0 -> open();
-      case 1, 2, 3 -> withOne(this::write);
+      case 1, 2, 3 -> withRandomStream(this::write);
       case 4, 5, 6 ->
-          withOne(half -> consume(half, random.nextLong(half.received - half.consumed + 1)));
-      case 7 -> withOne(half -> half.stream.accept());
+          withRandomStream(
+              model -> consume(model, random.nextLong(model.received - model.consumed + 1)));
+      case 7 -> withRandomStream(model -> model.stream.accept());
       case 8 -> rarely(4, this::finish);
       case 9 -> rarely(20, this::reset);
       case 10 -> session.ping();
       case 11 -> deliver();
       default -> transmit(13 + random.nextInt(100_000));
     }
-    hear();
+    pollEvents();
     checkBounds();
   }
 
-  /** Brings everything that waits to the other side; true when there was something. */
+  /** Delivers all pending frames to the other side. Returns whether there were any. */
   boolean flush() {
     transmit(1 << 20);
     boolean moved = !wire.isEmpty();
     while (!wire.isEmpty()) {
       deliver();
     }
-    other.hear();
+    other.pollEvents();
     return moved;
   }
 
-  /** Reads, accepts and finishes everything; true when something was left to do. */
-  boolean conclude() {
+  /**
+   * Consumes all data and closes all substreams for writing. Returns whether any was still active.
+   */
+  boolean finishAll() {
     boolean busy = false;
-    for (Half half : halves.values()) {
-      busy |= !half.isDone();
-      consume(half, half.received - half.consumed);
-      finish(half);
+    for (StreamModel model : models.values()) {
+      busy |= !model.isDone();
+      consume(model, model.received - model.consumed);
+      finish(model);
     }
-    hear();
+    pollEvents();
     return busy;
   }
 
-  /** With nothing on its way, what one side may send is what the other will take. */
+  /** Checks that each sender's credit equals the receiver's. No frames may be in flight. */
   void checkCredit() {
-    for (Half half : halves.values()) {
-      Half peer = other.halves.get(half.stream.id());
-      if (peer != null && half.end == null && peer.end == null && !peer.remoteFinished) {
-        assertThat(half.stream.sendCredit).isEqualTo(peer.stream.window.credit());
+    for (StreamModel model : models.values()) {
+      StreamModel peer = other.models.get(model.stream.id());
+      if (peer != null && model.end == null && peer.end == null && !peer.remoteFinished) {
+        assertThat(model.stream.sendCredit).isEqualTo(peer.stream.window.credit());
       }
     }
   }
 
-  /** Every substream ended, and what was not reset arrived whole. */
-  void checkConcluded() {
+  /**
+   * Checks that every substream has ended, and that those that were not reset delivered all data.
+   */
+  void checkFinished() {
     assertThat(session.streams()).isZero();
     assertThat(session.unreadBytes).isZero();
-    for (Half half : halves.values()) {
-      assertThat(half.end).isNotNull();
-      Half peer = other.halves.get(half.stream.id());
-      if (half.end.finished() && peer.end.finished()) {
-        assertThat(half.received).isEqualTo(peer.written);
+    for (StreamModel model : models.values()) {
+      assertThat(model.end).isNotNull();
+      StreamModel peer = other.models.get(model.stream.id());
+      if (model.end.finished() && peer.end.finished()) {
+        assertThat(model.received).isEqualTo(peer.written);
       }
     }
   }
@@ -137,51 +142,51 @@ final class RandomWorkload {
   private void open() {
     YamuxStream opened = session.open(nowNanos);
     if (opened != null) {
-      halves.put(opened.id(), new Half(opened));
+      models.put(opened.id(), new StreamModel(opened));
     }
   }
 
-  private void withOne(Consumer<Half> what) {
-    List<Half> all = halves.values().stream().filter(half -> !half.isDone()).toList();
+  private void withRandomStream(Consumer<StreamModel> operation) {
+    List<StreamModel> all = models.values().stream().filter(model -> !model.isDone()).toList();
     if (!all.isEmpty()) {
-      what.accept(all.get(random.nextInt(all.size())));
+      operation.accept(all.get(random.nextInt(all.size())));
     }
   }
 
-  private void rarely(int oneIn, Consumer<Half> what) {
+  private void rarely(int oneIn, Consumer<StreamModel> operation) {
     if (random.nextInt(oneIn) == 0) {
-      withOne(what);
+      withRandomStream(operation);
     }
   }
 
-  private void write(Half half) {
-    if (!half.stream.isWritable()) {
+  private void write(StreamModel model) {
+    if (!model.stream.isWritable()) {
       return;
     }
     byte[] data = new byte[random.nextInt(random.nextBoolean() ? 100 : LARGEST_WRITE)];
     for (int i = 0; i < data.length; i++) {
-      data[i] = pattern(half.stream.id(), role, half.written + i);
+      data[i] = pattern(model.stream.id(), role, model.written + i);
     }
-    half.written += data.length;
-    half.stream.write(Bytes.wrap(data));
+    model.written += data.length;
+    model.stream.write(Bytes.wrap(data));
   }
 
-  private void consume(Half half, long bytes) {
-    half.consumed += bytes;
-    half.stream.consumed((int) bytes, nowNanos);
+  private void consume(StreamModel model, long bytes) {
+    model.consumed += bytes;
+    model.stream.consumed((int) bytes, nowNanos);
   }
 
-  private void finish(Half half) {
-    if (half.end == null) {
-      half.finished = true;
-      half.stream.closeWrite();
+  private void finish(StreamModel model) {
+    if (model.end == null) {
+      model.finished = true;
+      model.stream.closeWrite();
     }
   }
 
-  private void reset(Half half) {
-    if (half.end == null) {
-      half.resetWith = new ErrorCode(random.nextLong(1L << 32));
-      half.stream.reset(half.resetWith);
+  private void reset(StreamModel model) {
+    if (model.end == null) {
+      model.resetWith = new ErrorCode(random.nextLong(1L << 32));
+      model.stream.reset(model.resetWith);
     }
   }
 
@@ -190,7 +195,7 @@ final class RandomWorkload {
     int size = session.transmit(maxBytes, parts, nowNanos);
     assertThat(size).isLessThanOrEqualTo(maxBytes);
     wire.addAll(parts);
-    hear();
+    pollEvents();
   }
 
   private void deliver() {
@@ -203,28 +208,28 @@ final class RandomWorkload {
       wire.addFirst(next.slice(cut));
     }
     other.session.receive(next.slice(0, cut), nowNanos);
-    other.hear();
+    other.pollEvents();
   }
 
-  private void hear() {
+  private void pollEvents() {
     for (YamuxEvent event = session.pollEvent(); event != null; event = session.pollEvent()) {
-      hear(event);
+      onEvent(event);
     }
   }
 
-  private void hear(YamuxEvent event) {
+  private void onEvent(YamuxEvent event) {
     switch (event) {
       case YamuxEvent.Opened(YamuxStream stream) -> {
-        assertThat(other.halves).containsKey(stream.id());
-        assertThat(halves.put(stream.id(), new Half(stream))).isNull();
+        assertThat(other.models).containsKey(stream.id());
+        assertThat(models.put(stream.id(), new StreamModel(stream))).isNull();
       }
       case YamuxEvent.Received(YamuxStream stream, Bytes data) -> received(live(stream), data);
       case YamuxEvent.RemoteFinished(YamuxStream stream) -> {
-        Half half = live(stream);
-        Half writer = other.halves.get(stream.id());
+        StreamModel model = live(stream);
+        StreamModel writer = other.models.get(stream.id());
         assertThat(writer.finished).isTrue();
-        assertThat(half.received).isEqualTo(writer.written);
-        half.remoteFinished = true;
+        assertThat(model.received).isEqualTo(writer.written);
+        model.remoteFinished = true;
       }
       case YamuxEvent.Writable(YamuxStream stream) ->
           assertThat(live(stream).stream.queuedBytes())
@@ -240,39 +245,40 @@ final class RandomWorkload {
     }
   }
 
-  private Half live(YamuxStream stream) {
-    Half half = Objects.requireNonNull(halves.get(stream.id()), "an event of an unknown substream");
-    assertThat(half.stream).isSameAs(stream);
-    assertThat(half.end).as("an event after the end").isNull();
-    return half;
+  private StreamModel live(YamuxStream stream) {
+    StreamModel model =
+        Objects.requireNonNull(models.get(stream.id()), "an event of an unknown substream");
+    assertThat(model.stream).isSameAs(stream);
+    assertThat(model.end).as("an event after the end").isNull();
+    return model;
   }
 
-  private void received(Half half, Bytes data) {
-    assertThat(half.remoteFinished).isFalse();
+  private void received(StreamModel model, Bytes data) {
+    assertThat(model.remoteFinished).isFalse();
     for (int i = 0; i < data.size(); i++) {
-      if (data.at(i) != pattern(half.stream.id(), other.role, half.received + i)) {
-        throw new AssertionError(half.stream + ": byte " + (half.received + i) + " is wrong");
+      if (data.at(i) != pattern(model.stream.id(), other.role, model.received + i)) {
+        throw new AssertionError(model.stream + ": byte " + (model.received + i) + " is wrong");
       }
     }
-    half.received += data.size();
-    assertThat(half.received).isLessThanOrEqualTo(other.halves.get(half.stream.id()).written);
+    model.received += data.size();
+    assertThat(model.received).isLessThanOrEqualTo(other.models.get(model.stream.id()).written);
   }
 
-  private void ended(Half half, End end) {
-    half.end = end;
+  private void ended(StreamModel model, End end) {
+    model.end = end;
     if (end.finished()) {
-      assertThat(half.finished && half.remoteFinished).isTrue();
+      assertThat(model.finished && model.remoteFinished).isTrue();
       return;
     }
-    Half resetter = end.by() == End.By.US ? half : other.halves.get(half.stream.id());
+    StreamModel resetter = end.by() == End.By.US ? model : other.models.get(model.stream.id());
     ErrorCode expected = resetter == null ? ErrorCode.RESOURCE_LIMIT_EXCEEDED : resetter.resetWith;
     assertThat(end.code()).isEqualTo(expected);
   }
 
   private void checkBounds() {
     long unread = 0;
-    for (Half half : halves.values()) {
-      YamuxStream stream = half.stream;
+    for (StreamModel model : models.values()) {
+      YamuxStream stream = model.stream;
       assertThat(stream.queuedBytes())
           .isLessThan(CONFIG.sending().streamQueueBytes() + LARGEST_WRITE);
       assertThat(stream.window.size()).isBetween(YamuxConfig.INITIAL_WINDOW, 1 << 20);

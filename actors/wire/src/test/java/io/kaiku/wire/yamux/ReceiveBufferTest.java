@@ -17,19 +17,19 @@ class ReceiveBufferTest {
     ReceiveBuffer buffer = new ReceiveBuffer();
     List<Bytes> in = new ArrayList<>();
     List<Bytes> out = new ArrayList<>();
-    long waits = 0;
+    long buffered = 0;
     for (int i = 0; i < 5_000; i++) {
       byte[] data = new byte[1 + random.nextInt(random.nextInt(3) == 0 ? 40_000 : 100)];
       random.nextBytes(data);
       in.add(Bytes.copyOf(data));
       buffer.add(Bytes.wrap(data));
-      waits += data.length;
+      buffered += data.length;
       if (random.nextInt(4) == 0) {
         Bytes first = buffer.poll();
-        waits -= first.size();
+        buffered -= first.size();
         out.add(first);
       }
-      assertThat(buffer.size()).isEqualTo(waits);
+      assertThat(buffer.size()).isEqualTo(buffered);
     }
     for (Bytes next = buffer.poll(); next != null; next = buffer.poll()) {
       out.add(next);
@@ -51,7 +51,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void aFewBytesDoNotPinTheirChunk() {
+  void smallSlicesDoNotRetainTheirChunk() {
     ReceiveBuffer buffer = new ReceiveBuffer();
     long held = 0;
     for (int i = 0; i < 1_000; i++) {
@@ -81,7 +81,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void clearingTellsWhatWasDropped() {
+  void clearReturnsTheDiscardedSize() {
     ReceiveBuffer buffer = new ReceiveBuffer();
     buffer.add(SessionDriver.zeros(10));
     buffer.add(SessionDriver.zeros(10_000));

@@ -4,13 +4,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A whole frame, written and read independently of the code under test. */
+/** A Yamux frame with an encoder and decoder that are independent of the code under test. */
 record ReferenceFrame(int version, int type, int flags, long id, long length, Bytes payload) {
   static ReferenceFrame data(int flags, long id, Bytes payload) {
     return new ReferenceFrame(0, 0, flags, id, payload.size(), payload);
   }
 
-  /** A Data frame whose payload does not follow yet. */
+  /** Returns only the header of a Data frame. */
   static ReferenceFrame dataHeader(int flags, long id, long length) {
     return new ReferenceFrame(0, 0, flags, id, length, Bytes.EMPTY);
   }
@@ -49,7 +49,7 @@ record ReferenceFrame(int version, int type, int flags, long id, long length, By
     return Bytes.join(parts);
   }
 
-  /** Every frame in the bytes, which must end with a frame. */
+  /** Decodes a sequence of complete frames. */
   static List<ReferenceFrame> decode(Bytes bytes) {
     List<ReferenceFrame> frames = new ArrayList<>();
     int at = 0;

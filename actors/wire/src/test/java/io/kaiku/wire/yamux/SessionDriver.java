@@ -6,14 +6,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** One session whose peer is the test: it speaks in frames and reads frames. */
+/** Drives one session, with the test acting as the remote peer by sending and inspecting frames. */
 final class SessionDriver {
   static final int SYN = 1;
   static final int ACK = 2;
   static final int FIN = 4;
   static final int RST = 8;
 
-  /** For a session that shares nothing. */
+  /** A budget that grants every reservation. */
   static final ReceiveBudget UNLIMITED =
       new ReceiveBudget() {
         @Override
@@ -37,12 +37,12 @@ final class SessionDriver {
     this.session = session;
   }
 
-  /** A server that shares memory with others. */
+  /** Returns a server session that uses the given budget. */
   static SessionDriver sharing(ReceiveBudget shared) {
     return new SessionDriver(new YamuxSession(Role.RESPONDER, YamuxConfig.defaults(), shared));
   }
 
-  /** A server, so that the test opens odd substreams. */
+  /** Returns a server session, so the substreams that the test opens have odd IDs. */
   static SessionDriver server() {
     return server(YamuxConfig.defaults());
   }
@@ -59,33 +59,33 @@ final class SessionDriver {
     return new SessionDriver(new YamuxSession(Role.INITIATOR, config, UNLIMITED));
   }
 
-  SessionDriver hear(ReferenceFrame... frames) {
-    return hear(ReferenceFrame.encode(frames));
+  SessionDriver receive(ReferenceFrame... frames) {
+    return receive(ReferenceFrame.encode(frames));
   }
 
-  SessionDriver hear(Bytes bytes) {
+  SessionDriver receive(Bytes bytes) {
     session.receive(bytes, nowNanos);
     return this;
   }
 
-  /** How often an offence was committed since the last time that this was asked. */
-  long take(YamuxSession.Violation offence) {
-    return session.drainViolations().getOrDefault(offence, 0L);
+  /** Returns how often a violation occurred since the last call. */
+  long violationCount(YamuxSession.Violation violation) {
+    return session.drainViolations().getOrDefault(violation, 0L);
   }
 
   YamuxStream open() {
     return Objects.requireNonNull(session.open(nowNanos));
   }
 
-  /** An outbound substream that the peer has heard of and acknowledged. */
+  /** Opens an outbound substream and acknowledges it. */
   YamuxStream established() {
     YamuxStream stream = open();
     sent();
-    hear(ReferenceFrame.window(ACK, stream.id(), 0));
+    receive(ReferenceFrame.window(ACK, stream.id(), 0));
     return stream;
   }
 
-  /** The next event, which must be an inbound substream. */
+  /** Returns the substream of the next event, which must be {@code Opened}. */
   YamuxStream opened() {
     return ((YamuxEvent.Opened) Objects.requireNonNull(session.pollEvent(), "no event")).stream();
   }
@@ -98,7 +98,7 @@ final class SessionDriver {
     return events;
   }
 
-  /** Everything that the session transmits now. */
+  /** Transmits and returns all pending frames. */
   List<ReferenceFrame> sent() {
     return sent(1 << 20);
   }

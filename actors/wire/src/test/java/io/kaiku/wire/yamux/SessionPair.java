@@ -9,19 +9,19 @@ import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.function.BooleanSupplier;
 
-/** Two sessions over a link of fixed delay and rate, in virtual time. */
+/** Two sessions that are connected by a link with fixed delay and bandwidth, in virtual time. */
 final class SessionPair {
   static final long MILLISECOND = 1_000_000L;
   static final long SECOND = 1_000 * MILLISECOND;
 
-  /** What the application of one side does. */
+  /** The application on one side, which handles its session's events. */
   interface App {
-    void on(YamuxEvent event, End end);
+    void on(YamuxEvent event, Side side);
   }
 
-  /** The way of bytes in one direction: the delay, and how fast the sender's socket takes them. */
+  /** The one-way delay and the bandwidth of each direction. */
   record Link(long delayNanos, long bytesPerSecond) {
-    /** Bytes that a socket takes before it pushes back. */
+    /** The size of the socket's send buffer. */
     private static final long SOCKET_BYTES = 256 * 1024;
 
     long nanosFor(long bytes) {
@@ -29,71 +29,75 @@ final class SessionPair {
     }
   }
 
-  private record Due(long atNanos, long order, Runnable what) {}
+  private record Task(long atNanos, long order, Runnable action) {}
 
-  final End client;
-  final End server;
+  final Side client;
+  final Side server;
   long nowNanos;
 
   private final Link link;
-  private final PriorityQueue<Due> agenda =
-      new PriorityQueue<>(Comparator.comparingLong(Due::atNanos).thenComparingLong(Due::order));
+  private final PriorityQueue<Task> tasks =
+      new PriorityQueue<>(Comparator.comparingLong(Task::atNanos).thenComparingLong(Task::order));
   private long order;
 
   SessionPair(YamuxConfig config, Link link, App clientApp, App serverApp) {
     this.link = link;
-    client = new End(Role.INITIATOR, config, clientApp);
-    server = new End(Role.RESPONDER, config, serverApp);
+    client = new Side(Role.INITIATOR, config, clientApp);
+    server = new Side(Role.RESPONDER, config, serverApp);
     client.other = server;
     server.other = client;
   }
 
-  /** Does something later. */
-  void after(long delayNanos, Runnable what) {
-    agenda.add(new Due(nowNanos + delayNanos, order++, what));
+  /** Schedules a task. */
+  void after(long delayNanos, Runnable action) {
+    tasks.add(new Task(nowNanos + delayNanos, order++, action));
   }
 
-  /**
-   * Runs until the condition holds; fails when that takes longer than allowed, or nothing is left
-   * to happen.
-   */
-  void runUntil(BooleanSupplier holds, long withinNanos) {
+  /** Runs until the condition is true. Fails on timeout, or if no tasks remain. */
+  void runUntil(BooleanSupplier condition, long withinNanos) {
     long deadlineNanos = nowNanos + withinNanos;
     client.turn();
     server.turn();
-    while (!holds.getAsBoolean()) {
-      Due next = agenda.poll();
+    while (!condition.getAsBoolean()) {
+      Task next = tasks.poll();
       if (next == null || next.atNanos > deadlineNanos) {
         throw new AssertionError(
-            "after " + nowNanos / MILLISECOND + " ms nothing more happens in time");
+            "after " + nowNanos / MILLISECOND + " ms the condition is still false");
       }
       nowNanos = next.atNanos;
-      next.what.run();
+      next.action.run();
     }
   }
 
-  /** Runs for a time. */
+  /** Runs for a duration of virtual time. */
   void runFor(long nanos) {
     long untilNanos = nowNanos + nanos;
     client.turn();
     server.turn();
-    while (!agenda.isEmpty() && agenda.peek().atNanos <= untilNanos) {
-      Due next = agenda.remove();
+    while (!tasks.isEmpty() && tasks.peek().atNanos <= untilNanos) {
+      Task next = tasks.remove();
       nowNanos = next.atNanos;
-      next.what.run();
+      next.action.run();
     }
     nowNanos = untilNanos;
   }
 
-  /** One side: its session, its application and its socket. */
-  final class End {
+  /** Writes the block repeatedly until the substream is no longer writable. */
+  static void fill(YamuxStream stream, Bytes block) {
+    while (stream.isWritable()) {
+      stream.write(block);
+    }
+  }
+
+  /** One side of the link: its session, application and socket. */
+  final class Side {
     final YamuxSession session;
     private final App app;
-    private End other;
+    private Side other;
     private long socketFreeNanos;
-    private boolean wakes;
+    private boolean wakeScheduled;
 
-    End(Role role, YamuxConfig config, App app) {
+    Side(Role role, YamuxConfig config, App app) {
       this.session = new YamuxSession(role, config, SessionDriver.UNLIMITED);
       this.app = app;
     }
@@ -106,25 +110,25 @@ final class SessionPair {
       return nowNanos;
     }
 
-    /** Lets the application see events, and transmits while the socket takes bytes. */
+    /** Passes events to the application, and transmits while the socket has space. */
     void turn() {
-      hear();
+      pollEvents();
       while (session.wantsTransmit() && hasRoom()) {
         List<Bytes> parts = new ArrayList<>();
         int size = session.transmit(2 * 65_519, parts, nowNanos);
         if (size > 0) {
           send(parts, size);
         }
-        hear();
+        pollEvents();
       }
-      if (session.wantsTransmit() && !wakes) {
-        wakes = true;
+      if (session.wantsTransmit() && !wakeScheduled) {
+        wakeScheduled = true;
         after(link.nanosFor(Link.SOCKET_BYTES / 2), this::wake);
       }
     }
 
     private void wake() {
-      wakes = false;
+      wakeScheduled = false;
       turn();
     }
 
@@ -144,7 +148,7 @@ final class SessionPair {
       turn();
     }
 
-    private void hear() {
+    private void pollEvents() {
       for (YamuxEvent event = session.pollEvent(); event != null; event = session.pollEvent()) {
         app.on(event, this);
       }

@@ -19,14 +19,14 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Each type and each set of flags meets a substream in each state. */
+/** Applies every frame type and flag combination to a substream in every state. */
 class YamuxFramesTest {
   private static final Bytes HELLO = Bytes.utf8("hello");
 
-  /** What a substream of the session under test, a server, is when the frame arrives. */
+  /** The state of the substream when the frame arrives. The session under test is a server. */
   enum State {
-    NEVER_OPENED_BY_PEER,
-    NEVER_OPENED_BY_US,
+    UNUSED_REMOTE_ID,
+    UNUSED_LOCAL_ID,
     INBOUND,
     INBOUND_UNACCEPTED,
     OUTBOUND,
@@ -48,57 +48,57 @@ class YamuxFramesTest {
 
   @ParameterizedTest
   @MethodSource("everyFrameInEveryState")
-  void aFrameDoesWhatItsFlagsSay(State state, int type, int flags) {
-    SessionDriver lone = SessionDriver.server();
-    long id = prepare(lone, state);
-    lone.events();
-    lone.sent();
+  void flagsHaveTheSpecifiedEffect(State state, int type, int flags) {
+    SessionDriver driver = SessionDriver.server();
+    long id = prepare(driver, state);
+    driver.events();
+    driver.sent();
 
-    lone.hear(new ReferenceFrame(0, type, flags, id, 0, Bytes.EMPTY));
+    driver.receive(new ReferenceFrame(0, type, flags, id, 0, Bytes.EMPTY));
 
-    assertThat(kinds(lone.events())).isEqualTo(expected(state, flags));
+    assertThat(kinds(driver.events())).isEqualTo(expected(state, flags));
     boolean broken = expected(state, flags).contains("SessionEnded");
-    assertThat(lone.sent()).isEqualTo(broken ? List.of(ReferenceFrame.goAway(1)) : List.of());
+    assertThat(driver.sent()).isEqualTo(broken ? List.of(ReferenceFrame.goAway(1)) : List.of());
   }
 
-  private static long prepare(SessionDriver lone, State state) {
+  private static long prepare(SessionDriver driver, State state) {
     return switch (state) {
-      case NEVER_OPENED_BY_PEER -> 77;
-      case NEVER_OPENED_BY_US -> 78;
+      case UNUSED_REMOTE_ID -> 77;
+      case UNUSED_LOCAL_ID -> 78;
       case INBOUND_UNACCEPTED -> {
-        lone.hear(ReferenceFrame.window(SYN, 1, 0));
+        driver.receive(ReferenceFrame.window(SYN, 1, 0));
         yield 1;
       }
-      case INBOUND -> inbound(lone).id();
-      case OUTBOUND -> lone.established().id();
-      case OUTBOUND_UNACKNOWLEDGED -> lone.open().id();
+      case INBOUND -> inbound(driver).id();
+      case OUTBOUND -> driver.established().id();
+      case OUTBOUND_UNACKNOWLEDGED -> driver.open().id();
       case REMOTE_FINISHED -> {
-        inbound(lone);
-        lone.hear(ReferenceFrame.window(FIN, 1, 0));
+        inbound(driver);
+        driver.receive(ReferenceFrame.window(FIN, 1, 0));
         yield 1;
       }
       case LOCAL_FINISHED -> {
-        inbound(lone).closeWrite();
+        inbound(driver).closeWrite();
         yield 1;
       }
       case RESET -> {
-        inbound(lone).reset(ErrorCode.NO_ERROR);
+        inbound(driver).reset(ErrorCode.NO_ERROR);
         yield 1;
       }
     };
   }
 
-  private static YamuxStream inbound(SessionDriver lone) {
-    YamuxStream stream = lone.hear(ReferenceFrame.window(SYN, 1, 0)).opened();
+  private static YamuxStream inbound(SessionDriver driver) {
+    YamuxStream stream = driver.receive(ReferenceFrame.window(SYN, 1, 0)).opened();
     stream.accept();
-    lone.sent();
+    driver.sent();
     return stream;
   }
 
   private static List<String> expected(State state, int flags) {
     boolean exists =
         switch (state) {
-          case NEVER_OPENED_BY_PEER, NEVER_OPENED_BY_US, RESET -> false;
+          case UNUSED_REMOTE_ID, UNUSED_LOCAL_ID, RESET -> false;
           case INBOUND, INBOUND_UNACCEPTED, OUTBOUND, OUTBOUND_UNACKNOWLEDGED -> true;
           case REMOTE_FINISHED, LOCAL_FINISHED -> true;
         };
@@ -109,7 +109,7 @@ class YamuxFramesTest {
         kinds.add("SessionEnded");
         return kinds;
       }
-      if (state == State.NEVER_OPENED_BY_US) {
+      if (state == State.UNUSED_LOCAL_ID) {
         kinds.add("SessionEnded");
         return kinds;
       }
@@ -117,12 +117,12 @@ class YamuxFramesTest {
         kinds.add("Opened");
       }
     }
-    boolean concerned = exists || kinds.contains("Opened");
+    boolean affectsStream = exists || kinds.contains("Opened");
     if ((flags & RST) != 0) {
-      if (concerned) {
+      if (affectsStream) {
         kinds.add("Reset");
       }
-    } else if ((flags & FIN) != 0 && concerned && state != State.REMOTE_FINISHED) {
+    } else if ((flags & FIN) != 0 && affectsStream && state != State.REMOTE_FINISHED) {
       kinds.add("RemoteFinished");
       if (state == State.LOCAL_FINISHED) {
         kinds.add("Finished");
@@ -142,28 +142,29 @@ class YamuxFramesTest {
   }
 
   @Test
-  void everyFlagOfTheFirstFrameCounts() {
-    SessionDriver lone = SessionDriver.server();
+  void allFlagsOfTheFirstFrameAreProcessed() {
+    SessionDriver driver = SessionDriver.server();
 
-    lone.hear(ReferenceFrame.data(SYN | FIN, 1, HELLO));
+    driver.receive(ReferenceFrame.data(SYN | FIN, 1, HELLO));
 
-    YamuxStream stream = lone.opened();
-    assertThat(lone.events())
+    YamuxStream stream = driver.opened();
+    assertThat(driver.events())
         .containsExactly(
             new YamuxEvent.Received(stream, HELLO), new YamuxEvent.RemoteFinished(stream));
   }
 
   @Test
-  void theEndFollowsThePayloadThatItCameWith() {
-    SessionDriver lone = SessionDriver.server();
+  void finIsReportedAfterTheFramesPayload() {
+    SessionDriver driver = SessionDriver.server();
     Bytes frame = ReferenceFrame.data(SYN | FIN, 1, HELLO).encoded();
 
-    lone.hear(frame.slice(0, frame.size() - 1));
-    YamuxStream stream = lone.opened();
-    assertThat(lone.events()).containsExactly(new YamuxEvent.Received(stream, Bytes.utf8("hell")));
+    driver.receive(frame.slice(0, frame.size() - 1));
+    YamuxStream stream = driver.opened();
+    assertThat(driver.events())
+        .containsExactly(new YamuxEvent.Received(stream, Bytes.utf8("hell")));
 
-    lone.hear(frame.slice(frame.size() - 1));
-    assertThat(lone.events())
+    driver.receive(frame.slice(frame.size() - 1));
+    assertThat(driver.events())
         .containsExactly(
             new YamuxEvent.Received(stream, Bytes.utf8("o")),
             new YamuxEvent.RemoteFinished(stream));
@@ -171,8 +172,8 @@ class YamuxFramesTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 5, 11, 12, 13, 1_000})
-  void theCutOfTheBytesDoesNotMatter(int cut) {
-    SessionDriver lone = SessionDriver.server();
+  void eventsDoNotDependOnChunkBoundaries(int chunkSize) {
+    SessionDriver driver = SessionDriver.server();
     Bytes all =
         ReferenceFrame.encode(
             ReferenceFrame.window(SYN, 1, 10),
@@ -181,16 +182,16 @@ class YamuxFramesTest {
             ReferenceFrame.data(FIN, 1, HELLO),
             ReferenceFrame.data(SYN, 3, SessionDriver.zeros(500)));
 
-    for (int at = 0; at < all.size(); at += cut) {
-      lone.hear(all.slice(at, Math.min(all.size(), at + cut)));
+    for (int at = 0; at < all.size(); at += chunkSize) {
+      driver.receive(all.slice(at, Math.min(all.size(), at + chunkSize)));
     }
 
-    List<YamuxEvent> events = lone.events();
+    List<YamuxEvent> events = driver.events();
     assertThat(received(events, 1)).isEqualTo(Bytes.utf8("hellohello"));
     assertThat(received(events, 3)).isEqualTo(SessionDriver.zeros(500));
     assertThat(kinds(events).stream().filter(kind -> !kind.equals("Received")))
         .containsExactly("Opened", "RemoteFinished", "Opened");
-    assertThat(lone.sent()).contains(ReferenceFrame.ping(ACK, 0xFFFF_FFFFL));
+    assertThat(driver.sent()).contains(ReferenceFrame.ping(ACK, 0xFFFF_FFFFL));
   }
 
   private static Bytes received(List<YamuxEvent> events, long id) {
@@ -205,14 +206,14 @@ class YamuxFramesTest {
   }
 
   @Test
-  void aPayloadIsASliceOfTheChunkItCameIn() {
-    SessionDriver lone = SessionDriver.server();
+  void payloadIsASliceOfTheReceivedChunk() {
+    SessionDriver driver = SessionDriver.server();
     Bytes chunk = ReferenceFrame.data(SYN, 1, HELLO).encoded();
 
-    lone.hear(chunk);
+    driver.receive(chunk);
 
-    lone.opened();
-    assertThat(lone.events())
+    driver.opened();
+    assertThat(driver.events())
         .singleElement()
         .satisfies(
             event ->
@@ -220,69 +221,69 @@ class YamuxFramesTest {
   }
 
   @Test
-  void aPingIsAnsweredWithItsValue() {
-    SessionDriver lone = SessionDriver.client();
+  void pingResponseEchoesTheOpaqueValue() {
+    SessionDriver driver = SessionDriver.client();
 
-    lone.hear(ReferenceFrame.ping(SYN, 0x8000_0001L), ReferenceFrame.ping(SYN, 7));
+    driver.receive(ReferenceFrame.ping(SYN, 0x8000_0001L), ReferenceFrame.ping(SYN, 7));
 
-    assertThat(lone.sent())
+    assertThat(driver.sent())
         .containsExactly(ReferenceFrame.ping(ACK, 0x8000_0001L), ReferenceFrame.ping(ACK, 7));
   }
 
   @Test
-  void ourPingMeasuresFromItsTransmission() {
-    SessionDriver lone = SessionDriver.client();
-    lone.session.ping();
-    lone.nowNanos = 500;
-    ReferenceFrame ping = lone.sent().getFirst();
+  void rttIsMeasuredFromTransmission() {
+    SessionDriver driver = SessionDriver.client();
+    driver.session.ping();
+    driver.nowNanos = 500;
+    ReferenceFrame ping = driver.sent().getFirst();
     assertThat(ping).isEqualTo(ReferenceFrame.ping(SYN, ping.length()));
 
-    lone.session.ping();
-    assertThat(lone.sent()).as("a second request joins the ping in flight").isEmpty();
+    driver.session.ping();
+    assertThat(driver.sent()).as("a second request joins the ping in flight").isEmpty();
 
-    lone.nowNanos = 2_000;
-    assertThat(lone.session.pingWaitingNanos(lone.nowNanos)).isEqualTo(1_500);
-    lone.hear(ReferenceFrame.ping(ACK, ping.length() + 1));
-    assertThat(lone.events()).as("an answer to nothing").isEmpty();
-    lone.hear(ReferenceFrame.ping(ACK, ping.length()));
-    assertThat(lone.events()).containsExactly(new YamuxEvent.PingAcknowledged(1_500));
-    assertThat(lone.session.pingWaitingNanos(lone.nowNanos)).isZero();
+    driver.nowNanos = 2_000;
+    assertThat(driver.session.pingWaitingNanos(driver.nowNanos)).isEqualTo(1_500);
+    driver.receive(ReferenceFrame.ping(ACK, ping.length() + 1));
+    assertThat(driver.events()).as("a response to an unknown ping").isEmpty();
+    driver.receive(ReferenceFrame.ping(ACK, ping.length()));
+    assertThat(driver.events()).containsExactly(new YamuxEvent.PingAcknowledged(1_500));
+    assertThat(driver.session.pingWaitingNanos(driver.nowNanos)).isZero();
 
-    lone.hear(ReferenceFrame.ping(ACK, ping.length()));
-    assertThat(lone.events()).as("the same answer again").isEmpty();
+    driver.receive(ReferenceFrame.ping(ACK, ping.length()));
+    assertThat(driver.events()).as("a duplicate response").isEmpty();
   }
 
   @Test
-  void aPingThatIsGivenUpIsFollowedByAnotherAndItsLateAnswerIsNoOffence() {
-    SessionDriver lone = SessionDriver.client();
-    lone.session.ping();
-    ReferenceFrame lost = lone.sent().getFirst();
-    lone.nowNanos = 100;
-    lone.session.markPingLost();
-    lone.session.ping();
-    ReferenceFrame next = lone.sent().getFirst();
+  void aLostPingIsReplacedAndItsLateResponseIsNoViolation() {
+    SessionDriver driver = SessionDriver.client();
+    driver.session.ping();
+    ReferenceFrame lost = driver.sent().getFirst();
+    driver.nowNanos = 100;
+    driver.session.markPingLost();
+    driver.session.ping();
+    ReferenceFrame next = driver.sent().getFirst();
     assertThat(next.length()).isNotEqualTo(lost.length());
-    assertThat(lone.session.pingWaitingNanos(500)).as("since the first").isEqualTo(500);
+    assertThat(driver.session.pingWaitingNanos(500)).as("since the first").isEqualTo(500);
 
-    lone.hear(ReferenceFrame.ping(ACK, lost.length()));
-    assertThat(lone.events()).isEmpty();
-    assertThat(lone.take(YamuxSession.Violation.UNASKED_PONG)).isZero();
-    lone.nowNanos = 150;
-    lone.hear(ReferenceFrame.ping(ACK, next.length()));
-    assertThat(lone.events()).containsExactly(new YamuxEvent.PingAcknowledged(50));
+    driver.receive(ReferenceFrame.ping(ACK, lost.length()));
+    assertThat(driver.events()).isEmpty();
+    assertThat(driver.violationCount(YamuxSession.Violation.UNASKED_PONG)).isZero();
+    driver.nowNanos = 150;
+    driver.receive(ReferenceFrame.ping(ACK, next.length()));
+    assertThat(driver.events()).containsExactly(new YamuxEvent.PingAcknowledged(50));
 
-    lone.hear(ReferenceFrame.ping(ACK, lost.length()));
-    assertThat(lone.take(YamuxSession.Violation.UNASKED_PONG)).isOne();
+    driver.receive(ReferenceFrame.ping(ACK, lost.length()));
+    assertThat(driver.violationCount(YamuxSession.Violation.UNASKED_PONG)).isOne();
   }
 
   @Test
-  void aTransmissionHoldsWholeFramesOfTheSizeOffered() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream stream = lone.established();
+  void transmitFillsTheLimitWithWholeFrames() {
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream stream = driver.established();
     stream.write(SessionDriver.zeros(200_000));
 
     List<Bytes> out = new ArrayList<>();
-    assertThat(lone.session.transmit(65_519, out, 0)).isEqualTo(65_519);
+    assertThat(driver.session.transmit(65_519, out, 0)).isEqualTo(65_519);
 
     assertThat(ReferenceFrame.decode(Bytes.join(out.toArray(Bytes[]::new))))
         .containsExactly(ReferenceFrame.data(0, stream.id(), SessionDriver.zeros(65_507)));
@@ -290,12 +291,12 @@ class YamuxFramesTest {
 
   @Test
   void smallWritesShareAFrame() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream stream = lone.established();
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream stream = driver.established();
     stream.write(Bytes.utf8("one "));
     stream.write(Bytes.utf8("frame"));
 
-    assertThat(lone.sent())
+    assertThat(driver.sent())
         .containsExactly(ReferenceFrame.data(0, stream.id(), Bytes.utf8("one frame")));
   }
 }

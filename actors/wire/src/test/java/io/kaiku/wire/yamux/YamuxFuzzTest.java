@@ -12,8 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Bytes that nobody chose, and frames of which parts were chosen to hurt; the seed is the name of
- * the case.
+ * Feeds random bytes and frames with boundary values to a session. Each case is named by its seed.
  */
 class YamuxFuzzTest {
   private static final int[] LENGTHS = {
@@ -26,44 +25,44 @@ class YamuxFuzzTest {
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void anyBytesAreTakenOrEndTheSession(long seed) {
+  void anyInputIsAcceptedOrEndsTheSession(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     Bytes bytes = frames(random);
 
     Outcome whole = drive(bytes, bytes.size());
-    Outcome cut = drive(bytes, 1 + random.nextInt(bytes.size() < 10_000 ? 40 : 10_000));
+    Outcome chunked = drive(bytes, 1 + random.nextInt(bytes.size() < 10_000 ? 40 : 10_000));
 
-    assertThat(cut.said).as("the cut does not matter").isEqualTo(whole.said);
-    assertThat(cut.payload).isEqualTo(whole.payload);
+    assertThat(chunked.events).as("independent of chunk boundaries").isEqualTo(whole.events);
+    assertThat(chunked.payload).isEqualTo(whole.payload);
     assertThat(whole.session.streams()).isLessThanOrEqualTo(300);
     assertThat(whole.session.unreadBytes).isLessThanOrEqualTo(bytes.size() + (1L << 24));
     if (whole.session.isEnded()) {
       assertThat(whole.session.streams()).isZero();
-      assertThat(whole.said.getLast()).startsWith("SessionEnded");
+      assertThat(whole.events.getLast()).startsWith("SessionEnded");
     }
   }
 
-  /** What a session made of its input. */
-  private record Outcome(YamuxSession session, List<String> said, long payload) {}
+  /** The events and the payload size that a session produced from its input. */
+  private record Outcome(YamuxSession session, List<String> events, long payload) {}
 
-  private static Outcome drive(Bytes bytes, int cut) {
+  private static Outcome drive(Bytes bytes, int chunkSize) {
     YamuxSession session =
         new YamuxSession(Role.RESPONDER, YamuxConfig.defaults(), SessionDriver.UNLIMITED);
     openTwo(session);
-    List<String> said = new ArrayList<>();
+    List<String> events = new ArrayList<>();
     long payload = 0;
-    for (int at = 0; at < bytes.size(); at += cut) {
-      session.receive(bytes.slice(at, Math.min(bytes.size(), at + cut)), at);
+    for (int at = 0; at < bytes.size(); at += chunkSize) {
+      session.receive(bytes.slice(at, Math.min(bytes.size(), at + chunkSize)), at);
     }
     for (YamuxEvent event = session.pollEvent(); event != null; event = session.pollEvent()) {
       if (event instanceof YamuxEvent.Received(YamuxStream stream, Bytes data)) {
         payload += data.size();
       } else {
-        said.add(event.toString());
+        events.add(event.toString());
       }
     }
     session.transmit(1 << 20, new ArrayList<>(), 0);
-    return new Outcome(session, said, payload);
+    return new Outcome(session, events, payload);
   }
 
   private static void openTwo(YamuxSession session) {

@@ -6,47 +6,47 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import org.junit.jupiter.api.Test;
 
-/** Memory that sessions share. */
+/** How a session reserves and releases memory in the shared budget. */
 class YamuxMemoryTest {
   private static final int KIB = 1024;
 
   private final Pool pool = new Pool();
-  private final SessionDriver lone = SessionDriver.sharing(pool);
+  private final SessionDriver driver = SessionDriver.sharing(pool);
 
   @Test
-  void whatIsUnreadIsTakenAndGivenBack() {
+  void unreadBytesAreReservedAndReleased() {
     YamuxStream stream = received(200 * KIB);
-    assertThat(pool.taken).isBetween(184L * KIB, 256L * KIB);
+    assertThat(pool.reserved).isBetween(184L * KIB, 256L * KIB);
 
     stream.consumed(200 * KIB, 0);
 
-    assertThat(pool.taken).isZero();
+    assertThat(pool.reserved).isZero();
   }
 
   @Test
-  void whatComesOnTopIsTakenOnTop() {
+  void furtherDataExtendsTheReservation() {
     YamuxStream stream = received(100 * KIB);
-    lone.hear(ReferenceFrame.data(0, 1, SessionDriver.zeros(100 * KIB)));
-    assertThat(pool.taken).isBetween(184L * KIB, 256L * KIB);
+    driver.receive(ReferenceFrame.data(0, 1, SessionDriver.zeros(100 * KIB)));
+    assertThat(pool.reserved).isBetween(184L * KIB, 256L * KIB);
 
     stream.consumed(200 * KIB, 0);
 
-    assertThat(pool.taken).isZero();
+    assertThat(pool.reserved).isZero();
   }
 
   @Test
-  void aLittleIsFree() {
+  void smallAmountsNeedNoReservation() {
     received(MemoryReservation.FREE);
-    assertThat(pool.taken).isZero();
+    assertThat(pool.reserved).isZero();
   }
 
   @Test
-  void whatFindsNoRoomResetsItsSubstream() {
-    pool.left = 200 * KIB;
+  void dataBeyondTheBudgetResetsItsSubstream() {
+    pool.available = 200 * KIB;
     received(100 * KIB);
-    lone.hear(ReferenceFrame.data(SessionDriver.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
+    driver.receive(ReferenceFrame.data(SessionDriver.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
 
-    assertThat(lone.sent())
+    assertThat(driver.sent())
         .filteredOn(frame -> frame.id() == 3)
         .singleElement()
         .satisfies(
@@ -54,58 +54,58 @@ class YamuxMemoryTest {
               assertThat(frame.flags()).isEqualTo(SessionDriver.RST);
               assertThat(frame.length()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED.value());
             });
-    assertThat(lone.take(YamuxSession.Violation.UNREAD_LIMIT)).isEqualTo(1);
-    assertThat(lone.session.isEnded()).isFalse();
+    assertThat(driver.violationCount(YamuxSession.Violation.UNREAD_LIMIT)).isEqualTo(1);
+    assertThat(driver.session.isEnded()).isFalse();
   }
 
   @Test
-  void resetSubstreamsAndEndedSessionsHoldNothing() {
+  void resetAndSessionEndReleaseTheReservation() {
     received(200 * KIB).reset(ErrorCode.NO_ERROR);
-    assertThat(pool.taken).isZero();
+    assertThat(pool.reserved).isZero();
 
-    lone.hear(ReferenceFrame.data(SessionDriver.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
-    assertThat(pool.taken).isPositive();
-    lone.session.transportClosed("the test is over");
+    driver.receive(ReferenceFrame.data(SessionDriver.SYN, 3, Bytes.wrap(new byte[200 * KIB])));
+    assertThat(pool.reserved).isPositive();
+    driver.session.transportClosed("the test is over");
 
-    assertThat(pool.taken).isZero();
+    assertThat(pool.reserved).isZero();
   }
 
-  /** A writer may queue as much as the pool has, and then a little at a time. */
+  /** A writer may queue as much as the budget allows, and after that only small amounts. */
   @Test
-  void whatIsQueuedIsTakenToo() {
+  void queuedBytesAreReserved() {
     YamuxStream stream = received(10);
     assertThat(stream.write(Bytes.wrap(new byte[128 * KIB]))).isTrue();
-    assertThat(pool.taken).isBetween(112L * KIB, 192L * KIB);
-    lone.sent();
-    assertThat(pool.taken).isZero();
+    assertThat(pool.reserved).isBetween(112L * KIB, 192L * KIB);
+    driver.sent();
+    assertThat(pool.reserved).isZero();
 
-    pool.left = 0;
+    pool.available = 0;
 
     assertThat(stream.write(Bytes.wrap(new byte[128 * KIB]))).isFalse();
-    lone.sent();
+    driver.sent();
     assertThat(stream.isWritable()).isTrue();
   }
 
-  /** The substream 1, of which so many bytes have come. */
+  /** Opens and accepts inbound substream 1 with this many unread bytes. */
   private YamuxStream received(int bytes) {
-    lone.hear(ReferenceFrame.data(SessionDriver.SYN, 1, Bytes.wrap(new byte[bytes])));
-    YamuxStream stream = lone.opened();
+    driver.receive(ReferenceFrame.data(SessionDriver.SYN, 1, Bytes.wrap(new byte[bytes])));
+    YamuxStream stream = driver.opened();
     stream.accept();
-    lone.events();
+    driver.events();
     return stream;
   }
 
   private static final class Pool implements ReceiveBudget {
-    long left = Long.MAX_VALUE;
-    long taken;
+    long available = Long.MAX_VALUE;
+    long reserved;
 
     @Override
     public boolean reserve(long bytes, long held) {
-      if (bytes > left) {
+      if (bytes > available) {
         return false;
       }
-      left -= bytes;
-      taken += bytes;
+      available -= bytes;
+      reserved += bytes;
       return true;
     }
 
@@ -116,8 +116,8 @@ class YamuxMemoryTest {
 
     @Override
     public void release(long bytes) {
-      left += bytes;
-      taken -= bytes;
+      available += bytes;
+      reserved -= bytes;
     }
   }
 }

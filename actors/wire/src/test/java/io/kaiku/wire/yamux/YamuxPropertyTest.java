@@ -9,9 +9,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Two sides do random things to one another; the seed is the name of the case. */
+/** Runs random operations on both sides of a session. Each case is named by its seed. */
 class YamuxPropertyTest {
-  private static final int ACTS = 4_000;
+  private static final int OPERATIONS = 4_000;
 
   static LongStream seeds() {
     return LongStream.range(0, 30);
@@ -25,19 +25,19 @@ class YamuxPropertyTest {
   @MethodSource("moreSeeds")
   @Tag("long")
   void holdsForMoreSeeds(long seed) {
-    whatIsWrittenArrivesInOrderAndEndsAsItWasEnded(seed);
+    dataArrivesInOrderAndBothSidesAgreeOnTheEnd(seed);
   }
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void whatIsWrittenArrivesInOrderAndEndsAsItWasEnded(long seed) {
+  void dataArrivesInOrderAndBothSidesAgreeOnTheEnd(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     RandomWorkload client = new RandomWorkload(Role.INITIATOR, random);
     RandomWorkload server = new RandomWorkload(Role.RESPONDER, random);
     RandomWorkload.connect(client, server);
     long nowNanos = 0;
 
-    for (int i = 0; i < ACTS; i++) {
+    for (int i = 0; i < OPERATIONS; i++) {
       nowNanos += random.nextInt(2_000_000);
       (random.nextBoolean() ? client : server).act(nowNanos);
       if (i % 1_000 == 999) {
@@ -46,10 +46,10 @@ class YamuxPropertyTest {
         server.checkCredit();
       }
     }
-    conclude(client, server);
+    finishAll(client, server);
 
-    client.checkConcluded();
-    server.checkConcluded();
+    client.checkFinished();
+    server.checkFinished();
   }
 
   private static void settle(RandomWorkload client, RandomWorkload server) {
@@ -61,12 +61,12 @@ class YamuxPropertyTest {
     assertThat(client.session.wantsTransmit() || server.session.wantsTransmit()).isFalse();
   }
 
-  private static void conclude(RandomWorkload client, RandomWorkload server) {
+  private static void finishAll(RandomWorkload client, RandomWorkload server) {
     boolean busy = true;
     for (int round = 0; busy; round++) {
       assertThat(round).as("rounds until all substreams have ended").isLessThan(1_000);
-      busy = client.conclude();
-      busy |= server.conclude();
+      busy = client.finishAll();
+      busy |= server.finishAll();
       settle(client, server);
     }
   }

@@ -12,117 +12,117 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** How a session refuses, goes away and ends. */
+/** Go Away, session termination and the limits on opening substreams. */
 class YamuxSessionTest {
   private static final Bytes HELLO = Bytes.utf8("hello");
 
   @Test
-  void aPeerThatGoesAwayLetsSubstreamsFinish() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream stream = lone.established();
-    lone.hear(ReferenceFrame.goAway(0));
+  void aNormalGoAwayLetsSubstreamsFinish() {
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream stream = driver.established();
+    driver.receive(ReferenceFrame.goAway(0));
 
-    assertThat(lone.events()).containsExactly(new YamuxEvent.GoingAway());
-    assertThat(lone.session.open(0)).isNull();
+    assertThat(driver.events()).containsExactly(new YamuxEvent.GoingAway());
+    assertThat(driver.session.open(0)).isNull();
 
     stream.closeWrite();
-    lone.sent();
-    lone.hear(ReferenceFrame.window(FIN, 1, 0));
-    assertThat(lone.events())
+    driver.sent();
+    driver.receive(ReferenceFrame.window(FIN, 1, 0));
+    assertThat(driver.events())
         .endsWith(
             new YamuxEvent.Ended(stream, End.FINISHED, false),
             new YamuxEvent.SessionEnded(
                 new End(
                     End.By.PEER,
                     ErrorCode.NO_ERROR,
-                    "the peer went away and all substreams have ended")));
+                    "the peer sent go-away and all substreams have ended")));
   }
 
   @Test
   void aGoAwayWithACodeEndsEverythingWithThatCode() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream first = lone.established();
-    YamuxStream second = lone.established();
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream first = driver.established();
+    YamuxStream second = driver.established();
     second.write(HELLO);
 
-    lone.hear(ReferenceFrame.goAway(0x1006), ReferenceFrame.data(0, 1, HELLO));
+    driver.receive(ReferenceFrame.goAway(0x1006), ReferenceFrame.data(0, 1, HELLO));
 
     End end = new End(End.By.PEER, ErrorCode.SHUTDOWN, "");
-    assertThat(lone.events())
+    assertThat(driver.events())
         .containsExactly(
             new YamuxEvent.Ended(first, end, true),
             new YamuxEvent.Ended(second, end, true),
             new YamuxEvent.SessionEnded(end));
-    assertThat(lone.sent()).isEmpty();
-    assertThat(lone.session.wantsTransmit()).isFalse();
+    assertThat(driver.sent()).isEmpty();
+    assertThat(driver.session.wantsTransmit()).isFalse();
   }
 
   @Test
-  void closingTellsThePeerTheCodeAndNothingElse() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream stream = lone.established();
+  void closeSendsOnlyAGoAwayWithTheCode() {
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream stream = driver.established();
     stream.write(HELLO);
-    lone.session.ping();
-    lone.hear(ReferenceFrame.ping(SYN, 1));
+    driver.session.ping();
+    driver.receive(ReferenceFrame.ping(SYN, 1));
 
-    lone.session.close(ErrorCode.GATED, "blocked by the operator");
-    lone.session.close(ErrorCode.NO_ERROR, "again");
+    driver.session.close(ErrorCode.GATED, "blocked by the operator");
+    driver.session.close(ErrorCode.NO_ERROR, "again");
 
     End end = new End(End.By.US, ErrorCode.GATED, "blocked by the operator");
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(0x1007));
-    assertThat(lone.events())
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(0x1007));
+    assertThat(driver.events())
         .containsExactly(new YamuxEvent.Ended(stream, end, true), new YamuxEvent.SessionEnded(end));
   }
 
   @Test
-  void aLostTransportEndsWhatIsOpen() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream stream = lone.established();
+  void aLostTransportEndsAllSubstreams() {
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream stream = driver.established();
     stream.write(HELLO);
 
-    lone.session.transportClosed("connection reset");
-    lone.session.transportClosed("again");
+    driver.session.transportClosed("connection reset");
+    driver.session.transportClosed("again");
 
     End end = new End(End.By.NETWORK, ErrorCode.NO_ERROR, "connection reset");
-    assertThat(lone.events())
+    assertThat(driver.events())
         .containsExactly(new YamuxEvent.Ended(stream, end, true), new YamuxEvent.SessionEnded(end));
-    assertThat(lone.session.wantsTransmit()).isFalse();
+    assertThat(driver.session.wantsTransmit()).isFalse();
   }
 
   @Test
   void aTransportThatClosesAfterAGoAwayWasClosedByThePeer() {
-    SessionDriver lone = SessionDriver.client();
-    lone.established();
-    lone.hear(ReferenceFrame.goAway(0));
-    lone.session.transportClosed("end of input");
+    SessionDriver driver = SessionDriver.client();
+    driver.established();
+    driver.receive(ReferenceFrame.goAway(0));
+    driver.session.transportClosed("end of input");
 
-    assertThat(lone.events().getLast())
+    assertThat(driver.events().getLast())
         .isEqualTo(
             new YamuxEvent.SessionEnded(new End(End.By.PEER, ErrorCode.NO_ERROR, "end of input")));
   }
 
   @Test
   void openingWaitsForTheBacklog() {
-    SessionDriver lone = SessionDriver.client();
+    SessionDriver driver = SessionDriver.client();
     List<YamuxStream> opened = new ArrayList<>();
     for (int i = 0; i < 256; i++) {
-      opened.add(lone.open());
+      opened.add(driver.open());
     }
-    assertThat(lone.session.open(0)).isNull();
-    assertThat(lone.session.canOpenStreams()).isTrue();
-    assertThat(lone.sent()).hasSize(256);
+    assertThat(driver.session.open(0)).isNull();
+    assertThat(driver.session.canOpenStreams()).isTrue();
+    assertThat(driver.sent()).hasSize(256);
 
-    lone.hear(ReferenceFrame.window(ACK, 1, 0));
-    assertThat(lone.events()).containsExactly(new YamuxEvent.CanOpen());
-    opened.add(lone.open());
+    driver.receive(ReferenceFrame.window(ACK, 1, 0));
+    assertThat(driver.events()).containsExactly(new YamuxEvent.CanOpen());
+    opened.add(driver.open());
 
     opened.get(1).reset(ErrorCode.NO_ERROR);
-    opened.add(lone.open());
-    assertThat(lone.session.open(0)).isNull();
-    lone.events();
+    opened.add(driver.open());
+    assertThat(driver.session.open(0)).isNull();
+    driver.events();
 
-    lone.hear(ReferenceFrame.data(0, 5, HELLO));
-    assertThat(lone.events()).as("data acknowledges, too").contains(new YamuxEvent.CanOpen());
+    driver.receive(ReferenceFrame.data(0, 5, HELLO));
+    assertThat(driver.events()).as("data acknowledges, too").contains(new YamuxEvent.CanOpen());
   }
 
   @Test
@@ -132,13 +132,13 @@ class YamuxSessionTest {
             YamuxConfig.Sending.defaults(),
             YamuxConfig.Windows.defaults(),
             new YamuxConfig.Limits(256, 1_000, 2, 100, 128L << 20));
-    SessionDriver lone = SessionDriver.client(config);
-    YamuxStream stream = lone.established();
-    lone.established();
+    SessionDriver driver = SessionDriver.client(config);
+    YamuxStream stream = driver.established();
+    driver.established();
 
-    assertThat(lone.session.open(0)).isNull();
+    assertThat(driver.session.open(0)).isNull();
     stream.reset(ErrorCode.NO_ERROR);
-    assertThat(lone.events()).contains(new YamuxEvent.CanOpen());
-    lone.open();
+    assertThat(driver.events()).contains(new YamuxEvent.CanOpen());
+    driver.open();
   }
 }

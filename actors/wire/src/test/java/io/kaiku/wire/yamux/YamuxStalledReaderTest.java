@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** One substream is never read while 99 others flow. */
+/** One substream is never read, while 99 others transfer data. */
 class YamuxStalledReaderTest {
   private static final Bytes BLOCK = SessionDriver.zeros(20_000);
   private static final int STALLED = 1;
@@ -17,7 +17,7 @@ class YamuxStalledReaderTest {
   private final Map<Long, YamuxStream> readers = new HashMap<>();
 
   @Test
-  void onlyTheSubstreamThatNobodyReadsStalls() {
+  void onlyTheUnreadSubstreamStalls() {
     YamuxConfig config = YamuxConfig.defaults();
     SessionPair pair =
         new SessionPair(
@@ -26,9 +26,9 @@ class YamuxStalledReaderTest {
             YamuxStalledReaderTest::write,
             this::read);
     YamuxStream stalled = pair.client.open();
-    fill(stalled);
+    SessionPair.fill(stalled, BLOCK);
     for (int i = 1; i < 100; i++) {
-      fill(pair.client.open());
+      SessionPair.fill(pair.client.open(), BLOCK);
     }
 
     pair.runFor(SessionPair.SECOND);
@@ -44,17 +44,17 @@ class YamuxStalledReaderTest {
     long most = 0;
     long total = 0;
     for (long id = 3; id < 200; id += 2) {
-      long flowed = read.get(id) - before.get(id);
-      least = Math.min(least, flowed);
-      most = Math.max(most, flowed);
-      total += flowed;
+      long transferred = read.get(id) - before.get(id);
+      least = Math.min(least, transferred);
+      most = Math.max(most, transferred);
+      total += transferred;
     }
     assertThat(total).as("the link stays full").isGreaterThan(390L << 20);
     assertThat(most - least).as("and is shared fairly").isLessThan(total / 99 / 5);
   }
 
   @Test
-  void theStalledSubstreamGoesOnWhenItIsRead() {
+  void theStalledSubstreamResumesWhenItIsRead() {
     SessionPair pair =
         new SessionPair(
             YamuxConfig.defaults(),
@@ -62,7 +62,7 @@ class YamuxStalledReaderTest {
             YamuxStalledReaderTest::write,
             this::read);
     YamuxStream writer = pair.client.open();
-    fill(writer);
+    SessionPair.fill(writer, BLOCK);
     pair.runFor(10 * SessionPair.SECOND);
     YamuxStream reader = readers.get((long) STALLED);
 
@@ -72,26 +72,20 @@ class YamuxStalledReaderTest {
     assertThat(writer.isWritable()).isFalse();
   }
 
-  private static void write(YamuxEvent event, SessionPair.End end) {
+  private static void write(YamuxEvent event, SessionPair.Side side) {
     if (event instanceof YamuxEvent.Writable(YamuxStream stream)) {
-      fill(stream);
+      SessionPair.fill(stream, BLOCK);
     }
   }
 
-  private static void fill(YamuxStream stream) {
-    while (stream.isWritable()) {
-      stream.write(BLOCK);
-    }
-  }
-
-  private void read(YamuxEvent event, SessionPair.End end) {
+  private void read(YamuxEvent event, SessionPair.Side side) {
     if (event instanceof YamuxEvent.Opened(YamuxStream stream)) {
       stream.accept();
       readers.put(stream.id(), stream);
     } else if (event instanceof YamuxEvent.Received(YamuxStream stream, Bytes data)
         && stream.id() != STALLED) {
       read.merge(stream.id(), (long) data.size(), Long::sum);
-      stream.consumed(data.size(), end.nowNanos());
+      stream.consumed(data.size(), side.nowNanos());
     }
   }
 }

@@ -6,13 +6,16 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import org.junit.jupiter.api.Test;
 
-/** How far and how fast receive windows grow over links of known delay and rate. */
+/** Auto-tuning of receive windows on links with known delay and bandwidth. */
 class YamuxTuningTest {
   private static final int MIB = 1 << 20;
   private static final long HALF_OF_63_MS = 31_500_000L;
   private static final Bytes BLOCK = SessionDriver.zeros(65_507);
 
-  /** A client that writes without end, and a server that reads at once or by itself. */
+  /**
+   * A client that writes continuously, and a server that consumes immediately or when the test
+   * does.
+   */
   private static final class Bulk {
     final SessionPair pair;
     YamuxStream reader;
@@ -20,30 +23,25 @@ class YamuxTuningTest {
 
     private Bulk(YamuxConfig config, SessionPair.Link link, boolean readsAtOnce) {
       pair =
-          new SessionPair(config, link, Bulk::write, (event, end) -> read(event, end, readsAtOnce));
+          new SessionPair(
+              config, link, Bulk::write, (event, side) -> read(event, side, readsAtOnce));
       YamuxStream writer = pair.client.open();
-      fill(writer);
+      SessionPair.fill(writer, BLOCK);
     }
 
-    private static void write(YamuxEvent event, SessionPair.End end) {
+    private static void write(YamuxEvent event, SessionPair.Side side) {
       if (event instanceof YamuxEvent.Writable(YamuxStream stream)) {
-        fill(stream);
+        SessionPair.fill(stream, BLOCK);
       }
     }
 
-    private static void fill(YamuxStream stream) {
-      while (stream.isWritable()) {
-        stream.write(BLOCK);
-      }
-    }
-
-    private void read(YamuxEvent event, SessionPair.End end, boolean atOnce) {
+    private void read(YamuxEvent event, SessionPair.Side side, boolean atOnce) {
       if (event instanceof YamuxEvent.Opened(YamuxStream stream)) {
         reader = stream;
         stream.accept();
       } else if (event instanceof YamuxEvent.Received(YamuxStream stream, Bytes data) && atOnce) {
         read += data.size();
-        stream.consumed(data.size(), end.nowNanos());
+        stream.consumed(data.size(), side.nowNanos());
       }
     }
 
@@ -75,7 +73,7 @@ class YamuxTuningTest {
   }
 
   @Test
-  void aLargerWindowIsAsFast() {
+  void aLargerWindowLimitAllowsHigherThroughput() {
     YamuxConfig config =
         new YamuxConfig(
             YamuxConfig.Sending.defaults(),
@@ -106,7 +104,7 @@ class YamuxTuningTest {
   }
 
   @Test
-  void aSlowReaderKeepsTheFirstWindow() {
+  void aSlowReaderKeepsTheInitialWindow() {
     Bulk bulk =
         new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 1_000L * MIB), false);
     bulk.pair.runFor(SessionPair.SECOND);
@@ -131,7 +129,7 @@ class YamuxTuningTest {
     bulk.pair.runFor(SessionPair.SECOND);
     readers[0] = bulk.reader;
     for (int i = 1; i < readers.length; i++) {
-      Bulk.fill(bulk.pair.client.open());
+      SessionPair.fill(bulk.pair.client.open(), BLOCK);
       bulk.pair.runFor(SessionPair.SECOND);
       readers[i] = bulk.reader;
     }
@@ -144,6 +142,6 @@ class YamuxTuningTest {
 
     readers[0].reset(ErrorCode.NO_ERROR);
     bulk.pair.runFor(SessionPair.SECOND);
-    assertThat(readers[1].window.size()).as("what one gave back another takes").isEqualTo(16 * MIB);
+    assertThat(readers[1].window.size()).as("the released budget is reused").isEqualTo(16 * MIB);
   }
 }

@@ -17,12 +17,15 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What no honest peer sends. The session under test is a server unless it says otherwise. */
+/**
+ * Protocol and limit violations by the remote peer. The session is a server unless a test creates a
+ * client.
+ */
 class YamuxViolationTest {
   private static final int WINDOW = YamuxConfig.INITIAL_WINDOW;
   private static final long MAX_U32 = 0xFFFF_FFFFL;
 
-  static Stream<Arguments> breaches() {
+  static Stream<Arguments> violations() {
     return Stream.of(
         Arguments.of("version", new ReferenceFrame(1, 0, SYN, 1, 0, Bytes.EMPTY)),
         Arguments.of("version", new ReferenceFrame(255, 2, SYN, 0, 0, Bytes.EMPTY)),
@@ -34,207 +37,209 @@ class YamuxViolationTest {
         Arguments.of("session's id", ReferenceFrame.data(0, 0, Bytes.utf8("x"))),
         Arguments.of("session's id", ReferenceFrame.data(SYN, 0, Bytes.EMPTY)),
         Arguments.of("session's id", ReferenceFrame.window(0, 0, 1)),
-        Arguments.of("ours to open", ReferenceFrame.window(SYN, 2, 0)),
-        Arguments.of("ours to open", ReferenceFrame.data(SYN, MAX_U32 - 1, Bytes.EMPTY)),
+        Arguments.of("wrong parity", ReferenceFrame.window(SYN, 2, 0)),
+        Arguments.of("wrong parity", ReferenceFrame.data(SYN, MAX_U32 - 1, Bytes.EMPTY)),
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(SYN, 5, WINDOW + 1)),
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(SYN | RST, 5, MAX_U32)),
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(0, 5, MAX_U32)),
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(RST, 5, (16 << 20) + 1)),
         Arguments.of("2^32-1", ReferenceFrame.window(SYN, 5, MAX_U32)),
         Arguments.of("ping", new ReferenceFrame(0, 2, SYN, 1, 0, Bytes.EMPTY)),
-        Arguments.of("neither request nor answer", ReferenceFrame.ping(0, 0)),
-        Arguments.of("neither request nor answer", ReferenceFrame.ping(SYN | ACK, 0)),
-        Arguments.of("neither request nor answer", ReferenceFrame.ping(RST, 0)),
+        Arguments.of("neither request nor response", ReferenceFrame.ping(0, 0)),
+        Arguments.of("neither request nor response", ReferenceFrame.ping(SYN | ACK, 0)),
+        Arguments.of("neither request nor response", ReferenceFrame.ping(RST, 0)),
         Arguments.of("go-away", new ReferenceFrame(0, 3, 0, 1, 0, Bytes.EMPTY)));
   }
 
   @ParameterizedTest
-  @MethodSource("breaches")
-  void aBreachEndsTheSessionWithProtocolError(String named, ReferenceFrame breach) {
-    SessionDriver lone = SessionDriver.server();
-    YamuxStream bystander = lone.established();
+  @MethodSource("violations")
+  void aViolationEndsTheSessionWithProtocolError(String expectedDetail, ReferenceFrame frame) {
+    SessionDriver driver = SessionDriver.server();
+    YamuxStream bystander = driver.established();
     bystander.write(Bytes.utf8("queued"));
 
-    lone.hear(breach).hear(ReferenceFrame.window(SYN, 9, 0), ReferenceFrame.ping(SYN, 3));
+    driver.receive(frame).receive(ReferenceFrame.window(SYN, 9, 0), ReferenceFrame.ping(SYN, 3));
 
-    List<YamuxEvent> events = lone.events();
+    List<YamuxEvent> events = driver.events();
     assertThat(events).hasSize(2);
     assertThat(events.get(0)).isInstanceOf(YamuxEvent.Ended.class);
     End end = ((YamuxEvent.SessionEnded) events.get(1)).end();
     assertThat(end.by()).isEqualTo(End.By.US);
     assertThat(end.code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
-    assertThat(end.detail()).contains(named);
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(1));
+    assertThat(end.detail()).contains(expectedDetail);
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(1));
   }
 
   @Test
-  void aSecondOpeningEndsTheSession() {
-    SessionDriver lone = SessionDriver.server();
-    lone.hear(ReferenceFrame.window(SYN, 1, 0), ReferenceFrame.window(SYN, 1, 0));
+  void aDuplicateSynEndsTheSession() {
+    SessionDriver driver = SessionDriver.server();
+    driver.receive(ReferenceFrame.window(SYN, 1, 0), ReferenceFrame.window(SYN, 1, 0));
 
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(1));
-    assertThat(lone.events().getLast()).isInstanceOf(YamuxEvent.SessionEnded.class);
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(1));
+    assertThat(driver.events().getLast()).isInstanceOf(YamuxEvent.SessionEnded.class);
   }
 
   @Test
-  void aWholeWindowInTheFirstFrameIsTakenAndOneByteMoreIsNot() {
-    SessionDriver lone = SessionDriver.server();
-    lone.hear(ReferenceFrame.data(SYN, 1, SessionDriver.zeros(WINDOW)));
-    assertThat(lone.session.isEnded()).isFalse();
-    assertThat(lone.session.unreadBytes).isEqualTo(WINDOW);
+  void theInitialWindowIsEnforcedExactly() {
+    SessionDriver driver = SessionDriver.server();
+    driver.receive(ReferenceFrame.data(SYN, 1, SessionDriver.zeros(WINDOW)));
+    assertThat(driver.session.isEnded()).isFalse();
+    assertThat(driver.session.unreadBytes).isEqualTo(WINDOW);
 
-    lone.hear(ReferenceFrame.dataHeader(0, 1, 1));
+    driver.receive(ReferenceFrame.dataHeader(0, 1, 1));
 
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(1));
-    assertThat(lone.session.unreadBytes).isZero();
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(1));
+    assertThat(driver.session.unreadBytes).isZero();
   }
 
   @Test
   void aFirstFrameBeyondTheWindowLeavesNoSubstream() {
-    SessionDriver lone = SessionDriver.server();
+    SessionDriver driver = SessionDriver.server();
 
-    lone.hear(ReferenceFrame.dataHeader(SYN, 1, WINDOW + 1));
+    driver.receive(ReferenceFrame.dataHeader(SYN, 1, WINDOW + 1));
 
-    assertThat(lone.session.streams()).isZero();
-    assertThat(lone.events()).singleElement().isInstanceOf(YamuxEvent.SessionEnded.class);
+    assertThat(driver.session.streams()).isZero();
+    assertThat(driver.events()).singleElement().isInstanceOf(YamuxEvent.SessionEnded.class);
   }
 
   @Test
-  void windowsAddUpToTheirLimitAndNotBeyond() {
-    SessionDriver lone = SessionDriver.client();
-    YamuxStream stream = lone.established();
-    lone.hear(ReferenceFrame.window(0, 1, MAX_U32 - WINDOW));
+  void sendCreditMustNotOverflow() {
+    SessionDriver driver = SessionDriver.client();
+    YamuxStream stream = driver.established();
+    driver.receive(ReferenceFrame.window(0, 1, MAX_U32 - WINDOW));
     assertThat(stream.sendCredit).isEqualTo(MAX_U32);
-    assertThat(lone.session.isEnded()).isFalse();
+    assertThat(driver.session.isEnded()).isFalse();
 
-    lone.hear(ReferenceFrame.window(0, 1, 1));
+    driver.receive(ReferenceFrame.window(0, 1, 1));
 
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(1));
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(1));
   }
 
   @Test
   void theLargestWindowTwiceEndsTheSession() {
-    SessionDriver lone = SessionDriver.client();
-    lone.established();
+    SessionDriver driver = SessionDriver.client();
+    driver.established();
 
-    lone.hear(ReferenceFrame.window(0, 1, MAX_U32), ReferenceFrame.window(0, 1, MAX_U32));
+    driver.receive(ReferenceFrame.window(0, 1, MAX_U32), ReferenceFrame.window(0, 1, MAX_U32));
 
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(1));
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(1));
   }
 
   @Test
-  void aHundredThousandOpeningsAreHeldToTheLimits() {
-    SessionDriver lone = SessionDriver.server();
+  void aSynFloodIsLimitedByTheBacklog() {
+    SessionDriver driver = SessionDriver.server();
     int refused = 0;
     for (int i = 0; i < 100_000; i++) {
-      lone.hear(ReferenceFrame.window(SYN, 2L * i + 1, 0));
+      driver.receive(ReferenceFrame.window(SYN, 2L * i + 1, 0));
       if (i % 5_000 == 0) {
-        refused += resets(lone);
+        refused += resets(driver);
       }
     }
-    refused += resets(lone);
+    refused += resets(driver);
 
-    assertThat(lone.session.streams()).isEqualTo(256);
+    assertThat(driver.session.streams()).isEqualTo(256);
     assertThat(refused).isEqualTo(100_000 - 256);
-    assertThat(lone.take(YamuxSession.Violation.REFUSED_SUBSTREAM)).isEqualTo(refused);
+    assertThat(driver.violationCount(YamuxSession.Violation.REFUSED_SUBSTREAM)).isEqualTo(refused);
   }
 
-  private static int resets(SessionDriver lone) {
-    List<ReferenceFrame> sent = lone.sent();
+  private static int resets(SessionDriver driver) {
+    List<ReferenceFrame> sent = driver.sent();
     assertThat(sent).allMatch(frame -> frame.flags() == RST && frame.length() == 0x1001);
     return sent.size();
   }
 
   @Test
   void acceptedSubstreamsAreLimitedToo() {
-    SessionDriver lone = SessionDriver.server();
+    SessionDriver driver = SessionDriver.server();
     for (int i = 0; i < 1_100; i++) {
-      lone.hear(ReferenceFrame.window(SYN, 2L * i + 1, 0));
+      driver.receive(ReferenceFrame.window(SYN, 2L * i + 1, 0));
       if (i < 1_000) {
-        lone.opened().accept();
+        driver.opened().accept();
       }
     }
 
-    assertThat(lone.session.streams()).isEqualTo(1_000);
-    assertThat(lone.sent().stream().filter(frame -> frame.flags() == RST)).hasSize(100);
+    assertThat(driver.session.streams()).isEqualTo(1_000);
+    assertThat(driver.sent().stream().filter(frame -> frame.flags() == RST)).hasSize(100);
   }
 
   @Test
   void aRefusedFirstFrameIsReadAndDropped() {
-    SessionDriver lone =
+    SessionDriver driver =
         SessionDriver.server(
             new YamuxConfig(
                 YamuxConfig.Sending.defaults(),
                 YamuxConfig.Windows.defaults(),
                 new YamuxConfig.Limits(1, 10, 10, 100, 128L << 20)));
-    lone.hear(ReferenceFrame.window(SYN, 1, 0)).opened();
+    driver.receive(ReferenceFrame.window(SYN, 1, 0)).opened();
 
-    lone.hear(ReferenceFrame.data(SYN, 3, SessionDriver.zeros(1_000)), ReferenceFrame.ping(SYN, 5));
+    driver.receive(
+        ReferenceFrame.data(SYN, 3, SessionDriver.zeros(1_000)), ReferenceFrame.ping(SYN, 5));
 
-    assertThat(lone.events()).isEmpty();
-    assertThat(lone.sent())
+    assertThat(driver.events()).isEmpty();
+    assertThat(driver.sent())
         .containsExactly(ReferenceFrame.window(RST, 3, 0x1001), ReferenceFrame.ping(ACK, 5));
-    assertThat(lone.session.drainedBytes).isEqualTo(1_000);
+    assertThat(driver.session.drainedBytes).isEqualTo(1_000);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"ping", "open", "open and reset"})
   void aPeerThatNeverReadsRepliesLosesTheSession(String flood) {
-    SessionDriver lone = SessionDriver.server();
+    SessionDriver driver = SessionDriver.server();
     for (int i = 0; i < 256; i++) {
-      lone.hear(ReferenceFrame.window(SYN, 2L * i + 1, 0));
+      driver.receive(ReferenceFrame.window(SYN, 2L * i + 1, 0));
     }
-    lone.events();
+    driver.events();
     int frames = 0;
-    while (!lone.session.isEnded() && frames < 20_000) {
+    while (!driver.session.isEnded() && frames < 20_000) {
       long id = 2L * frames + 1_001;
       switch (flood) {
-        case "ping" -> lone.hear(ReferenceFrame.ping(SYN, frames));
-        case "open" -> lone.hear(ReferenceFrame.window(SYN, id, 0));
-        default -> lone.hear(ReferenceFrame.window(SYN, id, 0), ReferenceFrame.window(RST, id, 0));
+        case "ping" -> driver.receive(ReferenceFrame.ping(SYN, frames));
+        case "open" -> driver.receive(ReferenceFrame.window(SYN, id, 0));
+        default ->
+            driver.receive(ReferenceFrame.window(SYN, id, 0), ReferenceFrame.window(RST, id, 0));
       }
       frames++;
     }
 
     assertThat(frames).isEqualTo(8_193);
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.goAway(0x1001));
-    assertThat(lone.events().getLast())
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.goAway(0x1001));
+    assertThat(driver.events().getLast())
         .isInstanceOfSatisfying(
             YamuxEvent.SessionEnded.class,
             ended -> assertThat(ended.end().detail()).contains("does not read"));
   }
 
   @Test
-  void substreamsThatComeAndGoWhileTheTransportIsBlockedLeaveNothingBehind() {
-    SessionDriver lone = SessionDriver.server();
+  void substreamsResetWhileTheTransportIsBlockedDoNotLeak() {
+    SessionDriver driver = SessionDriver.server();
     for (int i = 0; i < 100_000; i++) {
       long id = 2L * i + 1;
-      lone.hear(ReferenceFrame.data(SYN, id, SessionDriver.zeros(10)));
-      YamuxStream stream = lone.opened();
+      driver.receive(ReferenceFrame.data(SYN, id, SessionDriver.zeros(10)));
+      YamuxStream stream = driver.opened();
       stream.write(SessionDriver.zeros(10));
-      lone.hear(ReferenceFrame.window(RST, id, 0)).events();
+      driver.receive(ReferenceFrame.window(RST, id, 0)).events();
     }
 
-    assertThat(lone.session.isEnded()).isFalse();
-    assertThat(lone.session.waitingStreams()).isLessThan(200);
-    assertThat(lone.sent()).isEmpty();
-    assertThat(lone.session.streams()).isZero();
-    assertThat(lone.session.unreadBytes).isZero();
+    assertThat(driver.session.isEnded()).isFalse();
+    assertThat(driver.session.waitingStreams()).isLessThan(200);
+    assertThat(driver.sent()).isEmpty();
+    assertThat(driver.session.streams()).isZero();
+    assertThat(driver.session.unreadBytes).isZero();
   }
 
   @Test
-  void dataForSubstreamsThatAreGoneNeverAccumulates() {
-    SessionDriver lone = SessionDriver.server();
-    lone.hear(ReferenceFrame.window(SYN, 1, 0)).opened().reset(ErrorCode.NO_ERROR);
-    lone.events();
+  void dataForResetSubstreamsIsNotBuffered() {
+    SessionDriver driver = SessionDriver.server();
+    driver.receive(ReferenceFrame.window(SYN, 1, 0)).opened().reset(ErrorCode.NO_ERROR);
+    driver.events();
     Bytes frame = ReferenceFrame.data(0, 1, SessionDriver.zeros(50_000)).encoded();
     for (int i = 0; i < 1_000; i++) {
-      lone.hear(frame);
+      driver.receive(frame);
     }
 
-    assertThat(lone.events()).isEmpty();
-    assertThat(lone.session.unreadBytes).isZero();
-    assertThat(lone.session.drainedBytes).isEqualTo(50_000_000);
+    assertThat(driver.events()).isEmpty();
+    assertThat(driver.session.unreadBytes).isZero();
+    assertThat(driver.session.drainedBytes).isEqualTo(50_000_000);
   }
 
   @Test
@@ -244,56 +249,58 @@ class YamuxViolationTest {
             YamuxConfig.Sending.defaults(),
             new YamuxConfig.Windows(WINDOW, 0),
             new YamuxConfig.Limits(256, 1_000, 10, 100, 3 * WINDOW));
-    SessionDriver lone = SessionDriver.server(config);
+    SessionDriver driver = SessionDriver.server(config);
     for (int i = 0; i < 3; i++) {
-      lone.hear(ReferenceFrame.data(SYN, 2 * i + 1, SessionDriver.zeros(WINDOW)));
+      driver.receive(ReferenceFrame.data(SYN, 2 * i + 1, SessionDriver.zeros(WINDOW)));
     }
-    YamuxStream first = lone.opened();
-    lone.events();
+    YamuxStream first = driver.opened();
+    driver.events();
 
-    lone.hear(ReferenceFrame.data(SYN, 7, SessionDriver.zeros(1)));
+    driver.receive(ReferenceFrame.data(SYN, 7, SessionDriver.zeros(1)));
 
-    assertThat(lone.sent()).contains(ReferenceFrame.window(RST, 7, 0x1001));
-    assertThat(lone.events()).as("the driver never hears of it").isEmpty();
-    assertThat(lone.session.unreadBytes).isEqualTo(3 * WINDOW);
+    assertThat(driver.sent()).contains(ReferenceFrame.window(RST, 7, 0x1001));
+    assertThat(driver.events()).as("the substream is never reported").isEmpty();
+    assertThat(driver.session.unreadBytes).isEqualTo(3 * WINDOW);
 
     first.consumed(1, 0);
-    lone.hear(ReferenceFrame.data(SYN, 9, SessionDriver.zeros(1)));
-    assertThat(lone.events()).hasSize(2);
+    driver.receive(ReferenceFrame.data(SYN, 9, SessionDriver.zeros(1)));
+    assertThat(driver.events()).hasSize(2);
   }
 
   @Test
-  void finishedSubstreamsThatNobodyReadStillCount() {
-    SessionDriver lone = SessionDriver.server();
+  void unreadDataOfClosedSubstreamsCountsTowardsTheLimit() {
+    SessionDriver driver = SessionDriver.server();
     int taken = 0;
-    for (int i = 0; i < 2_000 && lone.take(YamuxSession.Violation.REFUSED_SUBSTREAM) == 0; i++) {
-      lone.hear(ReferenceFrame.data(SYN | FIN, 2L * i + 1, SessionDriver.zeros(WINDOW)));
-      for (YamuxEvent event : lone.events()) {
+    for (int i = 0;
+        i < 2_000 && driver.violationCount(YamuxSession.Violation.REFUSED_SUBSTREAM) == 0;
+        i++) {
+      driver.receive(ReferenceFrame.data(SYN | FIN, 2L * i + 1, SessionDriver.zeros(WINDOW)));
+      for (YamuxEvent event : driver.events()) {
         if (event instanceof YamuxEvent.Opened(YamuxStream stream)) {
           stream.closeWrite();
           taken++;
         }
       }
-      lone.sent();
+      driver.sent();
     }
 
     assertThat(taken).as("128 MiB of 256 KiB each").isEqualTo(512);
-    assertThat(lone.session.streams()).isZero();
-    assertThat(lone.session.unreadBytes).isEqualTo(128 << 20);
+    assertThat(driver.session.streams()).isZero();
+    assertThat(driver.session.unreadBytes).isEqualTo(128 << 20);
   }
 
   @Test
-  void dataAfterTheEndResetsTheSubstreamOnly() {
-    SessionDriver lone = SessionDriver.server();
-    YamuxStream stream = lone.hear(ReferenceFrame.window(SYN | FIN, 1, 0)).opened();
+  void dataAfterFinResetsOnlyTheSubstream() {
+    SessionDriver driver = SessionDriver.server();
+    YamuxStream stream = driver.receive(ReferenceFrame.window(SYN | FIN, 1, 0)).opened();
     stream.accept();
-    lone.events();
-    lone.sent();
+    driver.events();
+    driver.sent();
 
-    lone.hear(ReferenceFrame.data(0, 1, Bytes.utf8("late")));
+    driver.receive(ReferenceFrame.data(0, 1, Bytes.utf8("late")));
 
-    assertThat(lone.sent()).containsExactly(ReferenceFrame.window(RST, 1, 0x1003));
-    assertThat(lone.events())
+    assertThat(driver.sent()).containsExactly(ReferenceFrame.window(RST, 1, 0x1003));
+    assertThat(driver.events())
         .singleElement()
         .isInstanceOfSatisfying(
             YamuxEvent.Ended.class,
@@ -303,38 +310,38 @@ class YamuxViolationTest {
                         new End(
                             End.By.US,
                             ErrorCode.PROTOCOL_VIOLATION,
-                            "the peer sent data after it had finished")));
-    assertThat(lone.session.isEnded()).isFalse();
+                            "the peer sent data after its FIN")));
+    assertThat(driver.session.isEnded()).isFalse();
   }
 
   @Test
-  void lateDataAfterBothEndsIsDropped() {
-    SessionDriver lone = SessionDriver.server();
-    lone.hear(ReferenceFrame.window(SYN | FIN, 1, 0)).opened().closeWrite();
-    lone.sent();
-    lone.events();
+  void dataAfterBothFinsIsDropped() {
+    SessionDriver driver = SessionDriver.server();
+    driver.receive(ReferenceFrame.window(SYN | FIN, 1, 0)).opened().closeWrite();
+    driver.sent();
+    driver.events();
 
-    lone.hear(ReferenceFrame.data(FIN, 1, Bytes.utf8("late")), ReferenceFrame.window(0, 1, 5));
+    driver.receive(ReferenceFrame.data(FIN, 1, Bytes.utf8("late")), ReferenceFrame.window(0, 1, 5));
 
-    assertThat(lone.sent()).isEmpty();
-    assertThat(lone.events()).isEmpty();
-    assertThat(lone.session.streams()).isZero();
+    assertThat(driver.sent()).isEmpty();
+    assertThat(driver.events()).isEmpty();
+    assertThat(driver.session.streams()).isZero();
   }
 
   @Test
-  void nothingIsHeardAfterTheEndOfTheSession() {
-    SessionDriver lone = SessionDriver.server();
-    lone.hear(ReferenceFrame.window(SYN, 2, 0));
-    lone.events();
-    lone.sent();
+  void inputIsIgnoredAfterTheSessionEnds() {
+    SessionDriver driver = SessionDriver.server();
+    driver.receive(ReferenceFrame.window(SYN, 2, 0));
+    driver.events();
+    driver.sent();
 
     for (int i = 0; i < 1_000; i++) {
-      lone.hear(
+      driver.receive(
           ReferenceFrame.ping(SYN, i), ReferenceFrame.window(SYN, 1, 0), ReferenceFrame.goAway(0));
     }
 
-    assertThat(lone.events()).isEmpty();
-    assertThat(lone.sent()).isEmpty();
-    assertThat(lone.session.framesReceived).isEqualTo(1);
+    assertThat(driver.events()).isEmpty();
+    assertThat(driver.sent()).isEmpty();
+    assertThat(driver.session.framesReceived).isEqualTo(1);
   }
 }
