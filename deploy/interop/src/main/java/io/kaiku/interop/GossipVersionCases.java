@@ -7,7 +7,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Parts;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicMessage;
@@ -73,7 +72,7 @@ final class GossipVersionCases {
               .map(
                   peer ->
                       peer.topic(TOPIC)
-                          .source(Buffer.of(Overflow.BACKPRESSURE))
+                          .source(Buffer.spilling())
                           .map(message -> ((TopicMessage) message).data().utf8().strip())
                           .idleTimeout(PeerProcess.TIMEOUT)
                           .take(2L * messages)

@@ -128,7 +128,7 @@ public final class NatTraversalCases {
         startForeign(2, "public", "--nat", v1 ? "v1" : "on", "--seed", addressOf(1, seed));
     PeerProcess kaiku = startKaiku(3, "public", "--seed", addressOf(2, foreign));
 
-    var unused = kaiku.awaitLog("others reach");
+    var unused = kaiku.awaitLog("is reachable at");
     foreign.await(
         "its reachability",
         is("reachable").and(event -> event.path("version").asInt() == (v1 ? 1 : 2)));
