@@ -11,7 +11,7 @@
   <artifactId>kaiku-kernel</artifactId>
 
   <name>Kaiku kernel</name>
-  <description>PeerId, keys, Multiaddr, envelopes, varints and the Machine contract. Pure.</description>
+  <description>Peer IDs, keys, multiaddrs, signed envelopes, and the state machine and transport interfaces.</description>
 
   <properties>
     <module.name>io.kaiku.kernel</module.name>

@@ -11,7 +11,7 @@
   <artifactId>kaiku-simkit</artifactId>
 
   <name>Kaiku simkit</name>
-  <description>A deterministic world for protocol cores: virtual time, links, loss, seeds. Pure.</description>
+  <description>A deterministic network simulator for protocol state machines.</description>
 
   <properties>
     <module.name>io.kaiku.simkit</module.name>

@@ -11,7 +11,7 @@
   <artifactId>kaiku-wire</artifactId>
 
   <name>Kaiku wire</name>
-  <description>multistream-select, Noise and Yamux as byte machines. Pure.</description>
+  <description>multistream-select, Noise and Yamux as state machines without I/O.</description>
 
   <properties>
     <module.name>io.kaiku.wire</module.name>
@@ -35,7 +35,7 @@
       <artifactId>bcprov-jdk18on</artifactId>
     </dependency>
     <dependency>
-      <!-- ChaCha20-Poly1305 and X25519 in native code; without it Java does the same. -->
+      <!-- Native ChaCha20-Poly1305 and X25519. Without it, slower Java implementations are used. -->
       <groupId>org.conscrypt</groupId>
       <artifactId>conscrypt-openjdk-uber</artifactId>
       <scope>runtime</scope>

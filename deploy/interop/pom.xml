@@ -14,7 +14,7 @@
   <description>The interoperation matrix with foreign peers; runs in profile interop.</description>
 
   <dependencies>
-    <!-- `run` takes it from the launcher's build, which is never stale. -->
+    <!-- `run` uses the launcher's build of this dependency, which is always current. -->
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-streams-api</artifactId>

@@ -96,11 +96,11 @@ record ConnectivityCases(String listenAddress, String security) {
     return result.path("bytes").asText() + " B, sha256 " + result.path("sha256").asText();
   }
 
-  /** Has a foreign peer run a probe against a Kaiku node, and returns its result. */
+  /** Runs a foreign peer's probe against a Kaiku node, and returns its result. */
   private JsonNode probeKaiku(String language, String... probe) {
     var kaiku =
         PeerProcess.shared(
-            "ours" + listenAddress,
+            "kaiku" + listenAddress,
             () -> PeerProcess.kaikuNode("--echo", "--listen", listenAddress));
     return runProbe(language, kaiku.address(), probe);
   }

@@ -237,7 +237,7 @@ final class GossipCases {
   }
 
   /**
-   * Has the foreign peer publish the burst, and waits until the Kaiku peer has received all of it.
+   * Commands the foreign peer to publish the burst, and waits until the Kaiku peer has received it.
    */
   private static void publishFromForeign(Burst burst, PeerProcess foreign, PeerProcess kaiku) {
     burst.publishFrom(foreign);

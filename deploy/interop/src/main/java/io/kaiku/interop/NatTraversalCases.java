@@ -74,13 +74,13 @@ public final class NatTraversalCases {
    */
   public static void main(String[] arguments) {
     String name = arguments[2];
-    NatTraversalCases nats =
+    NatTraversalCases cases =
         new NatTraversalCases(
             arguments[0], name.endsWith("quic") ? "/udp/4001/quic-v1" : "/tcp/4001");
     System.out.println(
         name.startsWith("punch")
-            ? nats.punch(arguments[1].equals("we-dial"))
-            : nats.autonat(name.endsWith("v1")));
+            ? cases.punch(arguments[1].equals("we-dial"))
+            : cases.autonat(name.endsWith("v1")));
   }
 
   /**
@@ -119,8 +119,8 @@ public final class NatTraversalCases {
   }
 
   /**
-   * Has each implementation verify the other's reachability. go-libp2p needs two servers, and
-   * rust-libp2p serves only peers that have dialed it.
+   * Checks that each implementation verifies the other's reachability. go-libp2p needs two servers,
+   * and rust-libp2p serves only peers that have dialed it.
    */
   private String autonat(boolean v1) {
     PeerProcess seed = startKaiku(1, "public");

@@ -144,7 +144,7 @@ final class StdioEcho {
     }
     var ready = new JsonMapper().readTree(line.toByteArray());
     if (!is("ready").test(ready)) {
-      throw new InteropException("the first event of kaiku listen is not ready: " + ready);
+      throw new InteropException("expected a ready event from kaiku listen, but received " + ready);
     }
     return ready;
   }

@@ -12,15 +12,15 @@ import java.util.function.Predicate;
  *
  * <p>The first {@code ls} receives an empty list. The deprecated {@code
  * /libp2p/simultaneous-connect} is treated as an unsupported protocol. The negotiation fails after
- * more than {@link #MAX_REFUSALS} unsupported proposals.
+ * more than {@link #MAX_REJECTIONS} unsupported proposals.
  */
 public final class MultistreamResponder extends MultistreamNegotiation {
   /** The number of proposals that are rejected with {@code na} before the negotiation fails. */
-  public static final int MAX_REFUSALS = 32;
+  public static final int MAX_REJECTIONS = 32;
 
   private final Predicate<String> supports;
   private boolean listed;
-  private int refusals;
+  private int rejections;
 
   /**
    * Creates a responder.
@@ -51,14 +51,14 @@ public final class MultistreamResponder extends MultistreamNegotiation {
       out.add(encode(line));
       return true;
     }
-    if (refusals == MAX_REFUSALS) {
+    if (rejections == MAX_REJECTIONS) {
       throw new WireException(
           Fault.TOO_MANY_PROPOSALS,
           "multistream-select: the remote peer proposed more than "
-              + MAX_REFUSALS
+              + MAX_REJECTIONS
               + " unsupported protocols");
     }
-    refusals++;
+    rejections++;
     listed |= isListRequest;
     out.add(encode(isListRequest ? "" : NOT_AVAILABLE));
     return false;

@@ -68,7 +68,7 @@ class MultistreamFuzzTest {
     } catch (WireException expectedFailure) {
       assertThat(expectedFailure.getMessage()).isNotBlank();
     }
-    assertThat(out.size()).isLessThanOrEqualTo(2 + MultistreamResponder.MAX_REFUSALS);
+    assertThat(out.size()).isLessThanOrEqualTo(2 + MultistreamResponder.MAX_REJECTIONS);
   }
 
   private static Bytes proposals(SplittableRandom random) {

@@ -24,7 +24,7 @@ class YamuxPropertyTest {
   @ParameterizedTest
   @MethodSource("moreSeeds")
   @Tag("long")
-  void holdsForMoreSeeds(long seed) {
+  void propertyHoldsForMoreSeeds(long seed) {
     dataArrivesInOrderAndBothSidesAgreeOnTheEnd(seed);
   }
 
