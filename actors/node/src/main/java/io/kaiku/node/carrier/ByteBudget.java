@@ -2,15 +2,20 @@ package io.kaiku.node.carrier;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A bound on the bytes that many substreams may hold together. Thread-safe. */
+/** A limit on the bytes that a set of substreams may buffer together. Thread-safe. */
 public final class ByteBudget {
 
-  /** Many substreams hold as many bytes together as they may. */
+  /** Signals that a reservation would exceed the budget. */
   public static final class ExhaustedException extends Exception {
-    /** There is no stack trace, because remote peers decide how often this happens. */
+    /**
+     * Creates an exception without a stack trace, because remote peers decide how often this
+     * happens.
+     */
     ExhaustedException(long maxBytes) {
       super(
-          "the substreams of this protocol together hold " + maxBytes + " bytes, their limit",
+          "the substreams of this protocol have reached their buffer limit of "
+              + maxBytes
+              + " bytes",
           null,
           false,
           false);
@@ -30,7 +35,7 @@ public final class ByteBudget {
     maxBytes = newMaxBytes;
   }
 
-  /** Takes bytes, all or none of them. */
+  /** Reserves all of the given bytes, or none if they exceed the budget. */
   void reserve(long bytes) throws ExhaustedException {
     if (used.addAndGet(bytes) > maxBytes) {
       release(bytes);
@@ -38,12 +43,12 @@ public final class ByteBudget {
     }
   }
 
-  /** Gives bytes back. */
+  /** Releases reserved bytes. */
   void release(long bytes) {
     used.addAndGet(-bytes);
   }
 
-  /** What is taken now, in bytes. */
+  /** Returns the number of reserved bytes. */
   public long usedBytes() {
     return used.get();
   }

@@ -6,11 +6,11 @@ import io.kaiku.kernel.net.Substream;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
 
-/** Takes whatever comes on a substream, as it comes. */
-record ChunkSubscriber(Consumer<Bytes> each) implements Flow.Subscriber<Bytes> {
+/** A subscriber with unbounded demand that passes each chunk of a substream to a consumer. */
+record ChunkSubscriber(Consumer<Bytes> consumer) implements Flow.Subscriber<Bytes> {
 
-  /** For the direction in which nothing may come: the first byte resets the substream. */
-  static ChunkSubscriber none(Substream substream) {
+  /** Returns a subscriber that treats any inbound byte as a protocol violation. */
+  static ChunkSubscriber expectingNothing(Substream substream) {
     return new ChunkSubscriber(chunk -> substream.reset(ErrorCode.PROTOCOL_VIOLATION));
   }
 
@@ -21,7 +21,7 @@ record ChunkSubscriber(Consumer<Bytes> each) implements Flow.Subscriber<Bytes> {
 
   @Override
   public void onNext(Bytes chunk) {
-    each.accept(chunk);
+    consumer.accept(chunk);
   }
 
   @Override

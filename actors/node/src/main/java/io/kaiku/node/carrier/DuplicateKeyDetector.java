@@ -32,7 +32,8 @@ final class DuplicateKeyDetector {
   }
 
   /**
-   * Records the end of the outbound substream. The symptom is that the remote peer supplants it.
+   * Records the end of the outbound substream. The symptom is that the remote peer resets it with
+   * {@code SUPPLANTED}.
    *
    * @return whether the local PeerId is duplicated
    */

@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.FrameDecoder;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.node.concurrent.DrainLoop;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -11,77 +12,86 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the messages of a substream under credit: at most a bound of messages and bytes is in the
- * hands of the consumer, and the next chunk is requested only when it has taken what came before. A
- * remote peer that sends faster is stopped by the window of its substream.
+ * Reads length-prefixed messages from a substream with credit-based flow control. Thread-safe.
+ *
+ * <p>The reader delivers only a bounded number of messages and bytes that the consumer has not yet
+ * released, and requests the next chunk only while credit remains. A faster sender is therefore
+ * stopped by the receive window of its substream.
  */
 public final class FrameReader implements Flow.Subscriber<Bytes> {
 
-  /**
-   * Takes what was read. Calls are serial, from whichever thread made progress possible; none may
-   * block.
-   */
+  /** Receives the messages. Calls are serial but may come from any thread, and must not block. */
   public interface Sink {
-
-    /** A message; the reader counts it until {@link FrameReader#taken} is called with its size. */
-    void frame(Bytes message);
-
-    /** The other side has ended the stream between two messages; every message was handed over. */
-    void ended();
+    /** Receives a message, which uses credit until {@link FrameReader#release} is called. */
+    void onFrame(Bytes message);
 
     /**
-     * The stream is lost: a {@link MalformedException} when its framing is broken, a {@link
-     * ByteBudget.ExhaustedException} when there is no memory for it, else what the substream ended
-     * with. The last call.
+     * Reports that the stream has ended at a message boundary, after all messages were delivered.
      */
-    void failed(Throwable cause);
+    void onComplete();
+
+    /**
+     * Reports that the stream has failed. No call follows.
+     *
+     * @param cause a {@link MalformedException} for invalid framing, a {@link
+     *     ByteBudget.ExhaustedException} if the shared budget is used up, or the substream's error
+     */
+    void onError(Throwable cause);
   }
 
   /**
-   * How much one substream may have in flight.
+   * The flow-control limits of one inbound substream. A message is in flight from when it is read
+   * until its consumer has handled it.
    *
-   * @param maxFrameBytes the longest message accepted
-   * @param maxFrames messages handed over and not yet taken
-   * @param maxBytes bytes handed over and not yet taken; exceeded by at most one message
+   * @param maxFrameBytes the maximum size of a message; a longer one is malformed
+   * @param maxFrames the maximum number of messages in flight
+   * @param maxBytes the maximum number of bytes in flight, which one message may exceed
    */
   public record Credit(int maxFrameBytes, int maxFrames, int maxBytes) {
-    /** Checks the bounds. */
+
+    /**
+     * Creates the limits.
+     *
+     * @throws IllegalArgumentException if a limit is not positive
+     */
     public Credit {
       if (maxFrameBytes < 1 || maxFrames < 1 || maxBytes < 1) {
-        throw new IllegalArgumentException("credits must be positive");
+        throw new IllegalArgumentException("flow-control limits must be positive");
       }
     }
   }
 
-  /** What a message takes beside its bytes while it waits for its consumer: about so many bytes. */
+  /** The estimated heap use of a message in flight, in addition to its bytes. */
   static final int OVERHEAD = 128;
 
-  /** A message shares the memory of its chunk unless the chunk is this many times larger. */
-  private static final int SHARE_FROM = 4;
+  /**
+   * A message is copied out of a chunk that is this many times larger, to let the chunk be freed.
+   */
+  private static final int COPY_RATIO = 4;
 
   private final Sink sink;
   private final Credit credit;
   private final ByteBudget budget;
   private final FrameDecoder decoder;
-  private final AtomicInteger work = new AtomicInteger();
+  private final DrainLoop loop = new DrainLoop(this::drain);
   private final AtomicInteger framesInFlight = new AtomicInteger();
   private final AtomicLong bytesInFlight = new AtomicLong();
-
   private volatile Flow.@Nullable Subscription subscription;
-  private volatile @Nullable Bytes arrived;
+  private volatile @Nullable Bytes nextChunk;
   private volatile boolean completed;
   private volatile @Nullable Throwable failure;
   private volatile boolean cancelled;
 
+  // Accessed only in the drain loop.
   private boolean requested;
-  private boolean exhausted = true;
-  private boolean over;
-  private int held;
+  private boolean needsInput = true;
+  private boolean terminated;
+  private int bufferedBytes;
 
   /**
-   * Creates a reader, to be subscribed to one substream.
+   * Creates a reader, which must then be subscribed to one substream.
    *
-   * @param budget shared by the readers of one protocol: bounds what all of them hold together
+   * @param budget bounds the bytes that all readers of a protocol hold together
    */
   public FrameReader(Credit credit, ByteBudget budget, Sink sink) {
     this(credit, credit::maxFrameBytes, budget, sink);
@@ -95,24 +105,18 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
     this.decoder = new FrameDecoder(maxFrameBytes);
   }
 
-  /**
-   * The consumer is done with a message of this size; reading goes on if it had stopped for want of
-   * credit.
-   */
-  public void taken(int size) {
+  /** Returns the credit of a handled message of the given size, and resumes reading if possible. */
+  public void release(int size) {
     framesInFlight.decrementAndGet();
     bytesInFlight.addAndGet(-size);
     budget.release(size + OVERHEAD);
-    drain();
+    loop.signal();
   }
 
-  /**
-   * Stops reading; messages handed over before are still to be taken, and {@link Sink} hears
-   * nothing more.
-   */
+  /** Stops reading and calling the sink. Messages that are in flight must still be released. */
   public void cancel() {
     cancelled = true;
-    drain();
+    loop.signal();
   }
 
   @Override
@@ -122,113 +126,99 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
       return;
     }
     subscription = s;
-    drain();
+    loop.signal();
   }
 
   @Override
   public void onNext(Bytes chunk) {
-    arrived = chunk;
-    drain();
+    nextChunk = chunk;
+    loop.signal();
   }
 
   @Override
   public void onError(Throwable cause) {
     failure = cause;
-    drain();
+    loop.signal();
   }
 
   @Override
   public void onComplete() {
     completed = true;
-    drain();
+    loop.signal();
   }
 
-  /** Runs {@link #step} on one thread at a time, once more for every call that found it running. */
   private void drain() {
-    if (work.getAndIncrement() != 0) {
-      return;
-    }
-    int missed = 1;
-    do {
-      step();
-      missed = work.addAndGet(-missed);
-    } while (missed != 0);
-  }
-
-  private void step() {
-    if (over) {
+    if (terminated) {
       return;
     }
     if (cancelled) {
-      stop();
+      cancelUpstream();
       return;
     }
-    // Read before parsing: the last chunk and the end may both arrive while this step runs.
+    // Read before parsing: the last chunk and the end may both arrive while this method runs.
     Throwable cause = failure;
     boolean last = completed;
     try {
       if (!parse()) {
         return;
       }
-    } catch (MalformedException | ByteBudget.ExhaustedException refused) {
-      stop();
-      sink.failed(refused);
+    } catch (MalformedException | ByteBudget.ExhaustedException e) {
+      cancelUpstream();
+      sink.onError(e);
       return;
     }
     if (cause != null) {
-      end();
-      sink.failed(cause);
+      terminate();
+      sink.onError(cause);
     } else if (last) {
-      finish();
+      complete();
     } else {
-      request();
+      requestChunk();
     }
   }
 
-  /**
-   * Hands over messages while there is credit; true when every byte that has arrived is used up.
-   */
+  /** Delivers messages while there is credit. Returns whether all received bytes were parsed. */
   private boolean parse() throws MalformedException, ByteBudget.ExhaustedException {
-    Bytes chunk = arrived;
-    if (chunk != null && exhausted) {
-      arrived = null;
+    Bytes chunk = nextChunk;
+    if (chunk != null && needsInput) {
+      nextChunk = null;
       requested = false;
-      exhausted = false;
+      needsInput = false;
       budget.reserve(chunk.size());
-      held += chunk.size();
+      bufferedBytes += chunk.size();
       decoder.feed(chunk);
     }
-    while (!exhausted) {
+    while (!needsInput) {
       if (cancelled || !hasCredit()) {
         return false;
       }
       Bytes message = decoder.poll();
       if (message == null) {
-        exhausted = true;
+        needsInput = true;
       } else {
-        handOver(message);
+        deliver(message);
       }
     }
     return true;
   }
 
-  /** From here the consumer answers for the bytes of the message, until it calls {@link #taken}. */
-  private void handOver(Bytes message) throws ByteBudget.ExhaustedException {
+  /** Delivers a message. Its share of the budget passes to the consumer until {@link #release}. */
+  private void deliver(Bytes message) throws ByteBudget.ExhaustedException {
     budget.reserve(OVERHEAD);
     int prefix = Varint.size(message.size());
-    held -= prefix + message.size();
+    bufferedBytes -= prefix + message.size();
     budget.release(prefix);
     framesInFlight.incrementAndGet();
     bytesInFlight.addAndGet(message.size());
-    boolean wasteful = (long) message.size() * SHARE_FROM < message.array().length;
-    sink.frame(wasteful ? message.compact() : message);
+    boolean copy = (long) message.size() * COPY_RATIO < message.array().length;
+    sink.onFrame(copy ? message.compact() : message);
   }
 
   private boolean hasCredit() {
     return framesInFlight.get() < credit.maxFrames() && bytesInFlight.get() < credit.maxBytes();
   }
 
-  private void request() {
+  private void requestChunk() {
     Flow.Subscription s = subscription;
     if (s != null && !requested && hasCredit()) {
       requested = true;
@@ -236,28 +226,28 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
     }
   }
 
-  private void finish() {
-    boolean whole = !decoder.isMidFrame();
-    end();
-    if (whole) {
-      sink.ended();
+  private void complete() {
+    boolean truncated = decoder.isMidFrame();
+    terminate();
+    if (truncated) {
+      sink.onError(new MalformedException("the stream ended inside a message"));
     } else {
-      sink.failed(new MalformedException("the stream ended inside a message"));
+      sink.onComplete();
     }
   }
 
-  private void stop() {
-    end();
+  private void cancelUpstream() {
+    terminate();
     Flow.Subscription s = subscription;
     if (s != null) {
       s.cancel();
     }
   }
 
-  private void end() {
-    over = true;
-    budget.release(held);
-    held = 0;
-    arrived = null;
+  private void terminate() {
+    terminated = true;
+    budget.release(bufferedBytes);
+    bufferedBytes = 0;
+    nextChunk = null;
   }
 }

@@ -1,42 +1,44 @@
 package io.kaiku.node.carrier;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.concurrent.DrainLoop;
 import java.util.concurrent.Flow;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes messages to a substream as fast as its window allows: each is taken from its source at the
- * moment in which it can be written, so what waits can still be reordered, expire or be cancelled.
- * Thread-safe.
+ * Writes messages to a substream as fast as its flow control allows. It pulls a message from its
+ * source only when the substream has demand, so queued messages can still be reordered, expired or
+ * cancelled. Thread-safe.
  */
 public final class FrameWriter {
 
-  /** What is to be written. Called by one thread at a time. */
+  /** Supplies the bytes to write. Called by one thread at a time. */
   @FunctionalInterface
   public interface Source {
     /**
-     * The next bytes, a message behind its length, or null when nothing waits; {@link
-     * FrameWriter#wake} tells of more.
+     * Returns the next message with its length prefix, or null if there is none. Call {@link
+     * FrameWriter#wake} when there is one again.
      */
     @Nullable Bytes poll();
   }
 
   /**
-   * Messages go in pieces of so many bytes: a substream asks for pieces, several at a time, and one
-   * that stalls must not draw in as many whole messages.
+   * Messages are split into chunks of this size. A substream requests several chunks at a time, and
+   * a stalled one must not pull that many large messages out of the source.
    */
-  private static final int PIECE = 8 << 10;
+  private static final int MAX_CHUNK_BYTES = 8 << 10;
 
   private final Flow.Subscriber<Bytes> outbound;
   private final Source source;
   private final AtomicLong demand = new AtomicLong();
-  private final AtomicInteger work = new AtomicInteger();
+  private final DrainLoop loop = new DrainLoop(this::drain);
   private volatile boolean finishing;
   private volatile boolean cancelled;
-  private Bytes rest = Bytes.EMPTY;
-  private boolean over;
+
+  // Accessed only in the drain loop, once it has started.
+  private Bytes remainder = Bytes.EMPTY;
+  private boolean completed;
 
   /** Creates a writer for the outbound side of one substream. */
   public FrameWriter(Flow.Subscriber<Bytes> outbound, Source source) {
@@ -44,63 +46,52 @@ public final class FrameWriter {
     this.source = source;
   }
 
-  /** Begins to write. */
+  /** Starts writing. */
   public void start() {
     outbound.onSubscribe(new Demand());
   }
 
-  /** Begins to write, with these bytes before those of the source. */
+  /** Starts writing, with a preamble ahead of the messages of the source. */
   public void start(Bytes preamble) {
-    rest = preamble;
+    remainder = preamble;
     start();
   }
 
-  /** Says that the source has something. */
+  /** Signals that the source has new messages. */
   public void wake() {
-    drain();
+    loop.signal();
   }
 
-  /** Closes the substream's direction once the source is empty. */
+  /** Closes the substream for writing once the source is empty. */
   public void finish() {
     finishing = true;
-    drain();
+    loop.signal();
   }
 
   private void drain() {
-    if (work.getAndIncrement() != 0) {
-      return;
-    }
-    int missed = 1;
-    do {
-      write();
-      missed = work.addAndGet(-missed);
-    } while (missed != 0);
-  }
-
-  private void write() {
-    while (!over && !cancelled && demand.get() > 0) {
+    while (!completed && !cancelled && demand.get() > 0) {
       // Read before the poll: a message may be queued between an empty poll and finish().
       boolean last = finishing;
-      Bytes next = rest.isEmpty() ? source.poll() : rest;
+      Bytes next = remainder.isEmpty() ? source.poll() : remainder;
       if (next == null) {
         if (last) {
-          over = true;
+          completed = true;
           outbound.onComplete();
         }
         return;
       }
-      int size = Math.min(PIECE, next.size());
-      rest = size == next.size() ? Bytes.EMPTY : next.slice(size, next.size());
+      int size = Math.min(MAX_CHUNK_BYTES, next.size());
+      remainder = size == next.size() ? Bytes.EMPTY : next.slice(size, next.size());
       demand.decrementAndGet();
-      outbound.onNext(rest.isEmpty() ? next : next.slice(0, size));
+      outbound.onNext(remainder.isEmpty() ? next : next.slice(0, size));
     }
   }
 
   private final class Demand implements Flow.Subscription {
     @Override
     public void request(long n) {
-      demand.accumulateAndGet(n, (had, more) -> had + more < 0 ? Long.MAX_VALUE : had + more);
-      drain();
+      demand.accumulateAndGet(n, (sum, more) -> sum + more < 0 ? Long.MAX_VALUE : sum + more);
+      loop.signal();
     }
 
     @Override

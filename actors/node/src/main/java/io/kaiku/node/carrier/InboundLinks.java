@@ -23,69 +23,74 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reading half of a {@link LinkCarrier}: one substream per peer. A newer one counts from its
- * first message on: until then it may be somebody who only asks whether we speak the protocol.
+ * The receiving half of a {@link LinkCarrier}, which reads one substream from each peer.
  * Thread-safe.
+ *
+ * <p>A newer substream replaces the active one only when its first message arrives, because until
+ * then it may just be a probe for whether we support the protocol.
  */
 final class InboundLinks<M> implements Consumer<Substream> {
 
-  private static final int MAX_STRIKES = 3;
-  private static final int MAX_STRIKERS = 4_096;
-  private static final int MAX_ANSWERS = 1_024;
+  /** A peer is disconnected after this many malformed messages. */
+  private static final int MAX_VIOLATIONS = 3;
 
-  private volatile LinkConfig config;
+  private static final int MAX_TRACKED_VIOLATORS = 4_096;
+  private static final int MAX_ACKS_PER_WRITE = 1_024;
+
   private final LinkCodec<M> codec;
   private final Carrier.Host<M> host;
-  private final Consumer<Connection> signOfLife;
+  private final Consumer<Connection> onOpened;
   private final Tools tools;
   private final ByteBudget budget;
-  private final Map<PeerId, Reading> readings = new ConcurrentHashMap<>();
-  private final Map<PeerId, Reading> silent = new ConcurrentHashMap<>();
+  private final Map<PeerId, Receiver> active = new ConcurrentHashMap<>();
 
-  /** Of those who strike and go before anybody hears of them, only the latest. */
-  private final Map<PeerId, Integer> strikes =
+  /** For each peer, the newer substream that has not delivered a message yet. */
+  private final Map<PeerId, Receiver> standby = new ConcurrentHashMap<>();
+
+  /** Bounded, because {@link #forget} is not called for a peer that leaves before its PeerUp. */
+  private final Map<PeerId, Integer> violations =
       Collections.synchronizedMap(
           new LinkedHashMap<>() {
             @Override
             protected boolean removeEldestEntry(Map.Entry<PeerId, Integer> eldest) {
-              return size() > MAX_STRIKERS;
+              return size() > MAX_TRACKED_VIOLATORS;
             }
           });
 
-  private final Set<PeerId> alive = ConcurrentHashMap.newKeySet();
+  /** The peers for which a call of {@link #onOpened} is waiting in the mailbox. */
+  private final Set<PeerId> notified = ConcurrentHashMap.newKeySet();
+
+  private volatile LinkConfig config;
   private volatile boolean stopped;
 
   /**
-   * Creates the half.
+   * Creates the receiving half.
    *
-   * @param signOfLife run in the actor with the connection on which a peer has opened a substream
+   * @param onOpened runs in the actor with the connection on which a peer has opened a substream
    */
   InboundLinks(
-      LinkConfig config,
-      LinkCodec<M> codec,
-      Carrier.Host<M> host,
-      Consumer<Connection> signOfLife) {
+      LinkConfig config, LinkCodec<M> codec, Carrier.Host<M> host, Consumer<Connection> onOpened) {
     this.config = config;
     this.codec = codec;
     this.host = host;
-    this.signOfLife = signOfLife;
+    this.onOpened = onOpened;
     this.tools = host.context().tools();
     this.budget = new ByteBudget(config.maxInboundBytes());
   }
 
   @Override
   public void accept(Substream substream) {
-    Reading reading = new Reading(substream);
-    if (readings.putIfAbsent(reading.peer, reading) != null) {
-      replaced(silent.put(reading.peer, reading));
+    Receiver receiver = new Receiver(substream);
+    if (active.putIfAbsent(receiver.peer, receiver) != null) {
+      supplant(standby.put(receiver.peer, receiver));
     }
     if (stopped) {
-      reading.stop(ErrorCode.NO_ERROR);
+      receiver.reset(ErrorCode.NO_ERROR);
       return;
     }
-    announce(substream.connection());
-    reading.answers.start();
-    substream.inbound().subscribe(reading.reader);
+    notifyOpened(substream.connection());
+    receiver.ackWriter.start();
+    substream.inbound().subscribe(receiver.reader);
   }
 
   /** Applies larger size limits, also to substreams that are already open. */
@@ -94,123 +99,125 @@ final class InboundLinks<M> implements Consumer<Substream> {
     config = larger;
   }
 
-  private void replaced(@Nullable Reading former) {
-    if (former != null) {
+  private void supplant(@Nullable Receiver previous) {
+    if (previous != null) {
       tools.counters().count("link.inbound_replaced");
-      former.stop(ErrorCode.SUPPLANTED);
+      previous.reset(ErrorCode.SUPPLANTED);
     }
   }
 
-  /** The peer is gone: what it did is forgotten. */
+  /** Clears the violations of a peer that is down. */
   void forget(PeerId peer) {
-    strikes.remove(peer);
+    violations.remove(peer);
   }
 
-  /** However often a peer opens substreams, there is one step about it in the mailbox. */
-  private void announce(Connection connection) {
+  /**
+   * Notifies the actor, with at most one mailbox entry per peer however many substreams it opens.
+   */
+  private void notifyOpened(Connection connection) {
     PeerId peer = connection.remotePeer();
-    if (alive.add(peer)) {
+    if (notified.add(peer)) {
       host.step(
           () -> {
-            alive.remove(peer);
-            signOfLife.accept(connection);
+            notified.remove(peer);
+            onOpened.accept(connection);
           });
     }
   }
 
-  /** What ends the substream that the peer has open to us at this moment, and no later one. */
-  Runnable dismissal(PeerId peer) {
-    alive.remove(peer); // a later substream needs its own step, behind that of the caller
-    List<Reading> present = readingsOf(peer);
-    return () -> present.forEach(reading -> reading.stop(ErrorCode.NO_ERROR));
+  /** Returns an action that resets the substreams that a peer has open now, and no later ones. */
+  Runnable resetterOf(PeerId peer) {
+    notified.remove(peer); // a later substream needs its own notification, after the caller's task
+    List<Receiver> current = receiversOf(peer);
+    return () -> current.forEach(receiver -> receiver.reset(ErrorCode.NO_ERROR));
   }
 
-  /** Runs it once everything that the peer has written by now is handed over. */
-  void whenRead(PeerId peer, Runnable then) {
+  /** Runs an action once the current substreams of a peer have been read to their end. */
+  void whenDrained(PeerId peer, Runnable action) {
     var unused =
         CompletableFuture.allOf(
-                readingsOf(peer).stream()
-                    .map(reading -> reading.over)
+                receiversOf(peer).stream()
+                    .map(receiver -> receiver.drained)
                     .toArray(CompletableFuture[]::new))
-            .thenRun(then);
+            .thenRun(action);
   }
 
   void stop() {
     stopped = true;
-    readings.values().forEach(reading -> reading.stop(ErrorCode.NO_ERROR));
-    silent.values().forEach(reading -> reading.stop(ErrorCode.NO_ERROR));
+    active.values().forEach(receiver -> receiver.reset(ErrorCode.NO_ERROR));
+    standby.values().forEach(receiver -> receiver.reset(ErrorCode.NO_ERROR));
   }
 
-  private List<Reading> readingsOf(PeerId peer) {
-    return Stream.of(readings.get(peer), silent.get(peer)).filter(Objects::nonNull).toList();
+  private List<Receiver> receiversOf(PeerId peer) {
+    return Stream.of(active.get(peer), standby.get(peer)).filter(Objects::nonNull).toList();
   }
 
-  private final class Reading implements FrameReader.Sink {
+  /** Decodes the messages of one inbound substream. */
+  private final class Receiver implements FrameReader.Sink {
     final PeerId peer;
     final Substream substream;
     final FrameReader reader;
 
-    /** Answers questions, which an empty message is where peers confirm; else only ends. */
-    final FrameWriter answers;
+    /** Writes acknowledgements if the protocol has them, and closes our side of the substream. */
+    final FrameWriter ackWriter;
 
-    final AtomicInteger unanswered = new AtomicInteger();
-    final CompletableFuture<Void> over = new CompletableFuture<>();
+    final AtomicInteger pendingAcks = new AtomicInteger();
+    final CompletableFuture<Void> drained = new CompletableFuture<>();
 
-    Reading(Substream substream) {
+    Receiver(Substream substream) {
       this.substream = substream;
       this.peer = substream.connection().remotePeer();
       this.reader =
           new FrameReader(config.inbound(), () -> config.inbound().maxFrameBytes(), budget, this);
-      this.answers = new FrameWriter(substream.outbound(), this::answer);
+      this.ackWriter = new FrameWriter(substream.outbound(), this::pollAcks);
     }
 
-    private @Nullable Bytes answer() {
-      int count = Math.min(unanswered.get(), MAX_ANSWERS);
-      unanswered.addAndGet(-count);
+    private @Nullable Bytes pollAcks() {
+      int count = Math.min(pendingAcks.get(), MAX_ACKS_PER_WRITE);
+      pendingAcks.addAndGet(-count);
       return count == 0 ? null : Bytes.wrap(new byte[count]);
     }
 
     @Override
-    public void frame(Bytes message) {
+    public void onFrame(Bytes message) {
       int size = message.size();
-      if (silent.remove(peer, this)) {
-        replaced(readings.put(peer, this));
+      if (standby.remove(peer, this)) {
+        supplant(active.put(peer, this));
       }
-      if (size == 0 && LinkCarrier.confirms(substream.protocol())) {
-        // In the mailbox it stands behind everything that the machine was handed before.
+      if (size == 0 && LinkCarrier.hasAcks(substream.protocol())) {
+        // The request passes through the mailbox, so the machine has received all earlier messages.
         host.step(
             () -> {
-              reader.taken(size);
-              unanswered.incrementAndGet();
-              answers.wake();
+              reader.release(size);
+              pendingAcks.incrementAndGet();
+              ackWriter.wake();
             });
         return;
       }
       try {
         M decoded = codec.decode(peer, substream.protocol(), message);
         if (decoded == null) {
-          reader.taken(size);
+          reader.release(size);
         } else {
-          host.received(peer, decoded, () -> reader.taken(size));
+          host.received(peer, decoded, () -> reader.release(size));
         }
       } catch (MalformedException malformed) {
-        reader.taken(size);
-        violated(malformed);
+        reader.release(size);
+        onViolation(malformed);
       }
     }
 
-    /** The other side is done with us; so we are with it. */
     @Override
-    public void ended() {
-      end();
-      answers.finish();
+    public void onComplete() {
+      unregister();
+      ackWriter.finish();
     }
 
     @Override
-    public void failed(Throwable cause) {
-      end();
+    public void onError(Throwable cause) {
+      unregister();
       if (cause instanceof MalformedException malformed) {
-        violated(malformed);
+        onViolation(malformed);
       } else if (cause instanceof ByteBudget.ExhaustedException) {
         tools.counters().count("link.inbound_budget");
         tools.log().note("link.inbound_budget", peer, cause::getMessage);
@@ -218,34 +225,30 @@ final class InboundLinks<M> implements Consumer<Substream> {
       }
     }
 
-    private void end() {
-      readings.remove(peer, this);
-      silent.remove(peer, this);
-      over.complete(null);
+    private void unregister() {
+      active.remove(peer, this);
+      standby.remove(peer, this);
+      drained.complete(null);
     }
 
-    void stop(ErrorCode code) {
-      end();
+    void reset(ErrorCode code) {
+      unregister();
       reader.cancel();
       substream.reset(code);
     }
 
-    private void violated(MalformedException malformed) {
+    /** Resets the substream. Only the violations up to the disconnect are reported to the actor. */
+    private void onViolation(MalformedException malformed) {
       tools.counters().count("link.malformed");
       tools.log().note("link.malformed", peer, malformed::getMessage);
-      stop(ErrorCode.PROTOCOL_VIOLATION);
-      strike(malformed);
-    }
-
-    /** The actor hears of the first few only: after them the peer is disconnected. */
-    private void strike(MalformedException malformed) {
-      int count = strikes.merge(peer, 1, Integer::sum);
-      if (count <= MAX_STRIKES) {
+      reset(ErrorCode.PROTOCOL_VIOLATION);
+      int count = violations.merge(peer, 1, Integer::sum);
+      if (count <= MAX_VIOLATIONS) {
         host.violated(peer, malformed);
       }
-      if (count == MAX_STRIKES) {
-        String why = MAX_STRIKES + " malformed messages of " + substream.protocol();
-        host.context().swarm().disconnect(peer, new Reason(ErrorCode.PROTOCOL_VIOLATION, why));
+      if (count == MAX_VIOLATIONS) {
+        String detail = MAX_VIOLATIONS + " malformed messages on " + substream.protocol();
+        host.context().swarm().disconnect(peer, new Reason(ErrorCode.PROTOCOL_VIOLATION, detail));
       }
     }
   }

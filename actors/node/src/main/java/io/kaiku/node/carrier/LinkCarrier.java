@@ -1,17 +1,12 @@
 package io.kaiku.node.carrier;
 
-import io.kaiku.kernel.addr.AddressScope;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.net.Connection;
-import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.LinkQueue.Pace;
-import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Carrier;
@@ -24,67 +19,70 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries messages over one long-lived substream per peer and direction, as gossipsub does
- * (pubsub/README.md: "the protocol uses two unidirectional substreams").
+ * A carrier for one-way messages, with one long-lived substream for each peer and direction. This
+ * is the stream model of libp2p pubsub (specs: pubsub/README.md).
  *
- * <p>Out: a bounded queue per peer, from which the connection takes when it can write; a slow peer
- * loses its least important and oldest messages, and slows nobody else. In: messages are handed to
- * the machine under credit. A substream that breaks is reopened with exponential back-off for as
- * long as the peer is connected.
+ * <p><b>Sending.</b> Each peer has a bounded priority queue, which its connection drains as flow
+ * control allows. A slow peer loses its oldest messages of the lowest priority, and does not delay
+ * other peers.
  *
- * <p>A link moves from a relayed connection to a direct one: the old substream is ended and read
- * before the new one begins, so order is kept. When a connection to another host is lost, messages
- * that a Kaiku peer has not acknowledged are retransmitted on the next one (docs/receipts.md).
+ * <p><b>Receiving.</b> Only a bounded number of messages from each peer waits for the machine.
+ * Beyond that, flow control stops the sender. Three malformed messages disconnect a peer.
  *
- * @param <M> the machine's messages
+ * <p><b>Recovery.</b> A substream that breaks is reopened with exponential back-off for as long as
+ * the peer is connected, and the machine receives {@code PeerDown} and {@code PeerUp}. When a
+ * direct connection is added to a relayed one, the link migrates to it. The old substream is closed
+ * and read to its end first, which preserves the order of messages.
+ *
+ * <p><b>Acknowledgements.</b> If the protocol id starts with {@code /kaiku/}, the receiver
+ * acknowledges messages, and the empty message is reserved for requesting that. When a connection
+ * to another host is lost, unacknowledged messages are retransmitted on the next one, so the
+ * receiver must tolerate duplicates.
+ *
+ * <p>An instance belongs to one incarnation of an actor. Call its methods in that actor.
+ *
+ * @param <M> the machine's message type
  */
 public final class LinkCarrier<M> implements Carrier<M> {
 
-  /** Classes of messages; see {@link Frame#priority}. */
+  /** The number of message priorities; see {@link Frame#priority}. */
   public static final int PRIORITIES = 4;
 
-  /** The empty message, which asks for a receipt of everything before it. */
-  static final Bytes QUESTION = Varint.delimited(Bytes.EMPTY);
+  /** How long a peer may take to close a substream after we have closed it for writing. */
+  static final long CLOSE_TIMEOUT_MS = 2_000;
+
+  private static final String SLOW_PEER_WARNING =
+      "the send queue to this peer is full, so events are being dropped; check the load on that"
+          + " peer and its network";
 
   private static final long FLUSH_POLL_MS = 10;
   private static final long DEFAULT_MIN_ACK_TIMEOUT_MS = 200;
 
-  /** How long peers may take to read the last of what was written, in milliseconds. */
-  private static final long READ_MS = 2_000;
-
-  /** A quarter of what relays let through a circuit, so that most of it is confirmed in time. */
-  private static final int LIMITED_WINDOW = 32 << 10;
-
-  private volatile LinkConfig config;
   private final LinkCodec<M> codec;
-  private final Map<PeerId, OutboundLink> links = new ConcurrentHashMap<>(); // metrics read it, too
-  private final Set<Substream> opened = ConcurrentHashMap.newKeySet();
-  private final Map<Executor, List<OutboundLink>> due = new HashMap<>();
+  private final Map<PeerId, OutboundLink> links = new ConcurrentHashMap<>(); // read by a gauge
+  private final Set<Substream> openSubstreams = ConcurrentHashMap.newKeySet();
+  private final Map<Executor, List<OutboundLink>> linksToWake = new HashMap<>();
+  private volatile LinkConfig config;
   private volatile boolean stopped;
+  private @Nullable Host<M> host;
+  private @Nullable InboundLinks<M> inbound;
+  private Registration handler = () -> {};
+  private Runnable removeGauge = () -> {};
 
-  @SuppressWarnings("NullAway.Init") // start comes first
-  private Host<M> host;
-
-  @SuppressWarnings("NullAway.Init") // start comes first
-  private InboundLinks<M> inbound;
-
-  @SuppressWarnings("NullAway.Init") // start comes first
-  private Registration registration;
-
-  private Runnable gauge = () -> {};
-
-  private @Nullable M encodedMessage;
-  private String encodedProtocol = "";
-  private @Nullable Frame encoded;
+  // The last encoding, which is reused when a message is sent to several peers.
+  private @Nullable M lastMessage;
+  private String lastProtocol = "";
+  private @Nullable Frame lastFrame;
 
   /** Creates a carrier for one incarnation of an actor. */
   public LinkCarrier(LinkConfig config, LinkCodec<M> codec) {
@@ -92,18 +90,13 @@ public final class LinkCarrier<M> implements Carrier<M> {
     this.codec = codec;
   }
 
-  /** Whether peers confirm what they take on substreams of this protocol: ours do on our own. */
-  static boolean confirms(String protocol) {
-    return protocol.startsWith("/kaiku/");
-  }
-
   @Override
   public void start(Host<M> newHost) {
     host = newHost;
-    inbound = new InboundLinks<>(config, codec, newHost, this::inboundOpened);
+    inbound = new InboundLinks<>(config, codec, newHost, this::onInboundOpened);
     ProtocolContext context = newHost.context();
-    registration = context.swarm().handle(config.protocols(), inbound);
-    gauge =
+    handler = context.swarm().handle(config.protocols(), inbound);
+    removeGauge =
         Metrics.gaugeOfBytes(
             MetricNames.QUEUED,
             Map.of("peer", Metrics.peerTag(context.localPeer()), "module", context.name()),
@@ -111,13 +104,15 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   @Override
-  public void peerUp(PeerId peer, PeerLink way) {
+  public void peerUp(PeerId peer, PeerLink peerLink) {
     LinkQueue queue =
         new LinkQueue(
-            config.maxQueueBytes(), config.maxQueueFrames(), (what, why) -> lost(peer, what, why));
-    OutboundLink link = new OutboundLink(peer, way.protocol(), queue);
+            config.maxQueueBytes(),
+            config.maxQueueFrames(),
+            (frame, cause) -> onDropped(peer, frame, cause));
+    OutboundLink link = new OutboundLink(this, peer, peerLink.protocol(), queue);
     links.put(peer, link);
-    open(link);
+    link.start();
   }
 
   @Override
@@ -125,88 +120,102 @@ public final class LinkCarrier<M> implements Carrier<M> {
     OutboundLink link = links.remove(peer);
     if (link != null) {
       link.close();
-      link.queue.clear(Cause.DISCONNECTED);
-      abandon(link);
     }
-    inbound.forget(peer);
+    inbound().forget(peer);
   }
 
   @Override
   public boolean resumes(PeerId peer) {
     OutboundLink link = links.get(peer);
-    return !stopped && link != null && link.window > 0;
+    return !stopped && link != null && link.isResumable();
   }
 
   @Override
   public void connectedAgain(PeerId peer) {
+    ifRunning(peer, OutboundLink::onConnectionAdded);
+  }
+
+  @Override
+  public void heard(PeerId peer) {
+    ifRunning(peer, OutboundLink::onPeerActive);
+  }
+
+  private void onInboundOpened(Connection connection) {
+    ifRunning(connection.remotePeer(), link -> link.onInboundOpened(connection));
+  }
+
+  private void ifRunning(PeerId peer, Consumer<OutboundLink> action) {
     OutboundLink link = links.get(peer);
-    if (link != null && link.resuming) {
-      signOfLife(peer);
-    } else if (link != null) {
-      moveIfDirect(link);
+    if (!stopped && link != null) {
+      action.accept(link);
     }
   }
 
   @Override
   public void drained(PeerId peer, Runnable then) {
-    inbound.whenRead(peer, () -> host.step(then));
-  }
-
-  @Override
-  public void heard(PeerId peer) {
-    signOfLife(peer);
+    inbound().whenDrained(peer, () -> host().step(then));
   }
 
   @Override
   public void send(PeerId to, M message) {
     OutboundLink link = links.get(to);
-    if (link == null) { // it is going, and the machine has still to hear of it
-      lost(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
+    if (link == null) { // the peer is down, but the machine has not received PeerDown yet
+      onDropped(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
     }
     link.queue.offer(encode(message, link.protocol), nowMs());
-    Executor loop = link.loop();
-    if (loop != null && !link.due) {
-      link.due = true;
-      due.computeIfAbsent(loop, first -> new ArrayList<>()).add(link);
+    Executor eventLoop = link.eventLoop();
+    if (eventLoop != null && !link.wakePending) {
+      link.wakePending = true;
+      linksToWake.computeIfAbsent(eventLoop, key -> new ArrayList<>()).add(link);
     }
   }
 
-  /** One task for each event loop, however many of its links have something to write. */
+  @SuppressWarnings("ReferenceEquality") // fan-out sends one instance, and equals would be slower
+  private Frame encode(M message, String protocol) {
+    if (lastFrame == null || message != lastMessage || !protocol.equals(lastProtocol)) {
+      lastFrame = codec.encode(message, protocol);
+      lastMessage = message;
+      lastProtocol = protocol;
+    }
+    return lastFrame;
+  }
+
+  /** Wakes the links that have new messages, with one task for each event loop. */
   @Override
   public void handOver() {
-    if (!due.isEmpty()) {
-      due.forEach(LinkCarrier::wake);
-      due.clear();
+    if (!linksToWake.isEmpty()) {
+      linksToWake.forEach(LinkCarrier::wake);
+      linksToWake.clear();
     }
   }
 
-  private static void wake(Executor loop, List<OutboundLink> links) {
-    Runnable all =
+  private static void wake(Executor eventLoop, List<OutboundLink> links) {
+    Runnable wakeAll =
         () -> {
           for (OutboundLink link : links) {
-            link.due = false;
+            link.wakePending = false;
             link.wake();
           }
         };
     try {
-      loop.execute(all);
-    } catch (RejectedExecutionException closed) {
-      all.run();
+      eventLoop.execute(wakeAll);
+    } catch (RejectedExecutionException shutDown) {
+      wakeAll.run();
     }
   }
 
   /**
    * Raises the size limits of all links to the byte limits of {@code larger}, without reopening
-   * their substreams. Call it in the actor, after {@link #start}.
+   * their substreams. Call it after {@link #start}.
    */
   public void resize(LinkConfig larger) {
     config = larger;
-    inbound.resize(larger);
+    inbound().resize(larger);
     links.values().forEach(link -> link.queue.resize(larger.maxQueueBytes()));
   }
 
-  /** Drops what waits for a peer under a key. */
+  /** Drops the messages with the given key that are still queued for a peer. */
   public void cancel(PeerId peer, Object key) {
     OutboundLink link = links.get(peer);
     if (link != null) {
@@ -214,87 +223,95 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  /** Whether a peer has stood still for a second, or its queue overflows. */
+  /**
+   * Returns whether a peer has made no progress for a second, has lost messages to a full queue
+   * within the last second, or is waiting to be reconnected.
+   */
   public boolean isSlow(PeerId peer) {
     OutboundLink link = links.get(peer);
     return link != null && link.isSlow(nowMs());
   }
 
-  /** Whether a peer is full, and will have room in a moment. */
+  /** Returns whether the queue of a peer is filling up, but draining fast enough to wait for it. */
   public boolean isBusy(PeerId peer) {
     OutboundLink link = links.get(peer);
     return link != null && link.pace(nowMs()) == Pace.BUSY;
   }
 
-  /** The round trip to a peer; 0 while it is being measured. */
+  /** Returns the round-trip time to a peer in milliseconds, or 0 if it is not known yet. */
   public long roundTripMs(PeerId peer) {
     OutboundLink link = links.get(peer);
     return link != null ? link.roundTripMs() : 0;
   }
 
-  /**
-   * How long the receipt of what is sent to a peer now may take; see {@link
-   * OutboundLink#patienceMs}.
-   */
+  /** Returns {@link #patienceMs(PeerId, long)} for a minimum timeout of 200 ms. */
   public long patienceMs(PeerId peer) {
     return patienceMs(peer, DEFAULT_MIN_ACK_TIMEOUT_MS);
   }
 
-  /** Like {@link #patienceMs(PeerId)}, with the given minimum acknowledgement timeout. */
+  /**
+   * Returns the acknowledgement timeout, in milliseconds, for a message that is sent to a peer now:
+   * the minimum plus two round trips, limited to the larger of the minimum and one second.
+   *
+   * @return 0 if the peer is down or already later than that timeout, and so not worth waiting for
+   */
   public long patienceMs(PeerId peer, long minAckTimeoutMs) {
     OutboundLink link = links.get(peer);
-    return link == null ? 0 : link.patienceMs(minAckTimeoutMs, nowMs());
+    return link == null ? 0 : link.ackTimeoutMs(minAckTimeoutMs, nowMs());
   }
 
   /**
-   * Whether more may be sent to all of these peers. A peer that is full for a moment is waited for,
-   * so that a burst is not lost; one that is slow, or going, or takes nothing is not, unless there
-   * is no other that takes anything: so it slows nobody else down.
+   * Returns whether a publisher should send more to the given peers now, or apply back-pressure.
+   *
+   * <p>The result is false while any peer {@linkplain #isBusy is busy}, so that a burst is not
+   * lost. A peer that is slow or disconnecting makes it false only if no peer has room, and a peer
+   * that has stalled never does, so such peers do not hold back healthy ones.
    */
   public boolean hasRoom(Iterable<PeerId> peers) {
     long nowMs = nowMs();
-    boolean room = false;
-    boolean slow = false;
+    boolean anyReady = false;
+    boolean anySlow = false;
     for (PeerId peer : peers) {
       OutboundLink link = links.get(peer);
       switch (link == null ? Pace.SLOW : link.pace(nowMs)) {
-        case READY -> room = true;
+        case READY -> anyReady = true;
         case BUSY -> {
           return false;
         }
-        case SLOW -> slow = true;
+        case SLOW -> anySlow = true;
         case STUCK -> {}
       }
     }
-    return room || !slow;
+    return anyReady || !anySlow;
   }
 
   /**
-   * Waits until everything is written and confirmed, then ends every substream without a reset,
-   * which could overtake what the peer has not read yet, and waits until the peer has ended it too:
-   * most do when they have read all, js-libp2p does not.
+   * Waits until all messages to responsive peers are written and acknowledged, and then closes the
+   * outbound substreams for good. It does not reset them, because a reset could overtake unread
+   * data. Finally it waits up to two seconds for the peers to close their side, which most do once
+   * they have read everything; js-libp2p does not.
    */
   @Override
   public void flush(Runnable flushed) {
-    if (links.values().stream().anyMatch(link -> link.isBusy(nowMs()))) {
-      host.stepLater(FLUSH_POLL_MS, () -> flush(flushed));
+    if (links.values().stream().anyMatch(link -> link.isFlushing(nowMs()))) {
+      host().stepLater(FLUSH_POLL_MS, () -> flush(flushed));
     } else {
-      CompletableFuture<Void> read = finish();
-      var unused = read.thenRun(() -> host.step(flushed));
-      host.stepLater(READ_MS, () -> read.complete(null));
+      CompletableFuture<Void> closed = closeSubstreams();
+      var unused = closed.thenRun(() -> host().step(flushed));
+      host().stepLater(CLOSE_TIMEOUT_MS, () -> closed.complete(null));
     }
   }
 
-  private CompletableFuture<Void> finish() {
+  private CompletableFuture<Void> closeSubstreams() {
     stopped = true;
-    CompletableFuture<?>[] read =
-        opened.stream()
+    CompletableFuture<?>[] closed =
+        openSubstreams.stream()
             .filter(substream -> !isStuck(substream.connection().remotePeer()))
             .map(substream -> substream.closed().toCompletableFuture())
             .toArray(CompletableFuture[]::new);
-    opened.clear();
+    openSubstreams.clear();
     links.values().forEach(OutboundLink::finish);
-    return CompletableFuture.allOf(read);
+    return CompletableFuture.allOf(closed);
   }
 
   private boolean isStuck(PeerId peer) {
@@ -304,369 +321,71 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public void stop() {
-    links.values().forEach(this::abandon);
+    links.values().forEach(OutboundLink::abandonAcks);
     stopped = true;
-    registration.close();
-    gauge.run();
-    inbound.stop();
-    opened.forEach(substream -> substream.reset(ErrorCode.NO_ERROR));
+    handler.close();
+    removeGauge.run();
+    inbound().stop();
+    openSubstreams.forEach(substream -> substream.reset(ErrorCode.NO_ERROR));
     links.values().forEach(link -> link.queue.clear(Cause.DISCONNECTED));
   }
 
-  @SuppressWarnings(
-      "ReferenceEquality") // the same instance is what fan-out sends; comparing content would cost
-  // more
-  private Frame encode(M message, String protocol) {
-    if (encoded == null || message != encodedMessage || !protocol.equals(encodedProtocol)) {
-      encoded = codec.encode(message, protocol);
-      encodedMessage = message;
-      encodedProtocol = protocol;
-    }
-    return encoded;
+  // The remaining methods serve the links and are thread-safe.
+
+  /** Returns whether substreams of a protocol carry acknowledgements. */
+  static boolean hasAcks(String protocol) {
+    return protocol.startsWith("/kaiku/");
   }
 
-  private void open(OutboundLink link) {
-    int attempt = link.begin();
-    var unused =
-        host.context()
-            .swarm()
-            .openConnected(link.peer, config.protocols())
-            .whenComplete((substream, cause) -> answered(link, attempt, substream, cause));
-  }
-
-  /** On any thread: a substream that arrives too late must not stay open unnoticed. */
-  private void answered(
-      OutboundLink link, int attempt, @Nullable Substream substream, @Nullable Throwable cause) {
-    if (substream == null) {
-      host.step(() -> failed(link, attempt, cause));
-      return;
-    }
-    opened.add(substream);
+  /**
+   * Registers an outbound substream to be reset when the carrier stops, or now if it has stopped.
+   */
+  void track(Substream substream) {
+    openSubstreams.add(substream);
     if (stopped) {
       substream.reset(ErrorCode.NO_ERROR);
     }
-    substream
-        .closed()
-        .thenAccept(
-            end -> {
-              opened.remove(substream);
-              Runnable dismissal = inbound.dismissal(link.peer);
-              host.step(() -> ended(link, attempt, substream.connection(), end, dismissal));
-            });
-    host.step(() -> use(link, attempt, substream));
+    var unused = substream.closed().thenRun(() -> openSubstreams.remove(substream));
   }
 
-  private void use(OutboundLink link, int attempt, Substream substream) {
-    if (stopped || !isCurrent(link, attempt)) {
-      substream.reset(ErrorCode.NO_ERROR);
-      return;
-    }
-    counters().count("link.opened");
-    link.dismissalOnReopen.run();
-    link.dismissalOnReopen = () -> {};
-    Connection way = substream.connection();
-    // A loopback connection is lost only with its process, so there is nothing to resume.
-    boolean keeps =
-        confirms(substream.protocol()) && way.remoteAddress().scope() != AddressScope.LOOPBACK;
-    link.window = !keeps ? 0 : way.limited() ? LIMITED_WINDOW : config.maxQueueBytes() / 2;
-    if (confirms(substream.protocol())) {
-      AckTracker receipts = new AckTracker();
-      link.receipts = receipts;
-      substream.inbound().subscribe(new ChunkSubscriber(bytes -> answered(link, receipts, bytes)));
-    } else {
-      substream.inbound().subscribe(ChunkSubscriber.none(substream));
-    }
-    host.mended(link.peer);
-    if (link.resuming) {
-      link.resuming = false;
-      link.queue.again(List.of(), nowMs());
-      host.rerouted(link.peer);
-    }
-    link.opened(substream, codec.preamble(substream.protocol()), () -> next(link), nowMs());
-    moveIfDirect(link);
-  }
-
-  /** js-libp2p does not end a substream that it has read. */
-  private void moveIfDirect(OutboundLink link) {
-    if (link.isRelayed()
-        && !link.moving
-        && preferred(link).filter(way -> !way.relayed()).isPresent()) {
-      link.moving = true;
-      link.finish();
-      host.stepLater(
-          READ_MS,
-          () -> {
-            if (link.moving) {
-              link.reset();
-            }
-          });
-    }
-  }
-
-  /** The machine hears nothing of it. What is too large for two circuits in a row is given up. */
-  private void resume(OutboundLink link) {
-    counters().count(link.moving ? "link.moved" : "link.resumed");
-    AckTracker receipts = link.receipts;
-    List<Frame> unconfirmed = new ArrayList<>(receipts == null ? List.of() : receipts.kept());
-    if (link.suspect != null && unconfirmed.remove(link.suspect)) {
-      lost(link.peer, link.suspect, Cause.OVERFLOW);
-    }
-    link.suspect =
-        unconfirmed.stream()
-            .filter(what -> what.framed().size() > link.window)
-            .findFirst()
-            .orElse(null);
-    link.receipts = null;
-    link.moving = false;
-    link.resuming = true;
-    link.queue.again(unconfirmed, nowMs());
-    open(link);
-  }
-
-  private Optional<Connection> preferred(OutboundLink link) {
-    return host.context().swarm().peer(link.peer).map(state -> state.connections().getFirst());
-  }
-
-  private void failed(OutboundLink link, int attempt, @Nullable Throwable cause) {
-    if (stopped || !isCurrent(link, attempt)) {
-      return;
-    }
-    if (link.resuming && preferred(link).isEmpty()) {
-      link.park();
-      return;
-    }
-    counters().count("link.open_failed");
-    host.context().tools().log().note("link.open_failed", link.peer, () -> String.valueOf(cause));
-    retry(link);
-  }
-
-  private void ended(
-      OutboundLink link, int attempt, Connection connection, End end, Runnable dismissal) {
-    if (stopped || !isCurrent(link, attempt)) {
-      return;
-    }
-    link.ended(nowMs());
-    boolean supplanted = end.code().equals(ErrorCode.SUPPLANTED);
-    boolean resumable = link.window > 0 && (end.by() == End.By.NETWORK || supplanted);
-    if (!link.moving && !resumable) {
-      broken(link, end, dismissal);
-    } else if (!link.moving && end.by() == End.By.PEER) {
-      resumeIfClosed(link, attempt, connection, end);
-    } else {
-      resume(link);
-    }
-  }
-
-  /**
-   * A peer sends SUPPLANTED both when it closes a redundant connection and when it resets only the
-   * substream, in favour of another process with our key. A ping tells the two apart; {@link
-   * Connection#isClosed} does not, because the socket closes later than the substream.
-   */
-  private void resumeIfClosed(OutboundLink link, int attempt, Connection connection, End end) {
-    var unused =
-        connection
-            .ping()
-            .whenComplete(
-                (roundTrip, failure) ->
-                    host.step(() -> pinged(link, attempt, end, failure == null)));
-  }
-
-  private void pinged(OutboundLink link, int attempt, End end, boolean answered) {
-    if (stopped || !isCurrent(link, attempt)) {
-      return;
-    }
-    if (answered) {
-      broken(link, end, inbound.dismissal(link.peer));
-    } else {
-      resume(link);
-    }
-  }
-
-  /**
-   * Perhaps the peer is going altogether, which is about to be seen. If it is not, the machine
-   * forgets what the peer has said when the next attempt begins, so the peer has to say it again:
-   * it does when the substream on which it said it ends.
-   */
-  private void broken(OutboundLink link, End end, Runnable dismissal) {
-    counters().count("link.broken");
-    if (link.duplicates.substreamEnded(end, nowMs())) {
-      warnOfDuplicate(
-          host.context().localPeer(),
-          "another process is using the key of this peer and is also connected to " + link.peer);
-    }
-    abandon(link);
-    link.dismissal = dismissal;
-    retry(link);
-  }
-
-  private void retry(OutboundLink link) {
-    int attempt = link.begin();
-    boolean wasUnreachable = link.isUnreachable();
-    long delayMs = link.failed();
-    if (link.isUnreachable()) {
-      if (!wasUnreachable) {
-        counters().count("link.given_up");
-      }
-      if (link.dismissal == null) {
-        link.dismissalOnReopen = inbound.dismissal(link.peer);
-        down(link);
-      } else {
-        reportDown(link);
-      }
-    }
-    host.stepLater(
-        delayMs,
-        () -> {
-          if (!stopped && isCurrent(link, attempt)) {
-            reportDown(link);
-            open(link);
-          }
-        });
-  }
-
-  /** Delivers the pending PeerDown of a broken link, and makes the peer send its state again. */
-  private void reportDown(OutboundLink link) {
-    Runnable dismissal = link.dismissal;
-    if (dismissal != null) {
-      link.dismissal = null;
-      dismissal.run();
-      down(link);
-    }
-  }
-
-  private void down(OutboundLink link) {
-    link.queue.clear(Cause.DISCONNECTED);
-    host.broken(link.peer);
-  }
-
-  /**
-   * Runs before the first message of an inbound substream. A pending PeerDown must precede that
-   * message, because the peer sends its state only once per substream.
-   */
-  private void inboundOpened(Connection connection) {
-    OutboundLink link = links.get(connection.remotePeer());
-    if (!stopped && link != null) {
-      link.duplicates
-          .substreamOpened(connection, nowMs())
-          .ifPresent(other -> warnOfDuplicate(connection, other));
-      reportDown(link);
-      signOfLife(link.peer);
-    }
-  }
-
-  private void warnOfDuplicate(Connection one, Connection other) {
-    warnOfDuplicate(
-        one.remotePeer(),
-        "two processes are using the same key, at "
-            + one.remoteAddress()
-            + " and "
-            + other.remoteAddress());
-  }
-
-  private void warnOfDuplicate(PeerId peer, String evidence) {
-    counters().count("link.duplicate_key");
-    String text =
-        "duplicate PeerId "
-            + peer
-            + ": "
-            + evidence
-            + ". Events are lost while both run; give each process its own key file and data"
-            + " directory";
-    host.context().tools().log().warn("link.duplicate_key", peer, () -> text);
-  }
-
-  private boolean isCurrent(OutboundLink link, int attempt) {
-    return links.get(link.peer) == link && link.isCurrent(attempt);
-  }
-
-  /** The peer has opened a substream to us, so it may take one from us again. */
-  private void signOfLife(PeerId peer) {
-    OutboundLink link = links.get(peer);
-    if (!stopped && link != null && link.revives()) {
-      open(link);
-    }
-  }
-
-  /** Called by the thread that writes, when it can write. */
-  private @Nullable Bytes next(OutboundLink link) {
-    link.taking = true;
-    try {
-      long nowMs = nowMs();
-      AckTracker receipts = link.receipts;
-      if (receipts != null && receipts.asks(false, nowMs)) {
-        return QUESTION;
-      }
-      int window = link.window;
-      boolean full = window > 0 && receipts != null && receipts.keptBytes() >= window;
-      Frame what = full || link.moving ? null : link.queue.poll(nowMs);
-      if (what == null) {
-        return receipts != null && receipts.asks(true, nowMs) ? QUESTION : null;
-      }
-      if (what.confirmed() && what.key() != null) {
-        if (receipts == null) {
-          tell(link.peer, List.of(new CarrierEvent.Written(what.key())));
-        } else {
-          receipts.wrote(what.key());
-        }
-      } else if (receipts != null && what.key() != null) {
-        receipts.wrote();
-      }
-      if (window > 0 && receipts != null) {
-        receipts.keep(what);
-      }
-      return what.framed();
-    } finally {
-      link.taking = false;
-    }
-  }
-
-  /** What was written on a substream that has ended is not confirmed any more. */
-  private void abandon(OutboundLink link) {
-    AckTracker receipts = link.receipts;
-    link.receipts = null;
-    if (receipts != null) {
-      tell(link.peer, receipts.abandon().stream().map(CarrierEvent.Written::new).toList());
-    }
-  }
-
-  private void tell(PeerId peer, List<? extends CarrierEvent> events) {
+  void report(PeerId peer, List<? extends CarrierEvent> events) {
     if (!events.isEmpty() && !stopped) {
-      host.carried(peer, events);
+      host().carried(peer, events);
     }
   }
 
-  /** The peer answers each of our questions with a byte. */
-  private void answered(OutboundLink link, AckTracker receipts, Bytes bytes) {
-    List<Object> taken = receipts.answered(bytes.size(), nowMs());
-    tell(link.peer, taken.stream().map(CarrierEvent.Received::new).toList());
-    if (link.window > 0) {
-      link.wake();
+  void onDropped(PeerId peer, Frame frame, Cause cause) {
+    ProtocolContext context = host().context();
+    context.tools().counters().count("link.lost." + cause.name().toLowerCase(Locale.ROOT));
+    if (cause == Cause.OVERFLOW && frame.key() != null) {
+      context.tools().log().warn(context.name() + ".slow_peer", peer, () -> SLOW_PEER_WARNING);
+    }
+    if (frame.confirmed() && frame.key() != null) {
+      report(peer, List.of(new CarrierEvent.Lost(frame.key(), cause)));
     }
   }
 
-  private void lost(PeerId peer, Frame what, Cause why) {
-    counters().count("link.lost." + why.name().toLowerCase(Locale.ROOT));
-    if (why == Cause.OVERFLOW && what.key() != null) {
-      host.context()
-          .tools()
-          .log()
-          .warn(
-              host.context().name() + ".slow_peer",
-              peer,
-              () ->
-                  "it takes what it is sent too slowly, so it misses events: see what keeps it or"
-                      + " its network busy");
-    }
-    if (what.confirmed() && what.key() != null) {
-      tell(peer, List.of(new CarrierEvent.Lost(what.key(), why)));
-    }
+  boolean isStopped() {
+    return stopped;
   }
 
-  private Counters counters() {
-    return host.context().tools().counters();
+  LinkConfig config() {
+    return config;
+  }
+
+  LinkCodec<M> codec() {
+    return codec;
+  }
+
+  Host<M> host() {
+    return Objects.requireNonNull(host, "the carrier has not been started");
+  }
+
+  InboundLinks<M> inbound() {
+    return Objects.requireNonNull(inbound, "the carrier has not been started");
   }
 
   private long nowMs() {
-    return host.context().tools().clock().nowMs();
+    return host().context().tools().clock().nowMs();
   }
 }

@@ -6,55 +6,68 @@ import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Between a machine's messages and what a {@link LinkCarrier} carries.
+ * Encodes and decodes the messages of a {@link LinkCarrier}.
  *
- * @param <M> the machine's messages
+ * @param <M> the machine's message type
  */
 public interface LinkCodec<M> {
 
   /**
-   * Decodes one message. Called on the thread of the connection, so it is thread-safe and checks
-   * sizes before it allocates.
+   * Decodes one message. Called on any thread, concurrently for different peers. It must not block,
+   * and should check sizes before it allocates.
    *
-   * @param protocol the negotiated id of the substream
-   * @return null if the machine need not hear of it
+   * @param protocol the protocol id that the substream has negotiated
+   * @param message the message without its length prefix
+   * @return the message, or null to drop it without passing it to the machine
+   * @throws MalformedException to reset the substream and count a violation against the peer
    */
   @Nullable M decode(PeerId from, String protocol, Bytes message) throws MalformedException;
 
   /**
-   * Encodes one message. Called in the actor, once for consecutive sends of the same instance over
-   * the same protocol: what it returns may be shared by many peers.
+   * Encodes one message. Called in the actor, and only once for consecutive sends of the same
+   * instance with the same protocol, so several peers may share the result.
    *
-   * @param protocol the id by which the peer came up; a link that is open has negotiated it or a
-   *     more wanted one
+   * @param protocol the protocol id with which the peer came up; the substream has negotiated
+   *     either this id or a preferred one
    */
   Frame encode(M message, String protocol);
 
-  /** What each substream of this protocol begins with, behind its length; empty: nothing. */
+  /**
+   * Returns the bytes with which each outbound substream of a protocol starts, including their
+   * length prefix. The default is empty.
+   */
   default Bytes preamble(String protocol) {
     return Bytes.EMPTY;
   }
 
   /**
-   * What waits in the queue of a peer.
+   * An encoded message and its queueing options.
    *
-   * @param framed the message behind its length, as {@link io.kaiku.kernel.bytes.Varint#delimited}
-   *     makes it
-   * @param priority 0 is written first, and the highest number is dropped first; below {@link
-   *     LinkCarrier#PRIORITIES}
-   * @param ttlMs dropped when it has waited longer, in milliseconds
-   * @param key cancels it; null if nothing ever does
-   * @param confirmed whether the shell hears of its fate; needs a key
+   * @param framed the message with its length prefix, as returned by {@link
+   *     io.kaiku.kernel.bytes.Varint#delimited}
+   * @param priority from 0, which is written first, to {@link LinkCarrier#PRIORITIES} - 1, which is
+   *     dropped first
+   * @param ttlMs how long the message may wait in the queue before it is dropped, in milliseconds
+   * @param key identifies the message for {@link LinkCarrier#cancel} and in delivery outcomes; may
+   *     be null
+   * @param confirmed whether its delivery outcome is reported to {@link
+   *     io.kaiku.node.protocol.MachineShell#carried}; requires a key
    */
   record Frame(Bytes framed, int priority, long ttlMs, @Nullable Object key, boolean confirmed) {
-    /** Checks priority and key. */
+
+    /**
+     * Creates a frame.
+     *
+     * @throws IllegalArgumentException if the priority is out of range, or a required key is
+     *     missing
+     */
     public Frame {
       if (priority < 0 || priority >= LinkCarrier.PRIORITIES) {
         throw new IllegalArgumentException(
-            "priority is 0 to " + (LinkCarrier.PRIORITIES - 1) + ", not " + priority);
+            "priority must be 0 to " + (LinkCarrier.PRIORITIES - 1) + ", but is " + priority);
       }
       if (confirmed && key == null) {
-        throw new IllegalArgumentException("only what has a key can be confirmed");
+        throw new IllegalArgumentException("a confirmed frame needs a key");
       }
     }
   }

@@ -3,13 +3,14 @@ package io.kaiku.node.carrier;
 import java.util.List;
 
 /**
- * The bounds of a {@link LinkCarrier}.
+ * The protocol ids and limits of a {@link LinkCarrier}.
  *
- * @param protocols the ids that are opened, from most to least wanted
- * @param maxQueueBytes what may wait for one peer, in bytes
- * @param maxQueueFrames what may wait for one peer, in messages
- * @param inbound what one peer may have in flight towards the machine
- * @param maxInboundBytes what all peers may have in flight together, in bytes
+ * @param protocols the protocol ids to propose and to accept, in order of preference
+ * @param maxQueueBytes the capacity of each peer's send queue, in bytes
+ * @param maxQueueFrames the capacity of each peer's send queue, in messages
+ * @param inbound the limits on the received messages of one peer that wait for the machine
+ * @param maxInboundBytes the limit on the buffered inbound bytes of all peers together; a substream
+ *     that would exceed it is reset
  */
 public record LinkConfig(
     List<String> protocols,
@@ -18,22 +19,31 @@ public record LinkConfig(
     FrameReader.Credit inbound,
     long maxInboundBytes) {
 
-  /** Checks the bounds. */
+  /**
+   * Creates a configuration.
+   *
+   * @throws IllegalArgumentException if there is no protocol, a queue limit is not positive, or
+   *     {@code maxInboundBytes} is less than twice the maximum message size
+   */
   public LinkConfig {
     protocols = List.copyOf(protocols);
     if (protocols.isEmpty() || maxQueueBytes < 1 || maxQueueFrames < 1) {
       throw new IllegalArgumentException(
-          "a link needs a protocol and a positive bound of its queue");
+          "a link needs at least one protocol id and positive queue limits");
     }
     if (maxInboundBytes < 2L * inbound.maxFrameBytes()) {
       throw new IllegalArgumentException(
-          "maxInboundBytes must hold at least two of the largest messages");
+          "maxInboundBytes must be at least twice the maximum message size");
     }
   }
 
   /**
-   * 1 MiB or 4,096 messages out, 64 messages or 256 KiB in per peer; 64 MiB in altogether, but no
-   * more than an eighth of the heap unless a few messages need it.
+   * Returns the default limits for a maximum message size.
+   *
+   * <p>Each send queue holds 4,096 messages and 1 MiB, or two messages of the maximum size if that
+   * is more. Each peer may have 64 messages or 256 KiB waiting for the machine. All peers together
+   * may buffer 64 MiB or an eighth of the heap, whichever is less, but at least four messages of
+   * the maximum size.
    */
   public static LinkConfig of(List<String> protocols, int maxFrameBytes) {
     return new LinkConfig(

@@ -14,48 +14,61 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What waits to be written to one peer: bounded in bytes and messages, ordered by priority and age,
- * expiring, cancellable. Thread-safe: an actor fills it, the thread of the connection empties it.
+ * The send queue of one peer: a priority queue that is bounded in bytes and in frames, with expiry
+ * and with cancellation by key. Frames of one priority keep their order. Thread-safe: the actor
+ * fills it, and the connection's event loop drains it.
  */
 final class LinkQueue {
-  /** What waits for longer says that the peer is slow, in milliseconds. */
-  private static final long LATE_MS = 1_000;
+
+  /** A peer for which frames wait longer is slow. */
+  private static final long SLOW_MS = 1_000;
+
+  /** How well a peer keeps up with its queue. */
+  enum Pace {
+    /** The queue has room. */
+    READY,
+    /** The queue is filling up, but drains quickly. */
+    BUSY,
+    /** The queue drains, but frames wait for more than a second. */
+    SLOW,
+    /** The queue is filling up, and nothing has left it for more than a second. */
+    STUCK
+  }
 
   private static final class Entry {
-    /** Null once it is lost: what is skipped later must not keep its bytes alive. */
-    @Nullable Frame what;
+    /** Null once the frame is dropped, so that the tombstone does not keep its bytes alive. */
+    @Nullable Frame frame;
 
-    final long sinceMs;
+    final long queuedAtMs;
 
-    Entry(Frame what, long sinceMs) {
-      this.what = what;
-      this.sinceMs = sinceMs;
+    Entry(Frame frame, long queuedAtMs) {
+      this.frame = frame;
+      this.queuedAtMs = queuedAtMs;
     }
   }
 
-  private int maxBytes;
   private final int maxFrames;
-  private final BiConsumer<Frame, Cause> lost;
-  private final List<Deque<Entry>> classes = new ArrayList<>();
+  private final BiConsumer<Frame, Cause> onDropped;
+  private final List<Deque<Entry>> byPriority = new ArrayList<>();
   private final Map<Object, List<Entry>> byKey = new HashMap<>();
+  private int maxBytes;
   private long bytes;
   private int frames;
-  private int dead;
-  private long takenMs;
-  private OptionalLong overflowedMs = OptionalLong.empty();
+  private int tombstones;
+  private long lastProgressMs;
+  private OptionalLong lastOverflowMs = OptionalLong.empty();
 
   /**
    * Creates an empty queue.
    *
-   * @param lost told of everything that is not written, under the lock of the queue: it must only
-   *     pass it on
+   * @param onDropped receives each dropped frame; it runs under the queue's lock and must not block
    */
-  LinkQueue(int maxBytes, int maxFrames, BiConsumer<Frame, Cause> lost) {
+  LinkQueue(int maxBytes, int maxFrames, BiConsumer<Frame, Cause> onDropped) {
     this.maxBytes = maxBytes;
     this.maxFrames = maxFrames;
-    this.lost = lost;
+    this.onDropped = onDropped;
     for (int i = 0; i < LinkCarrier.PRIORITIES; i++) {
-      classes.add(new ArrayDeque<>());
+      byPriority.add(new ArrayDeque<>());
     }
   }
 
@@ -64,128 +77,119 @@ final class LinkQueue {
     maxBytes = newMaxBytes;
   }
 
-  /** Queues; what has to give way, perhaps this very message, is lost by overflow. */
-  synchronized void offer(Frame what, long nowMs) {
-    int size = what.framed().size();
+  /**
+   * Queues a frame. If the queue is full, it evicts the oldest frames of the lowest priority, or
+   * drops the new frame if all queued ones have a higher priority.
+   */
+  synchronized void offer(Frame frame, long nowMs) {
+    int size = frame.framed().size();
     if (size > maxBytes) {
-      lost.accept(what, Cause.OVERFLOW);
+      onDropped.accept(frame, Cause.OVERFLOW);
       return;
     }
     while (bytes + size > maxBytes || frames >= maxFrames) {
-      overflowedMs = OptionalLong.of(nowMs);
-      Entry victim = leastImportant(what.priority());
+      lastOverflowMs = OptionalLong.of(nowMs);
+      Entry victim = findVictim(frame.priority());
       if (victim == null) {
-        lost.accept(what, Cause.OVERFLOW);
+        onDropped.accept(frame, Cause.OVERFLOW);
         return;
       }
-      kill(victim, Cause.OVERFLOW);
+      drop(victim, Cause.OVERFLOW);
     }
     if (frames == 0) {
-      takenMs = nowMs;
+      lastProgressMs = nowMs;
     }
-    Entry entry = new Entry(what, nowMs);
-    classes.get(what.priority()).add(entry);
-    if (what.key() != null) {
-      byKey.computeIfAbsent(what.key(), key -> new ArrayList<>(1)).add(entry);
+    Entry entry = new Entry(frame, nowMs);
+    byPriority.get(frame.priority()).add(entry);
+    if (frame.key() != null) {
+      byKey.computeIfAbsent(frame.key(), key -> new ArrayList<>(1)).add(entry);
     }
     bytes += size;
     frames++;
   }
 
-  /** Takes what is to be written next, past what has expired. */
+  /** Removes and returns the next frame to write, or null. Drops the expired frames ahead of it. */
   synchronized @Nullable Frame poll(long nowMs) {
-    for (Deque<Entry> waiting : classes) {
-      for (Entry next = waiting.poll(); next != null; next = waiting.poll()) {
-        Frame what = next.what;
-        if (what == null) {
-          dead--;
+    for (Deque<Entry> entries : byPriority) {
+      for (Entry next = entries.poll(); next != null; next = entries.poll()) {
+        Frame frame = next.frame;
+        if (frame == null) {
+          tombstones--;
           continue;
         }
-        forget(next, what);
-        if (nowMs - next.sinceMs <= what.ttlMs()) {
-          takenMs = nowMs;
-          return what;
+        unindex(next, frame);
+        if (nowMs - next.queuedAtMs <= frame.ttlMs()) {
+          lastProgressMs = nowMs;
+          return frame;
         }
-        lost.accept(what, Cause.EXPIRED);
+        onDropped.accept(frame, Cause.EXPIRED);
       }
     }
     return null;
   }
 
-  /** Puts messages back before those that wait, and lets the time of all begin anew. */
-  synchronized void again(List<Frame> unconfirmed, long nowMs) {
-    List<Frame> all = new ArrayList<>(unconfirmed);
-    takeAll(all::add);
-    all.forEach(what -> offer(what, nowMs));
+  /** Puts frames ahead of the queued ones of their priority, and renews every time to live. */
+  synchronized void requeue(List<Frame> unacknowledged, long nowMs) {
+    List<Frame> all = new ArrayList<>(unacknowledged);
+    removeAll(all::add);
+    all.forEach(frame -> offer(frame, nowMs));
   }
 
-  /** Drops what waits under a key. */
+  /** Drops the frames with the given key. */
   synchronized void cancel(Object key) {
     List<Entry> entries = byKey.get(key);
     if (entries != null) {
       for (Entry entry : List.copyOf(entries)) {
-        kill(entry, Cause.CANCELLED);
+        drop(entry, Cause.CANCELLED);
       }
     }
   }
 
-  /** Drops everything. */
+  /** Drops all frames. */
   synchronized void clear(Cause cause) {
-    takeAll(what -> lost.accept(what, cause));
+    removeAll(frame -> onDropped.accept(frame, cause));
   }
 
-  private void takeAll(Consumer<Frame> taker) {
-    for (Deque<Entry> waiting : classes) {
-      for (Entry entry : waiting) {
-        if (entry.what != null) {
-          taker.accept(entry.what);
+  private void removeAll(Consumer<Frame> action) {
+    for (Deque<Entry> entries : byPriority) {
+      for (Entry entry : entries) {
+        if (entry.frame != null) {
+          action.accept(entry.frame);
         }
       }
-      waiting.clear();
+      entries.clear();
     }
     byKey.clear();
     bytes = 0;
     frames = 0;
-    dead = 0;
+    tombstones = 0;
   }
 
-  /** Whether something had to give way within the last second. */
-  synchronized boolean overflows(long nowMs) {
-    return overflowedMs.isPresent() && nowMs - overflowedMs.getAsLong() <= LATE_MS;
+  /** Returns whether a full queue has caused a drop within the last second. */
+  synchronized boolean hasRecentlyOverflowed(long nowMs) {
+    return lastOverflowMs.isPresent() && nowMs - lastOverflowMs.getAsLong() <= SLOW_MS;
   }
 
   synchronized boolean isEmpty() {
     return frames == 0;
   }
 
-  /** How the peer takes what is queued. */
-  enum Pace {
-    /** There is room. */
-    READY,
-    /** There will be room in a moment. */
-    BUSY,
-    /** What is queued waits for long, but goes on. */
-    SLOW,
-    /** The peer takes nothing. */
-    STUCK
-  }
-
   synchronized Pace pace(long nowMs) {
     if (frames < maxFrames / 8 && bytes < maxBytes / 2) {
       return Pace.READY;
     }
-    if (nowMs - takenMs > LATE_MS) {
+    if (nowMs - lastProgressMs > SLOW_MS) {
       return Pace.STUCK;
     }
-    return waitedMs(nowMs) > LATE_MS ? Pace.SLOW : Pace.BUSY;
+    return headAgeMs(nowMs) > SLOW_MS ? Pace.SLOW : Pace.BUSY;
   }
 
-  /** How long the oldest message has waited, of the most important there are. */
-  synchronized long waitedMs(long nowMs) {
-    for (Deque<Entry> waiting : classes) {
-      Entry oldest = oldest(waiting);
+  /** Returns how long the frame at the head of the queue has waited, or 0 if the queue is empty. */
+  synchronized long headAgeMs(long nowMs) {
+    for (Deque<Entry> entries : byPriority) {
+      Entry oldest = oldest(entries);
       if (oldest != null) {
-        return nowMs - oldest.sinceMs;
+        return nowMs - oldest.queuedAtMs;
       }
     }
     return 0;
@@ -199,10 +203,12 @@ final class LinkQueue {
     return frames;
   }
 
-  /** The oldest of the least important, if it is not more important than {@code priority}. */
-  private @Nullable Entry leastImportant(int priority) {
-    for (int i = classes.size() - 1; i >= priority; i--) {
-      Entry oldest = oldest(classes.get(i));
+  /**
+   * Returns the oldest entry of the lowest priority, unless that priority outranks the given one.
+   */
+  private @Nullable Entry findVictim(int priority) {
+    for (int i = byPriority.size() - 1; i >= priority; i--) {
+      Entry oldest = oldest(byPriority.get(i));
       if (oldest != null) {
         return oldest;
       }
@@ -210,48 +216,41 @@ final class LinkQueue {
     return null;
   }
 
-  private @Nullable Entry oldest(Deque<Entry> waiting) {
-    for (Entry oldest = waiting.peek(); oldest != null; oldest = waiting.peek()) {
-      if (oldest.what != null) {
+  private @Nullable Entry oldest(Deque<Entry> entries) {
+    for (Entry oldest = entries.peek(); oldest != null; oldest = entries.peek()) {
+      if (oldest.frame != null) {
         return oldest;
       }
-      waiting.poll();
-      dead--;
+      entries.poll();
+      tombstones--;
     }
     return null;
   }
 
-  /** Leaves the entry in its class, where it is skipped: removing it there would cost a search. */
-  private void kill(Entry entry, Cause cause) {
-    Frame what = entry.what;
-    if (what == null) {
+  /** Drops a frame and leaves its entry as a tombstone, because removal would need a search. */
+  private void drop(Entry entry, Cause cause) {
+    Frame frame = entry.frame;
+    if (frame == null) {
       return;
     }
-    forget(entry, what);
-    entry.what = null;
-    dead++;
-    if (dead > maxFrames) {
-      sweep();
+    unindex(entry, frame);
+    entry.frame = null;
+    if (++tombstones > maxFrames) {
+      byPriority.forEach(entries -> entries.removeIf(each -> each.frame == null));
+      tombstones = 0;
     }
-    lost.accept(what, cause);
+    onDropped.accept(frame, cause);
   }
 
-  private void forget(Entry entry, Frame what) {
-    bytes -= what.framed().size();
+  private void unindex(Entry entry, Frame frame) {
+    bytes -= frame.framed().size();
     frames--;
-    Object key = what.key();
+    Object key = frame.key();
     if (key != null) {
-      List<Entry> same = byKey.get(key);
-      if (same != null && same.remove(entry) && same.isEmpty()) {
+      List<Entry> sameKey = byKey.get(key);
+      if (sameKey != null && sameKey.remove(entry) && sameKey.isEmpty()) {
         byKey.remove(key);
       }
     }
-  }
-
-  private void sweep() {
-    for (Deque<Entry> waiting : classes) {
-      waiting.removeIf(entry -> entry.what == null);
-    }
-    dead = 0;
   }
 }

@@ -6,24 +6,27 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** How many substreams of a kind are served, of one peer and altogether. Thread-safe. */
+/**
+ * Limits the number of concurrent inbound substreams or requests, for each peer and in total.
+ * Thread-safe.
+ */
 public final class PeerQuota {
   private final Bounds bounds;
   private final AtomicInteger total = new AtomicInteger();
   private final Map<PeerId, Integer> perPeer = new ConcurrentHashMap<>();
 
   /**
-   * How many.
+   * The limits of a quota.
    *
-   * @param maxPerPeer of one peer
-   * @param maxTotal of all peers
+   * @param maxPerPeer the number of slots that one peer may hold
+   * @param maxTotal the number of slots that all peers may hold together
    */
   public record Bounds(int maxPerPeer, int maxTotal) {
     /**
-     * Reads {@code serve.max-per-peer} and {@code serve.max-total}.
+     * Reads the settings {@code serve.max-per-peer} and {@code serve.max-total}.
      *
-     * @param section where they stand, for the message
-     * @throws IllegalArgumentException if they cannot work
+     * @param section the path of {@code config}, for error messages
+     * @throws IllegalArgumentException unless {@code 1 <= max-per-peer <= max-total}
      */
     public static Bounds parse(Config config, String section) {
       int perPeer = config.getInt("serve.max-per-peer");
@@ -40,12 +43,12 @@ public final class PeerQuota {
     }
   }
 
-  /** Nobody is served yet. */
+  /** Creates a quota with all slots free. */
   public PeerQuota(Bounds bounds) {
     this.bounds = bounds;
   }
 
-  /** Takes a place for a peer; false if there is none. */
+  /** Acquires a slot for a peer, or returns false if a limit is reached. Never blocks. */
   public boolean enter(PeerId peer) {
     if (total.incrementAndGet() > bounds.maxTotal()) {
       total.decrementAndGet();
@@ -58,7 +61,7 @@ public final class PeerQuota {
     return true;
   }
 
-  /** Gives the place back. */
+  /** Releases a slot. Call it exactly once for each successful {@link #enter}. */
   public void leave(PeerId peer) {
     total.decrementAndGet();
     perPeer.computeIfPresent(peer, (id, count) -> count == 1 ? null : count - 1);

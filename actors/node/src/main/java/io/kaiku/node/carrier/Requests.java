@@ -14,11 +14,13 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Swarm;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -27,117 +29,154 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Carries questions and answers: each question has a substream of its own, on which the answer
- * comes back, and which lives for nothing else. Both sides are bounded in bytes, in time, and in
- * how many questions they answer at a time.
+ * A carrier for request/response protocols, which opens a new substream for each request.
  *
- * @param <M> the machine's messages
+ * <p>The machine sends a request with {@code Out.Ask}, and receives either {@code In.Answered} or
+ * {@code In.Failed} for it. A peer that is not connected is dialed first. An inbound request
+ * reaches the machine as {@code In.Asked}, and the machine responds with {@code Out.Reply}.
+ *
+ * <p>Messages are limited in size by {@link Frames}. Exchanges are limited in duration, and inbound
+ * ones also in number, by {@link Bounds}. A substream that exceeds a limit is reset.
+ *
+ * <p>An instance belongs to one incarnation of an actor.
+ *
+ * @param <M> the machine's message type
  */
 public final class Requests<M> implements Carrier<M> {
-  /** The one that is alive if others are not, which shows late. */
-  private static final Comparator<Connection> NEWEST = Comparator.comparingLong(Connection::id);
 
-  /** How long a conversation may pause between two questions, in milliseconds. */
-  private static final long SILENCE_MS = 60_000;
+  /** Older connections may be dead without our knowing it yet, so the newest is the safest. */
+  private static final Comparator<Connection> BY_AGE = Comparator.comparingLong(Connection::id);
 
-  /** What a chunk may hold beyond the messages that are accepted from it. */
+  /** How long a persistent substream may be idle between two requests. */
+  private static final long IDLE_TIMEOUT_MS = 60_000;
+
+  /** Budget for the bytes that a chunk may contain beyond the expected messages. */
   private static final int CHUNK_SLACK = 128 << 10;
 
   /**
-   * One protocol of questions and answers.
+   * The wire format of one request/response protocol. Requests and responses consist of zero or
+   * more frames, to which the carrier adds length prefixes. Implementations must be thread-safe and
+   * must not block.
    *
-   * @param <M> the machine's messages
+   * @param <M> the machine's message type
    */
   public interface Protocol<M> {
-    /** Its id. */
+
+    /** Returns the protocol id, such as {@code /example/census/1.0.0}. */
     String id();
 
-    /** What a question may consist of; {@link Frames#NONE} if opening the substream is asking. */
+    /**
+     * Returns the limits of a request, or {@link Frames#NONE} if opening the substream is the
+     * request.
+     */
     Frames question();
 
     /**
-     * What the answer to a question may consist of; {@link Frames#NONE} if the end of the substream
-     * says it all.
+     * Returns the limits of the response to a request, or {@link Frames#NONE} if the responder only
+     * closes the substream.
      */
-    Frames answer(M question);
+    Frames answer(M request);
 
     /**
-     * Whether a response that is longer than {@link #answer} allows is truncated to that size
-     * instead of rejected. Only for responses of one frame.
+     * Returns whether a response that is longer than {@link #answer} allows is truncated to that
+     * size instead of rejected. Only for responses of one frame. The default is false.
      */
     default boolean truncatesResponses() {
       return false;
     }
 
-    /** Whether this question is asked by this protocol, for machines that have several. */
-    default boolean asks(M question) {
+    /**
+     * Returns whether this protocol carries the given request. A carrier with several protocols
+     * uses the first that returns true. The default is true.
+     */
+    default boolean asks(M request) {
       return true;
     }
 
     /**
-     * Whether every peer speaks it, so that a connected one is asked without waiting for consent.
+     * Returns whether every peer can be assumed to support this protocol. If so, a request is
+     * written without waiting for protocol negotiation, and fails if the peer is not connected. The
+     * default is false.
      */
     default boolean spokenByAll() {
       return false;
     }
 
     /**
-     * Whether a substream may bring one question after the other, each a single message. Ours never
-     * does.
+     * Returns whether a remote peer may send successive requests of one frame each on the same
+     * substream. Outbound requests always use a new substream. The default is false.
      */
     default boolean isConversation() {
       return false;
     }
 
-    /** Whether we answer it; else we only ask. */
+    /** Returns whether inbound requests are accepted. The default is true. */
     default boolean isServed() {
       return true;
     }
 
-    /** The frames of a question or of an answer, without their lengths. Called in the actor. */
+    /** Encodes a request or a response as frames without length prefixes. */
     List<Bytes> encode(M message);
 
-    /** A question that came over a connection. Called on the thread of the connection. */
-    M readQuestion(Connection way, List<Bytes> frames) throws MalformedException;
+    /**
+     * Decodes an inbound request.
+     *
+     * @param frames may be fewer than {@link #question} allows, or none, if the substream ended
+     *     early
+     * @throws MalformedException to reset the substream and report a protocol violation
+     */
+    M readQuestion(Connection connection, List<Bytes> frames) throws MalformedException;
 
-    /** The answer to a question of ours. Called on the thread of the connection. */
-    M readAnswer(Connection way, List<Bytes> frames) throws MalformedException;
+    /**
+     * Decodes the response to an outbound request.
+     *
+     * @param frames may be fewer than {@link #answer} allows, or none, if the substream ended early
+     * @throws MalformedException to fail the request and report a protocol violation
+     */
+    M readAnswer(Connection connection, List<Bytes> frames) throws MalformedException;
   }
 
   /**
-   * What may come in one direction of a substream.
+   * The limits of a request or a response.
    *
-   * @param maxFrames how many messages
-   * @param maxFrameBytes the longest of them
-   * @param maxBytes all of them together
-   * @param untilEnd whether it is over when the other side ends; else with the last frame
+   * @param maxFrames the maximum number of frames
+   * @param maxFrameBytes the maximum size of one frame
+   * @param maxBytes the maximum size of all frames together
+   * @param untilEnd whether the message is complete only when the sender closes the substream;
+   *     otherwise it is also complete once {@code maxFrames} frames have arrived
    */
   public record Frames(int maxFrames, int maxFrameBytes, int maxBytes, boolean untilEnd) {
-    /** Nothing but the end. */
+
+    /** The limits of a message without any frame. */
     public static final Frames NONE = new Frames(0, 1, 0, true);
 
-    /** One message of at most this size, read as soon as it is there. */
+    /** Returns the limits of a single frame, which is handled as soon as it has arrived. */
     public static Frames one(int maxBytes) {
       return new Frames(1, maxBytes, maxBytes, false);
     }
   }
 
   /**
-   * How long one exchange may take once its substream is open, and how many are answered at a time.
-   * One that the other side has left counts until the machine has heard it, or whoever opens and
-   * resets could fill its mailbox.
+   * The timeout of an exchange, and the quota of concurrent inbound requests.
    *
-   * @param deadlineMs for question and answer, in milliseconds
-   * @param served questions of others
+   * <p>An inbound request counts against the quota until the machine has handled it, even if its
+   * substream is reset earlier. Otherwise a peer could fill the mailbox by opening and resetting
+   * substreams.
+   *
+   * @param deadlineMs the time from the opening of a substream to the end of the response, in
+   *     milliseconds
+   * @param served the quota of inbound requests
    */
   public record Bounds(long deadlineMs, PeerQuota.Bounds served) {
+
     /**
-     * Reads {@code deadline}, {@code serve.max-per-peer} and {@code serve.max-total}.
+     * Reads the settings {@code deadline}, {@code serve.max-per-peer} and {@code serve.max-total}.
      *
-     * @param section where they stand, for the message
-     * @throws IllegalArgumentException if a value cannot work
+     * @param section the path of {@code config}, for error messages
+     * @throws IllegalArgumentException if a value is out of range
      */
     public static Bounds parse(Config config, String section) {
       long deadlineMs = config.getDuration("deadline").toMillis();
@@ -148,19 +187,18 @@ public final class Requests<M> implements Carrier<M> {
     }
   }
 
-  private record Unanswered<M>(Substream substream, Consumer<M> reply) {}
+  /** An inbound request that waits for the machine's response. */
+  private record Pending<M>(Substream substream, Consumer<M> respond) {}
 
   private final Bounds bounds;
   private final List<Protocol<M>> protocols;
-  private final AtomicLong numbers = new AtomicLong();
-  private final Map<Long, Unanswered<M>> unanswered = new ConcurrentHashMap<>();
+  private final AtomicLong requestIds = new AtomicLong();
+  private final Map<Long, Pending<M>> pending = new ConcurrentHashMap<>();
   private final PeerQuota quota;
-  private final List<Registration> served = new ArrayList<>();
+  private final List<Registration> handlers = new ArrayList<>();
+  private @Nullable Host<M> host;
 
-  @SuppressWarnings("NullAway.Init") // start comes first
-  private Host<M> host;
-
-  /** Creates a carrier for one incarnation of an actor. */
+  /** Creates a carrier for one incarnation of an actor. The protocols share the quota. */
   public Requests(Bounds bounds, List<? extends Protocol<M>> protocols) {
     this.bounds = bounds;
     this.quota = new PeerQuota(bounds.served());
@@ -170,46 +208,44 @@ public final class Requests<M> implements Carrier<M> {
   @Override
   public void start(Host<M> newHost) {
     host = newHost;
+    Swarm swarm = newHost.context().swarm();
     for (Protocol<M> protocol : protocols) {
       if (protocol.isServed()) {
-        served.add(
-            host.context()
-                .swarm()
-                .handle(List.of(protocol.id()), substream -> serve(protocol, substream)));
+        handlers.add(swarm.handle(List.of(protocol.id()), substream -> serve(protocol, substream)));
       }
     }
   }
 
   @Override
-  public CompletionStage<M> ask(PeerId to, M question) {
+  public CompletionStage<M> ask(PeerId to, M request) {
     Protocol<M> protocol =
-        protocols.stream().filter(one -> one.asks(question)).findFirst().orElseThrow();
+        protocols.stream().filter(candidate -> candidate.asks(request)).findFirst().orElseThrow();
     return open(to, protocol)
         .thenCompose(
             substream -> {
-              var answer =
-                  read(substream, protocol.answer(question), protocol.truncatesResponses());
-              write(substream, protocol.encode(question));
-              return answer.thenCompose(frames -> readAnswer(protocol, substream, frames));
+              var response =
+                  read(substream, protocol.answer(request), protocol.truncatesResponses());
+              write(substream, protocol.encode(request));
+              return response.thenCompose(frames -> decodeResponse(protocol, substream, frames));
             });
   }
 
   @Override
-  public void reply(long exchange, M answer) {
-    Unanswered<M> question = unanswered.remove(exchange);
-    if (question != null) {
-      question.reply().accept(answer);
+  public void reply(long requestId, M response) {
+    Pending<M> request = pending.remove(requestId);
+    if (request != null) {
+      request.respond().accept(response);
     }
   }
 
   @Override
   public void stop() {
-    served.forEach(Registration::close);
-    unanswered.values().forEach(one -> one.substream().reset(ErrorCode.NO_ERROR));
+    handlers.forEach(Registration::close);
+    pending.values().forEach(request -> request.substream().reset(ErrorCode.NO_ERROR));
   }
 
   private CompletionStage<Substream> open(PeerId to, Protocol<M> protocol) {
-    var swarm = host.context().swarm();
+    Swarm swarm = host().context().swarm();
     if (!protocol.spokenByAll()) {
       return swarm.peer(to).isPresent()
           ? swarm.openConnected(to, List.of(protocol.id()))
@@ -217,38 +253,38 @@ public final class Requests<M> implements Carrier<M> {
     }
     return swarm
         .peer(to)
-        .flatMap(state -> state.connections().stream().max(NEWEST))
-        .map(way -> way.openKnown(protocol.id()))
+        .flatMap(state -> state.connections().stream().max(BY_AGE))
+        .map(newest -> newest.openKnown(protocol.id()))
         .orElseGet(() -> CompletableFuture.failedFuture(new SwarmException.NotConnected(to)));
   }
 
-  private CompletionStage<M> readAnswer(
+  private CompletionStage<M> decodeResponse(
       Protocol<M> protocol, Substream substream, List<Bytes> frames) {
     try {
       return CompletableFuture.completedFuture(protocol.readAnswer(substream.connection(), frames));
     } catch (MalformedException malformed) {
-      host.violated(substream.connection().remotePeer(), malformed);
+      host().violated(substream.connection().remotePeer(), malformed);
       return CompletableFuture.failedFuture(malformed);
     }
   }
 
-  /** On the thread of the connection. */
+  /** Handles an inbound substream on the connection's event loop. */
   private void serve(Protocol<M> protocol, Substream substream) {
     if (protocol.isConversation()) {
-      new Conversation(protocol, substream).begin();
+      new PersistentStream(protocol, substream).start();
       return;
     }
     PeerId peer = substream.connection().remotePeer();
-    if (!mayAsk(peer, substream)) {
+    if (!enterQuota(peer, substream)) {
       return;
     }
-    CompletableFuture<Void> heard = new CompletableFuture<>();
-    substream.closed().thenCombine(heard, (end, taken) -> peer).thenAccept(quota::leave);
-    BiConsumer<M, M> reply = (question, answer) -> write(substream, protocol.encode(answer));
+    CompletableFuture<Void> handled = new CompletableFuture<>();
+    substream.closed().thenCombine(handled, (end, none) -> peer).thenAccept(quota::leave);
+    BiConsumer<M, M> respond = (request, response) -> write(substream, protocol.encode(response));
     if (protocol.question().maxFrames() == 0) {
-      endAfterDeadline(substream, () -> substream.reset(ErrorCode.NO_ERROR));
-      substream.inbound().subscribe(ChunkSubscriber.none(substream));
-      forgottenWhenClosed(substream, asked(protocol, substream, List.of(), reply, heard));
+      startDeadline(substream, () -> substream.reset(ErrorCode.NO_ERROR));
+      substream.inbound().subscribe(ChunkSubscriber.expectingNothing(substream));
+      removeOnClose(substream, dispatch(protocol, substream, List.of(), respond, handled));
       return;
     }
     var unused =
@@ -256,249 +292,251 @@ public final class Requests<M> implements Carrier<M> {
             .whenComplete(
                 (frames, cause) -> {
                   if (frames != null) {
-                    forgottenWhenClosed(
-                        substream, asked(protocol, substream, frames, reply, heard));
+                    removeOnClose(
+                        substream, dispatch(protocol, substream, frames, respond, handled));
                   } else {
-                    refused(peer, String.valueOf(cause.getMessage()));
-                    heard.complete(null);
+                    recordFailure(peer, cause);
+                    handled.complete(null);
                   }
                 });
   }
 
-  private boolean mayAsk(PeerId peer, Substream substream) {
-    boolean may = quota.enter(peer);
-    if (!may) {
+  /** Takes a slot of the quota, or resets the substream and returns false. */
+  private boolean enterQuota(PeerId peer, Substream substream) {
+    boolean admitted = quota.enter(peer);
+    if (!admitted) {
       tools().counters().count("requests.refused");
       substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     }
-    return may;
+    return admitted;
   }
 
-  /** Returns the number under which the question waits for {@link #reply}. */
-  private long asked(
+  /** Decodes a request, passes it to the machine, and returns its id for {@link #reply}. */
+  private long dispatch(
       Protocol<M> protocol,
       Substream substream,
       List<Bytes> frames,
-      BiConsumer<M, M> reply,
-      CompletableFuture<Void> heard) {
+      BiConsumer<M, M> respond,
+      CompletableFuture<Void> handled) {
     PeerId peer = substream.connection().remotePeer();
-    long exchange = numbers.incrementAndGet();
+    long requestId = requestIds.incrementAndGet();
     try {
-      M question = protocol.readQuestion(substream.connection(), frames);
-      unanswered.put(
-          exchange, new Unanswered<>(substream, answer -> reply.accept(question, answer)));
-      host.asked(peer, exchange, question, () -> heard.complete(null));
+      M request = protocol.readQuestion(substream.connection(), frames);
+      pending.put(
+          requestId, new Pending<>(substream, response -> respond.accept(request, response)));
+      host().asked(peer, requestId, request, () -> handled.complete(null));
     } catch (MalformedException malformed) {
-      heard.complete(null);
+      handled.complete(null);
       substream.reset(ErrorCode.PROTOCOL_VIOLATION);
-      refused(peer, String.valueOf(malformed.getMessage()));
-      host.violated(peer, malformed);
+      recordFailure(peer, malformed);
+      host().violated(peer, malformed);
     }
-    return exchange;
+    return requestId;
   }
 
-  private void forgottenWhenClosed(Substream substream, long exchange) {
-    var unused = substream.closed().thenAccept(end -> unanswered.remove(exchange));
+  private void removeOnClose(Substream substream, long requestId) {
+    var unused = substream.closed().thenAccept(end -> pending.remove(requestId));
   }
 
-  private void refused(PeerId peer, String why) {
+  private void recordFailure(PeerId peer, Throwable cause) {
+    String detail = "cannot read a request: " + cause.getMessage();
     tools().counters().count("requests.failed");
-    tools().log().note("requests.failed", peer, () -> why);
+    tools().log().note("requests.failed", peer, () -> detail);
   }
 
-  /** Writes the messages, each behind its length, as the window allows, and ends our direction. */
-  private static void write(Substream substream, List<Bytes> messages) {
-    Iterator<Bytes> rest = messages.iterator();
+  /** Writes frames with their length prefixes, and then closes the substream for writing. */
+  private static void write(Substream substream, List<Bytes> frames) {
+    Iterator<Bytes> remaining = frames.iterator();
     FrameWriter writer =
         new FrameWriter(
-            substream.outbound(), () -> rest.hasNext() ? Varint.delimited(rest.next()) : null);
+            substream.outbound(),
+            () -> remaining.hasNext() ? Varint.delimited(remaining.next()) : null);
     writer.finish();
     writer.start();
   }
 
-  private CompletionStage<List<Bytes>> read(
-      Substream substream, Frames expected, boolean truncates) {
-    Reading reading = new Reading(substream, expected, bounds.deadlineMs());
-    endAfterDeadline(substream, reading::timeout);
+  private CompletionStage<List<Bytes>> read(Substream substream, Frames limits, boolean truncate) {
+    FrameCollector collector = new FrameCollector(substream, limits, bounds.deadlineMs());
+    startDeadline(substream, collector::onTimeout);
     substream
         .inbound()
         .subscribe(
-            truncates
-                ? new FrameTruncator(expected.maxFrameBytes(), reading.reader)
-                : reading.reader);
-    return reading.result;
+            truncate
+                ? new FrameTruncator(limits.maxFrameBytes(), collector.reader)
+                : collector.reader);
+    return collector.result;
   }
 
-  private void endAfterDeadline(Substream substream, Runnable end) {
-    Registration deadline = tools().alarms().in(bounds.deadlineMs(), end);
-    var unused = substream.closed().thenAccept(how -> deadline.close());
+  private void startDeadline(Substream substream, Runnable onTimeout) {
+    Registration timer = tools().alarms().in(bounds.deadlineMs(), onTimeout);
+    var unused = substream.closed().thenAccept(end -> timer.close());
   }
 
-  /**
-   * The questions of one substream, one at a time, until the other side ends it or has been silent
-   * for long.
-   */
-  private final class Conversation implements FrameReader.Sink {
+  private static ErrorCode resetCodeFor(Throwable cause) {
+    return cause instanceof MalformedException ? ErrorCode.PROTOCOL_VIOLATION : ErrorCode.NO_ERROR;
+  }
+
+  private Host<M> host() {
+    return Objects.requireNonNull(host, "the carrier has not been started");
+  }
+
+  private Tools tools() {
+    return host().context().tools();
+  }
+
+  /** Serves the requests of one substream in turn, until the peer closes it or is idle too long. */
+  private final class PersistentStream implements FrameReader.Sink {
     private final Protocol<M> protocol;
     private final Substream substream;
     private final PeerId peer;
-    private final Queue<Bytes> answers = new ConcurrentLinkedQueue<>();
+    private final Queue<Bytes> responses = new ConcurrentLinkedQueue<>();
     private final FrameWriter writer;
     private final FrameReader reader;
-    private volatile Registration alarm = () -> {};
-    private volatile CompletableFuture<Void> replied = new CompletableFuture<>();
-    private volatile long current;
-    private volatile boolean over;
+    private volatile Registration timer = () -> {};
+    private volatile CompletableFuture<Void> responded = new CompletableFuture<>();
+    private volatile long requestId;
+    private volatile boolean closed;
 
-    Conversation(Protocol<M> protocol, Substream substream) {
+    PersistentStream(Protocol<M> protocol, Substream substream) {
       this.protocol = protocol;
       this.substream = substream;
       this.peer = substream.connection().remotePeer();
-      this.writer = new FrameWriter(substream.outbound(), answers::poll);
-      int most = protocol.question().maxFrameBytes();
+      this.writer = new FrameWriter(substream.outbound(), responses::poll);
+      int maxBytes = protocol.question().maxFrameBytes();
       this.reader =
           new FrameReader(
-              new FrameReader.Credit(most, 1, most),
-              new ByteBudget((long) most + CHUNK_SLACK),
+              new FrameReader.Credit(maxBytes, 1, maxBytes),
+              new ByteBudget((long) maxBytes + CHUNK_SLACK),
               this);
     }
 
-    void begin() {
-      endIn(bounds.deadlineMs());
-      var unused = substream.closed().thenAccept(end -> closed());
+    void start() {
+      resetAfter(bounds.deadlineMs());
+      var unused = substream.closed().thenAccept(end -> onClosed());
       writer.start();
       substream.inbound().subscribe(reader);
     }
 
-    private void endIn(long delayMs) {
-      alarm.close();
-      alarm = tools().alarms().in(delayMs, () -> substream.reset(ErrorCode.NO_ERROR));
-      if (over) {
-        alarm.close(); // or who resets at once would leave one behind each time
+    private void resetAfter(long delayMs) {
+      timer.close();
+      timer = tools().alarms().in(delayMs, () -> substream.reset(ErrorCode.NO_ERROR));
+      if (closed) {
+        timer.close(); // otherwise each substream that a peer resets at once would leak a timer
       }
     }
 
     @Override
-    public void frame(Bytes message) {
-      if (!mayAsk(peer, substream)) {
+    public void onFrame(Bytes message) {
+      if (!enterQuota(peer, substream)) {
         return;
       }
-      endIn(bounds.deadlineMs());
-      CompletableFuture<Void> heard = new CompletableFuture<>();
-      replied = new CompletableFuture<>();
-      var unused = replied.thenCombine(heard, (done, taken) -> peer).thenAccept(quota::leave);
-      current =
-          asked(
+      resetAfter(bounds.deadlineMs());
+      CompletableFuture<Void> handled = new CompletableFuture<>();
+      responded = new CompletableFuture<>();
+      var unused = responded.thenCombine(handled, (one, other) -> peer).thenAccept(quota::leave);
+      requestId =
+          dispatch(
               protocol,
               substream,
               List.of(message),
-              (question, answer) -> reply(question, answer, message.size()),
-              heard);
-      if (over) {
-        closed();
+              (request, response) -> respond(request, response, message.size()),
+              handled);
+      if (closed) {
+        onClosed();
       }
     }
 
-    /** Who waits for an answer that does not come is told so by the end of the substream. */
-    private void reply(M question, M answer, int questionBytes) {
-      List<Bytes> frames = protocol.encode(answer);
-      frames.forEach(frame -> answers.add(Varint.delimited(frame)));
-      if (frames.isEmpty() && protocol.answer(question).maxFrames() > 0) {
+    /** Writes a response. If an expected one is empty, it closes the substream to signal that. */
+    private void respond(M request, M response, int requestBytes) {
+      List<Bytes> frames = protocol.encode(response);
+      frames.forEach(frame -> responses.add(Varint.delimited(frame)));
+      if (frames.isEmpty() && protocol.answer(request).maxFrames() > 0) {
         writer.finish();
       } else {
         writer.wake();
       }
-      endIn(SILENCE_MS);
-      replied.complete(null);
-      reader.taken(questionBytes);
+      resetAfter(IDLE_TIMEOUT_MS);
+      responded.complete(null);
+      reader.release(requestBytes);
     }
 
-    private void closed() {
-      over = true;
-      alarm.close();
-      unanswered.remove(current);
-      replied.complete(null);
+    private void onClosed() {
+      closed = true;
+      timer.close();
+      pending.remove(requestId);
+      responded.complete(null);
     }
 
     @Override
-    public void ended() {
+    public void onComplete() {
       writer.finish();
     }
 
     @Override
-    public void failed(Throwable cause) {
-      refused(peer, String.valueOf(cause.getMessage()));
-      substream.reset(
-          cause instanceof MalformedException ? ErrorCode.PROTOCOL_VIOLATION : ErrorCode.NO_ERROR);
+    public void onError(Throwable cause) {
+      recordFailure(peer, cause);
+      substream.reset(resetCodeFor(cause));
     }
   }
 
-  /** Reads messages within their bounds; when they or the deadline are exceeded, resets. */
-  private static final class Reading implements FrameReader.Sink {
-    final Substream substream;
-    final Frames expected;
-    final long deadlineMs;
+  /**
+   * Collects the frames of one request or response, and resets a substream that exceeds a limit.
+   */
+  private static final class FrameCollector implements FrameReader.Sink {
     final FrameReader reader;
     final CompletableFuture<List<Bytes>> result = new CompletableFuture<>();
-    private final List<Bytes> messages = new ArrayList<>();
+    private final Substream substream;
+    private final Frames limits;
+    private final long timeoutMs;
+    private final List<Bytes> frames = new ArrayList<>();
     private int bytes;
 
-    Reading(Substream substream, Frames expected, long deadlineMs) {
+    FrameCollector(Substream substream, Frames limits, long timeoutMs) {
       this.substream = substream;
-      this.expected = expected;
-      this.deadlineMs = deadlineMs;
-      int atOnce = Math.max(1, expected.maxBytes());
+      this.limits = limits;
+      this.timeoutMs = timeoutMs;
+      var credit =
+          new FrameReader.Credit(
+              limits.maxFrameBytes(), limits.maxFrames() + 1, Math.max(1, limits.maxBytes()));
       this.reader =
-          new FrameReader(
-              new FrameReader.Credit(expected.maxFrameBytes(), expected.maxFrames() + 1, atOnce),
-              new ByteBudget((long) expected.maxBytes() + CHUNK_SLACK),
-              this);
+          new FrameReader(credit, new ByteBudget((long) limits.maxBytes() + CHUNK_SLACK), this);
     }
 
     @Override
-    public void frame(Bytes message) {
-      reader.taken(message.size());
-      bytes += message.size();
-      if (messages.size() == expected.maxFrames()) {
-        failed(new MalformedException("more than " + expected.maxFrames() + " messages"));
-      } else if (bytes > expected.maxBytes()) {
-        failed(new MalformedException("more than " + expected.maxBytes() + " bytes"));
+    public void onFrame(Bytes frame) {
+      reader.release(frame.size());
+      bytes += frame.size();
+      if (frames.size() == limits.maxFrames()) {
+        onError(new MalformedException("received more than " + limits.maxFrames() + " messages"));
+      } else if (bytes > limits.maxBytes()) {
+        onError(new MalformedException("received more than " + limits.maxBytes() + " bytes"));
       } else {
-        messages.add(message);
-        if (messages.size() == expected.maxFrames() && !expected.untilEnd()) {
+        frames.add(frame);
+        if (frames.size() == limits.maxFrames() && !limits.untilEnd()) {
           reader.cancel();
-          result.complete(List.copyOf(messages));
+          result.complete(List.copyOf(frames));
         }
       }
     }
 
     @Override
-    public void ended() {
-      result.complete(List.copyOf(messages));
+    public void onComplete() {
+      result.complete(List.copyOf(frames));
     }
 
-    /**
-     * Also ends a substream whose messages were all read, but that the other side does not close.
-     */
-    void timeout() {
-      String late = "it was not over after " + deadlineMs + " ms";
-      failed(new SubstreamResetException(new End(End.By.US, ErrorCode.NO_ERROR, late)));
+    /** Resets the substream, also if all frames have arrived but the peer has not closed it. */
+    void onTimeout() {
+      String detail = "the exchange timed out after " + timeoutMs + " ms";
+      onError(new SubstreamResetException(new End(End.By.US, ErrorCode.NO_ERROR, detail)));
       substream.reset(ErrorCode.NO_ERROR);
     }
 
     @Override
-    public void failed(Throwable cause) {
+    public void onError(Throwable cause) {
       if (result.completeExceptionally(cause)) {
         reader.cancel();
-        substream.reset(
-            cause instanceof MalformedException
-                ? ErrorCode.PROTOCOL_VIOLATION
-                : ErrorCode.NO_ERROR);
+        substream.reset(resetCodeFor(cause));
       }
     }
-  }
-
-  private Tools tools() {
-    return host.context().tools();
   }
 }

@@ -30,8 +30,8 @@ class FrameReaderTest {
 
     assertThat(taker.texts()).containsExactly("one", "two");
     assertThat(source.requested).isEqualTo(2);
-    reader.taken(3);
-    reader.taken(3);
+    reader.release(3);
+    reader.release(3);
     assertThat(budget.usedBytes()).isZero();
   }
 
@@ -61,10 +61,10 @@ class FrameReaderTest {
 
     assertThat(taker.texts()).containsExactly("a", "b", "c", "d");
     assertThat(source.requested).isEqualTo(1);
-    reader.taken(1);
+    reader.release(1);
     assertThat(taker.texts()).containsExactly("a", "b", "c", "d", "e");
-    reader.taken(1);
-    reader.taken(1);
+    reader.release(1);
+    reader.release(1);
     assertThat(taker.texts()).hasSize(6);
     assertThat(source.requested).isEqualTo(2);
   }
@@ -77,7 +77,7 @@ class FrameReaderTest {
 
     assertThat(taker.messages).hasSize(2);
     assertThat(source.requested).isEqualTo(1);
-    reader.taken(1_000);
+    reader.release(1_000);
     assertThat(taker.messages).hasSize(3);
   }
 
@@ -130,7 +130,7 @@ class FrameReaderTest {
     assertThat(other.failure).isInstanceOf(ByteBudget.ExhaustedException.class);
     assertThat(otherSource.cancelled).isTrue();
     assertThat(small.usedBytes()).isEqualTo(500 + FrameReader.OVERHEAD);
-    first.taken(500);
+    first.release(500);
     assertThat(small.usedBytes()).isZero();
   }
 
@@ -159,7 +159,7 @@ class FrameReaderTest {
     assertThat(taker.texts()).containsExactly("a");
     assertThat(taker.ended).isFalse();
     assertThat(source.cancelled).isTrue();
-    reader.taken(1);
+    reader.release(1);
     assertThat(budget.usedBytes()).isZero();
   }
 
@@ -250,20 +250,20 @@ class FrameReaderTest {
     }
 
     @Override
-    public void frame(Bytes message) {
+    public void onFrame(Bytes message) {
       messages.add(message);
       if (reader != null) {
-        reader.taken(message.size());
+        reader.release(message.size());
       }
     }
 
     @Override
-    public void ended() {
+    public void onComplete() {
       ended = true;
     }
 
     @Override
-    public void failed(Throwable cause) {
+    public void onError(Throwable cause) {
       failure = cause;
     }
   }

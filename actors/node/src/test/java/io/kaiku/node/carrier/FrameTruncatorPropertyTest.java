@@ -54,17 +54,17 @@ class FrameTruncatorPropertyTest {
     var sink =
         new FrameReader.Sink() {
           @Override
-          public void frame(Bytes message) {
+          public void onFrame(Bytes message) {
             reported.add(message);
           }
 
           @Override
-          public void ended() {
+          public void onComplete() {
             reported.add("ended");
           }
 
           @Override
-          public void failed(Throwable cause) {
+          public void onError(Throwable cause) {
             reported.add(cause);
           }
         };

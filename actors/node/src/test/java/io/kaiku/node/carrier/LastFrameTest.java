@@ -56,7 +56,7 @@ class LastFrameTest {
             new ByteBudget(10_000),
             new FrameReader.Sink() {
               @Override
-              public void frame(Bytes message) {
+              public void onFrame(Bytes message) {
                 events.add(message.utf8());
                 if (events.size() == 1) {
                   reader.onNext(LastFrameTest.frame("last"));
@@ -65,12 +65,12 @@ class LastFrameTest {
               }
 
               @Override
-              public void ended() {
+              public void onComplete() {
                 events.add("<end>");
               }
 
               @Override
-              public void failed(Throwable cause) {
+              public void onError(Throwable cause) {
                 events.add(cause.toString());
               }
             });

@@ -169,16 +169,20 @@ class LinkRecoveryTest {
   }
 
   @Test
-  void linkIsSlowWhileItWaitsForAConnection() {
-    OutboundLink link =
-        new OutboundLink(ALICE.peerId(), PROTOCOL, new LinkQueue(1_000, 10, (frame, cause) -> {}));
-    link.begin();
-    link.resuming = true;
-    assertThat(link.isSlow(0)).as("while it moves to another connection").isFalse();
+  void peerIsSlowWhileItsLinkWaitsForAConnection() throws InterruptedException {
+    StubConnection connection = connect(PRIVATE);
+    expect("up " + NAME);
+    PipedSubstream.Pair pipe = accept(connection);
+    new TextStream(pipe.theirs()).skip("hello");
+    actor.tell(new ChatModule.IsSlow(ALICE.peerId()));
+    expect("slow false");
 
-    link.park();
+    swarm.table.remove(connection, LOST);
+    pipe.ours().closed().toCompletableFuture().complete(LOST);
+    advance(Duration.ofMillis(1));
 
-    assertThat(link.isSlow(0)).isTrue();
+    actor.tell(new ChatModule.IsSlow(ALICE.peerId()));
+    expect("slow true");
   }
 
   @Test

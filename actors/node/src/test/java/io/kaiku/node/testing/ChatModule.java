@@ -37,6 +37,9 @@ public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
   /** Hand a timer back. */
   public record Ring(long delayMs, String timer) implements Ask {}
 
+  /** Logs whether the carrier considers a peer slow. */
+  public record IsSlow(PeerId peer) implements Ask {}
+
   /** Throw. */
   public record Crash() implements Ask {}
 
@@ -105,6 +108,8 @@ public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
     public void asked(Ask request) {
       if (request instanceof Bye(Runnable flushed)) {
         carrier.flush(flushed);
+      } else if (request instanceof IsSlow(PeerId peer)) {
+        log.add("slow " + carrier.isSlow(peer));
       } else if (request instanceof Say(PeerId to, String text) && text.startsWith("cancel ")) {
         carrier.cancel(to, text.substring(7));
       } else {

@@ -54,18 +54,18 @@ public final class TextStream implements FrameReader.Sink {
   }
 
   @Override
-  public void frame(Bytes message) {
+  public void onFrame(Bytes message) {
     received.add(message.utf8());
-    reader.taken(message.size());
+    reader.release(message.size());
   }
 
   @Override
-  public void ended() {
+  public void onComplete() {
     received.add("<end>");
   }
 
   @Override
-  public void failed(Throwable cause) {
+  public void onError(Throwable cause) {
     received.add("<failed>");
   }
 }

@@ -1,0 +1,7 @@
+/**
+ * The pure logic of a link: acknowledgements, retransmission and recovery from failures.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
+@org.jspecify.annotations.NullMarked
+package io.kaiku.node.carrier.core;

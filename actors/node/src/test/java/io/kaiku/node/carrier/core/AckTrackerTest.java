@@ -1,0 +1,140 @@
+package io.kaiku.node.carrier.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+
+class AckTrackerTest {
+
+  private final AckTracker<Integer> acks = new AckTracker<>(0);
+
+  @Test
+  void requestsAnAckWhenIdleOrAfter64Messages() {
+    assertThat(acks.pollRequest(true, 0)).isFalse();
+    acks.onSent("a");
+    assertThat(acks.pollRequest(false, 0)).isFalse();
+    assertThat(acks.pollRequest(true, 0)).isTrue();
+    assertThat(acks.pollRequest(true, 0)).isFalse();
+    for (int i = 0; i < 64; i++) {
+      acks.onSent(i);
+    }
+    assertThat(acks.pollRequest(false, 0)).isTrue();
+  }
+
+  @Test
+  void responseAcknowledgesTheMessagesBeforeItsRequest() {
+    send("a", 0);
+    send("b", 0);
+    acks.onSent("c");
+
+    assertThat(acks.onResponses(1, 5)).containsExactly("a");
+    assertThat(acks.onResponses(7, 5)).as("more responses than requests").containsExactly("b");
+    assertThat(acks.abandon()).containsExactly("c");
+    assertThat(acks.abandon()).isEmpty();
+  }
+
+  @Test
+  void messagesWithoutAKeyCauseOneRequestPerSecond() {
+    acks.onSent();
+    assertThat(acks.pollRequest(true, 5_000)).isTrue();
+    acks.onSent();
+    assertThat(acks.pollRequest(true, 5_999)).isFalse();
+    assertThat(acks.pollRequest(true, 6_000)).isTrue();
+    assertThat(acks.pollRequest(true, 9_000)).isFalse();
+    assertThat(acks.silenceMs(9_000)).isEqualTo(4_000);
+  }
+
+  @Test
+  void requestWithoutAResponseExpires() {
+    send("a", 0);
+    send("b", 11_000);
+
+    assertThat(acks.onResponses(1, 11_001)).isEmpty();
+    assertThat(acks.onResponses(1, 11_002)).containsExactly("b");
+  }
+
+  @Test
+  void timeoutStartsAtTheMaximumAndFollowsTheRoundTripTime() {
+    assertThat(acks.timeoutMs(200)).isEqualTo(1_000);
+    send("a", 0);
+    acks.onResponses(1, 30);
+    assertThat(acks.timeoutMs(200)).isEqualTo(260);
+    send("b", 100);
+    acks.onResponses(1, 5_100);
+    assertThat(acks.timeoutMs(200)).as("one slow response has little weight").isEqualTo(880);
+    send("c", 6_000);
+    acks.onResponses(1, 6_010);
+    assertThat(acks.timeoutMs(200)).isEqualTo(220);
+  }
+
+  @Test
+  void timeoutIsNeverBelowTheConfiguredMinimum() {
+    assertThat(acks.timeoutMs(30_000)).isEqualTo(30_000);
+    send("a", 0);
+    acks.onResponses(1, 30);
+
+    assertThat(acks.timeoutMs(30_000)).isEqualTo(30_000);
+    assertThat(acks.timeoutMs(500)).isEqualTo(560);
+  }
+
+  @Test
+  void queueingDelayDoesNotRaiseTheTimeout() {
+    send("a", 0);
+    acks.onResponses(1, 10);
+    send("b", 100);
+    send("c", 100);
+    acks.onResponses(1, 900);
+
+    assertThat(acks.timeoutMs(200)).isEqualTo(220);
+  }
+
+  @Test
+  void reportsTheAgeOfTheOldestRequestAndTheSilenceOfThePeer() {
+    send("a", 100);
+    send("b", 200);
+    assertThat(acks.oldestRequestAgeMs(300)).isEqualTo(200);
+    assertThat(acks.silenceMs(300)).isEqualTo(200);
+
+    acks.onResponses(1, 400);
+    assertThat(acks.oldestRequestAgeMs(500)).isEqualTo(300);
+    assertThat(acks.silenceMs(500)).isEqualTo(100);
+
+    acks.onResponses(1, 600);
+    assertThat(acks.oldestRequestAgeMs(900)).isZero();
+    assertThat(acks.silenceMs(900)).isZero();
+  }
+
+  @Test
+  void everyFrameIsEitherAcknowledgedInOrderOrRetainedWithinTheWindow() {
+    for (long seed = 0; seed < 100; seed++) {
+      SplittableRandom random = new SplittableRandom(seed);
+      AckTracker<Integer> tracker = new AckTracker<>(1_000);
+      List<Object> sent = new ArrayList<>();
+      List<Object> acknowledged = new ArrayList<>();
+      for (int step = 0; step < 500; step++) {
+        long nowMs = 100L * step;
+        if (random.nextInt(20) == 0) {
+          acknowledged.addAll(tracker.onResponses(random.nextInt(4), nowMs));
+        } else if (tracker.isWindowFull() || random.nextInt(30) == 0) {
+          tracker.pollRequest(true, nowMs);
+        } else if (!tracker.pollRequest(false, nowMs)) {
+          tracker.onSent(step);
+          tracker.retain(step, 10);
+          sent.add(step);
+        }
+        int unacknowledged = sent.size() - acknowledged.size();
+        assertThat(tracker.isWindowFull()).as("seed %d", seed).isEqualTo(unacknowledged == 100);
+      }
+      acknowledged.addAll(tracker.retained());
+      assertThat(acknowledged).as("seed %d", seed).isEqualTo(sent);
+    }
+  }
+
+  private void send(String key, long nowMs) {
+    acks.onSent(key);
+    assertThat(acks.pollRequest(true, nowMs)).isTrue();
+  }
+}
