@@ -25,7 +25,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -63,8 +63,7 @@ public final class Dht {
   private static final Bytes IPNS = Bytes.utf8("/ipns/");
 
   private final KademliaModule module;
-  private final LongSupplier clockMs;
-  private final Consumer<Kademlia.Command> actor;
+  private final PeerHandle handle;
   private final Consumer<Step> watcher;
   private final Turns turns;
 
@@ -88,30 +87,19 @@ public final class Dht {
   }
 
   Dht(KademliaModule module, PeerHandle handle) {
-    this(
-        module,
-        handle.tools().clock()::nowMs,
-        handle.protocol(module)::tell,
-        step -> {},
-        new Turns(module));
+    this(module, handle, step -> {}, new Turns(module));
   }
 
-  private Dht(
-      KademliaModule module,
-      LongSupplier clockMs,
-      Consumer<Kademlia.Command> actor,
-      Consumer<Step> watcher,
-      Turns turns) {
+  private Dht(KademliaModule module, PeerHandle handle, Consumer<Step> watcher, Turns turns) {
     this.module = module;
-    this.clockMs = clockMs;
-    this.actor = actor;
+    this.handle = handle;
     this.watcher = watcher;
     this.turns = turns;
   }
 
   /** The same, whose lookups are told of step by step; the watcher must not block. */
   public Dht watchedBy(Consumer<Step> newWatcher) {
-    return new Dht(module, clockMs, actor, newWatcher, turns);
+    return new Dht(module, handle, newWatcher, turns);
   }
 
   /**
@@ -149,7 +137,7 @@ public final class Dht {
             Lookup.Goal.closestPeers(peer.bytes()),
             MAX_CLAIMS,
             event ->
-                event instanceof Lookup.Event.Found(Contact contact)
+                event instanceof Lookup.Event.PeerFound(Contact contact)
                         && !contact.addresses().isEmpty()
                     ? contact
                     : null);
@@ -210,7 +198,7 @@ public final class Dht {
    */
   public CompletionStage<Integer> put(Bytes key, Bytes value) {
     try {
-      module.validators().check(key, value, clockMs.getAsLong());
+      module.validators().check(key, value, handle.tools().clock().nowMs());
     } catch (MalformedException e) {
       return CompletableFuture.failedFuture(new KaikuException.Misconfigured("key", e));
     }
@@ -233,18 +221,16 @@ public final class Dht {
    */
   public CompletionStage<Integer> provide(Bytes key) {
     var told = new CompletableFuture<Integer>();
-    whenReady(
+    start(
         told,
-        () ->
-            actor.accept(
-                new Kademlia.Command.Provide(
-                    key, heard(told, event -> {}, Lookup.Event.Finished::stored))));
+        heard(told, event -> {}, Lookup.Event.Finished::stored),
+        id -> new Kademlia.Command.Provide(id, key));
     return ApiFutures.translated(told, cause -> unanswered("providing", cause));
   }
 
   /** Does not say so again; others forget it within two days. */
   public void withdraw(Bytes key) {
-    actor.accept(new Kademlia.Command.StopProviding(key));
+    handle.protocol(module).tell(new Kademlia.Command.StopProviding(key));
   }
 
   /**
@@ -282,7 +268,7 @@ public final class Dht {
                       },
                       Lookup.Event.Finished::stored);
               var unusedEnd = gone.whenComplete((done, failure) -> over.complete(0));
-              whenReady(over, () -> actor.accept(new Kademlia.Command.Find(goal, listener)));
+              start(over, listener, id -> new Kademlia.Command.Find(id, goal));
               var unused =
                   over.whenComplete(
                       (took, failure) -> {
@@ -298,16 +284,16 @@ public final class Dht {
 
   /** The servers that are known here, by how many leading bits their keys share with ours. */
   public CompletionStage<List<List<PeerId>>> table() {
-    var shown = new CompletableFuture<List<List<PeerId>>>();
-    actor.accept(
-        new Kademlia.Command.Show(
-            table ->
-                shown.complete(
-                    table.stream()
+    var table =
+        module
+            .buckets(handle)
+            .orTimeout(READY_S, TimeUnit.SECONDS)
+            .thenApply(
+                buckets ->
+                    buckets.stream()
                         .map(bucket -> bucket.stream().map(Contact::peer).toList())
-                        .toList())));
-    return ApiFutures.translated(
-        shown.orTimeout(READY_S, TimeUnit.SECONDS), cause -> unanswered("the DHT", cause));
+                        .toList());
+    return ApiFutures.translated(table, cause -> unanswered("the DHT", cause));
   }
 
   private <R> void seek(
@@ -315,8 +301,17 @@ public final class Dht {
       CompletableFuture<R> result,
       Consumer<Lookup.Event> listener,
       Function<Lookup.Event.Finished, R> end) {
+    start(result, heard(result, listener, end), id -> new Kademlia.Command.Find(id, goal));
+  }
+
+  /** Registers the listener of a lookup and sends the command, which takes the request ID. */
+  private void start(
+      CompletableFuture<?> result,
+      Predicate<Lookup.Event> listener,
+      LongFunction<Kademlia.Command> command) {
     whenReady(
-        result, () -> actor.accept(new Kademlia.Command.Find(goal, heard(result, listener, end))));
+        result,
+        () -> handle.protocol(module).tell(command.apply(module.register(listener, result))));
   }
 
   /**

@@ -1,8 +1,11 @@
 package io.kaiku.kademlia.actor;
 
 import com.typesafe.config.Config;
+import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.Lookup;
 import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.Requests;
 import java.util.List;
 import java.util.Locale;
@@ -12,16 +15,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * How a peer takes part in a DHT; every value is explained in {@code reference.conf} under {@code
- * kaiku.dht}.
+ * The settings of one DHT under {@code kaiku.dht}, which {@code reference.conf} documents.
  *
- * @param mode whether it does
- * @param protocol by which its servers are known
- * @param scopes of the addresses that are named in it; empty: all
- * @param lookup how it searches
- * @param openNamespaces in which everybody may store everything
- * @param maxKeys of values and of providers that others may leave here, each
- * @param requests how questions and answers are bounded
+ * @param mode whether the peer is a client or a server
+ * @param protocol the protocol ID
+ * @param scopes the scopes of the addresses that are advertised and accepted; empty for all
+ * @param lookup the lookup parameters
+ * @param openNamespaces the namespaces in which any value is valid
+ * @param maxKeys the maximum number of keys with values, and separately with provider records
+ * @param requests the timeout and concurrency limits of requests
  */
 public record KademliaSettings(
     Mode mode,
@@ -32,46 +34,54 @@ public record KademliaSettings(
     int maxKeys,
     Requests.Bounds requests) {
 
-  /** How a peer takes part. */
+  /** The role of the local peer in a DHT. */
   public enum Mode {
-    /** Not at all. */
+    /** The DHT is disabled. */
     OFF,
-    /** It asks. */
+    /** Runs lookups but serves no requests. */
     CLIENT,
-    /** It asks, and answers while others have shown that they can dial it. */
+    /** Acts as a server while AutoNAT confirms that the peer is reachable. */
     AUTO,
-    /** It asks and answers. */
+    /** Runs lookups and serves requests. */
     SERVER
   }
 
-  /** Checks what is not checked elsewhere. */
   public KademliaSettings {
     openNamespaces = List.copyOf(openNamespaces);
     if (!protocol.startsWith("/") || maxKeys < 1) {
       throw new IllegalArgumentException(
-          "kaiku.dht.protocol begins with a slash, and kaiku.dht.max-keys is positive");
+          "kaiku.dht.protocol must begin with a slash, and kaiku.dht.max-keys must be positive");
     }
   }
 
   /**
-   * Reads the settings below {@code kaiku.dht}.
+   * Parses the {@code kaiku.dht} section.
    *
-   * @return of each DHT that the peer takes part in, by its name, which is empty for the first
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @return the settings of each enabled DHT by name; the primary DHT has the empty name
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static SortedMap<String, KademliaSettings> parse(Config dht) {
-    Config first = dht.withoutPath("more");
-    SortedMap<String, KademliaSettings> all = new TreeMap<>(Map.of("", parseOne(first)));
+    Config primary = dht.withoutPath("more");
+    SortedMap<String, KademliaSettings> all = new TreeMap<>(Map.of("", parseOne(primary)));
     for (String name : dht.getObject("more").keySet()) {
-      all.put(name, parseOne(dht.getConfig("more").getConfig(name).withFallback(first)));
+      all.put(name, parseOne(dht.getConfig("more").getConfig(name).withFallback(primary)));
     }
-    all.values().removeIf(one -> one.mode == Mode.OFF);
+    all.values().removeIf(settings -> settings.mode == Mode.OFF);
     if (all.values().stream().map(KademliaSettings::protocol).distinct().count() < all.size()) {
       throw new IllegalArgumentException(
           "each DHT of kaiku.dht.more needs a kaiku.dht.protocol of its own");
     }
     return all;
+  }
+
+  /** Returns a contact with those of the addresses that this DHT advertises and accepts. */
+  Contact contact(PeerId peer, List<Multiaddr> addresses) {
+    return new Contact(
+        peer,
+        addresses.stream()
+            .filter(address -> scopes.isEmpty() || scopes.contains(address.scope()))
+            .toList());
   }
 
   private static KademliaSettings parseOne(Config dht) {
@@ -87,13 +97,13 @@ public record KademliaSettings(
 
   private static Mode mode(String name) {
     return switch (name.toLowerCase(Locale.ROOT)) {
-      case "off", "false" -> Mode.OFF; // HOCON may take it for a boolean
+      case "off", "false" -> Mode.OFF; // HOCON may parse "off" as a boolean
       case "client" -> Mode.CLIENT;
       case "auto" -> Mode.AUTO;
       case "server" -> Mode.SERVER;
       default ->
           throw new IllegalArgumentException(
-              "kaiku.dht.mode is off, client, auto or server, not " + name);
+              "kaiku.dht.mode must be off, client, auto or server, not " + name);
     };
   }
 
@@ -110,7 +120,7 @@ public record KademliaSettings(
       case "private" -> Set.of(AddressScope.PRIVATE, AddressScope.LINK_LOCAL);
       default ->
           throw new IllegalArgumentException(
-              "kaiku.dht.addresses is auto, all, public or private, not " + addresses);
+              "kaiku.dht.addresses must be auto, all, public or private, not " + addresses);
     };
   }
 }

@@ -5,17 +5,17 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * A peer, and where it can be dialed as far as who names it knows.
+ * A peer of the DHT and its addresses, which may be unverified.
  *
- * @param key where it is in the key space
- * @param addresses without the peer at their end
+ * @param key the peer's position in the key space
+ * @param addresses its addresses, without a trailing {@code /p2p} component
  */
 public record Contact(PeerId peer, Key key, List<Multiaddr> addresses) {
   public Contact {
     addresses = List.copyOf(addresses);
   }
 
-  /** A peer whose key is still to be computed. */
+  /** Creates a contact whose key is the hash of the peer ID. */
   public Contact(PeerId peer, List<Multiaddr> addresses) {
     this(peer, Key.of(peer), addresses);
   }

@@ -12,37 +12,38 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Lets only so many peers of one network of public addresses in: whoever makes up peers has few
- * networks. Private addresses count for nothing, for many peers of one site are nothing unusual.
+ * Limits the number of peers per public IP prefix, because a Sybil attacker controls few prefixes.
+ * Private addresses are exempt: many peers at one site are normal.
  */
 final class DiversityFilter {
-  private final int bits;
-  private final int most;
+  private final int ipv4PrefixBits;
+  private final int maxPerPrefix;
   private final Map<IpPrefix, Integer> admitted = new LinkedHashMap<>();
 
-  /** Nobody is in yet; a network has so many bits of IPv4, and twice as many of IPv6. */
-  DiversityFilter(int bits, int most) {
-    this.bits = bits;
-    this.most = most;
+  /** Creates an empty filter. IPv6 prefixes are twice as long as IPv4 prefixes. */
+  DiversityFilter(int ipv4PrefixBits, int maxPerPrefix) {
+    this.ipv4PrefixBits = ipv4PrefixBits;
+    this.maxPerPrefix = maxPerPrefix;
   }
 
-  boolean admits(Contact contact) {
+  boolean tryAdmit(Contact contact) {
     if (contact.addresses().isEmpty()) {
       return true;
     }
-    var networks = networks(contact.addresses(), bits);
-    if (networks.stream().anyMatch(network -> admitted.getOrDefault(network, 0) >= most)) {
+    var prefixes = prefixes(contact.addresses(), ipv4PrefixBits);
+    if (prefixes.stream().anyMatch(prefix -> admitted.getOrDefault(prefix, 0) >= maxPerPrefix)) {
       return false;
     }
-    networks.forEach(network -> admitted.merge(network, 1, Integer::sum));
+    prefixes.forEach(prefix -> admitted.merge(prefix, 1, Integer::sum));
     return true;
   }
 
-  static Set<IpPrefix> networks(List<Multiaddr> addresses, int bits) {
+  static Set<IpPrefix> prefixes(List<Multiaddr> addresses, int ipv4PrefixBits) {
     return addresses.stream()
         .filter(address -> address.scope() == AddressScope.PUBLIC)
         .flatMap(address -> address.ip().stream())
-        .map(ip -> IpPrefix.of(ip, ip instanceof Inet4Address ? bits : 2 * bits))
+        .map(
+            ip -> IpPrefix.of(ip, ip instanceof Inet4Address ? ipv4PrefixBits : 2 * ipv4PrefixBits))
         .collect(Collectors.toCollection(TreeSet::new));
   }
 }

@@ -13,205 +13,212 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A peer of the DHT (specs kad-dht/README.md): keeps a table of servers that answer, answers the
- * questions of others from it and from what it was given to keep, and says when lookups are due.
- * Each {@link Lookup} is a machine of its own.
+ * The Kademlia DHT state of one peer (libp2p specs, kad-dht/README.md). It maintains the routing
+ * table, serves requests from the table and the {@link RecordStore}, and schedules the lookups that
+ * refresh the table and republish provider records. Each {@link Lookup} is a separate machine,
+ * which the runtime starts on {@link Event.StartLookup}.
  */
 public final class Kademlia
     implements Machine<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> {
 
-  /** What the local peer wants. */
+  /** The request ID of a lookup whose results no caller awaits. */
+  public static final long BACKGROUND = 0;
+
+  /** A command from the local peer. A {@code requestId} is repeated in the resulting event. */
   public sealed interface Command {
-    /** Find something; {@code told} hears how it goes, and says whether it is to go on. */
-    record Find(Lookup.Goal goal, Predicate<Lookup.Event> told) implements Command {}
+    /** Starts a lookup. */
+    record Find(long requestId, Lookup.Goal goal) implements Command {}
 
-    /** A peer that was {@link Event.Included} can be dialed here; if nowhere, it has to go. */
-    record Located(Contact contact) implements Command {}
+    /** Announces the local peer as a provider of a key, now and periodically from now on. */
+    record Provide(long requestId, Bytes key) implements Command {}
 
-    /** Say that we have what a key names, now and as long as we live. */
-    record Provide(Bytes key, Predicate<Lookup.Event> told) implements Command {}
-
-    /** Do not say so again; others forget it in time. */
+    /** Stops announcing a key. The records on other servers expire in time. */
     record StopProviding(Bytes key) implements Command {}
 
     /**
-     * We can be dialed here now.
+     * Replaces the addresses of the local peer.
      *
-     * @param record that says so, signed; empty: it is not to be stored with others
+     * @param record the signed peer record to publish in the DHT, or empty for none
      */
     record SetSelf(Contact contact, Bytes record) implements Command {}
 
-    /** Answer a question as {@link Event.Sought} was told. */
-    record Answer(long exchange, Message answer) implements Command {}
+    /** Completes {@link Event.ResolveServer}. A server without addresses leaves the table. */
+    record ServerResolved(Contact contact) implements Command {}
 
-    /** Show the table, the peers farthest from us first. */
-    record Show(Consumer<List<List<Contact>>> to) implements Command {}
+    /** Completes {@link Event.ResolveTarget} by sending the response with the target added. */
+    record TargetResolved(long exchange, Message response, Contact target) implements Command {}
+
+    /** Requests {@link Event.Buckets}. */
+    record GetBuckets() implements Command {}
   }
 
-  /** What the local peer is told. */
+  /** A notification or a task for the runtime. */
   public sealed interface Event {
-    /** Start a lookup that begins with these peers, in a network of about so many. */
+    /**
+     * The runtime must start a lookup.
+     *
+     * @param networkSize the estimated number of servers, or 0 if it is unknown
+     * @param localResults the matching records of the local store, to be reported first
+     */
     record StartLookup(
-        Lookup.Goal goal, List<Contact> seeds, long peers, Predicate<Lookup.Event> told)
+        long requestId,
+        Lookup.Goal goal,
+        List<Contact> seeds,
+        long networkSize,
+        List<Lookup.Event> localResults)
         implements Event {}
 
-    /** A server answers and is in the table; it is named to others when it is known where it is. */
-    record Included(PeerId peer) implements Event {}
-
-    /** A server is not in the table any more. */
-    record Removed(PeerId peer) implements Event {}
+    /** A server in the table has responded. The runtime must supply its current addresses. */
+    record ResolveServer(PeerId peer) implements Event {}
 
     /**
-     * Somebody seeks a peer that is no server, but connected to us: to be answered by {@link
-     * Command.Answer}, which adds where it is.
+     * The target of a FIND_NODE request is connected but missing from the response, typically
+     * because it is a client. The runtime must supply its addresses.
      */
-    record Sought(long exchange, PeerId peer, Message answer) implements Event {}
+    record ResolveTarget(long exchange, Message response, PeerId target) implements Event {}
 
-    /** A question was not taken. */
-    record Refused(PeerId from, String why) implements Event {}
+    /** A change of the state that the runtime persists. */
+    sealed interface Change extends Event {}
 
-    /** A value or a provider is kept, as the message says that told it. */
-    record Kept(Message said, long atMs) implements Event {}
+    /** The addresses of a server in the routing table were set or refreshed. */
+    record ServerUpdated(Contact contact) implements Change {}
 
-    /** What was {@link Kept} is not any more. */
-    record Dropped(Message said) implements Event {}
+    /** A server was removed from the routing table. */
+    record ServerRemoved(PeerId peer) implements Change {}
 
-    /** The table, to whom it was shown. */
-    record Shown(Consumer<List<List<Contact>>> to, List<List<Contact>> table) implements Event {}
+    /** A record was stored. It is described by its PUT_VALUE or ADD_PROVIDER request. */
+    record RecordStored(Message request, long atMs) implements Change {}
+
+    /** A stored record expired or was evicted. */
+    record RecordRemoved(Message request) implements Change {}
+
+    /** A remote peer's request to store a record was rejected. */
+    record Rejected(PeerId from, String reason) implements Event {}
+
+    /** The routing table, indexed by common prefix length with the local key. */
+    record Buckets(List<List<Contact>> buckets) implements Event {}
   }
 
-  /** Timers; each is pending at most once. */
+  /** The timers. Each is pending at most once. */
   public enum Timer {
-    /** Look for peers that the table lacks. */
+    /** Refreshes the routing table. */
     REFRESH,
-    /** See whether those of the table that were silent for long are still there. */
+    /** Probes stale servers, expires records and republishes the provider records that are due. */
     PROBE,
-    /** Announce the next batch of the keys that were provided without an address. */
+    /** Announces the next batch of the keys that were provided without an address. */
     ANNOUNCE
   }
 
-  /** How often the table is refreshed once it is filled, in milliseconds. */
-  static final long REFRESH_MS = 10 * 60_000;
-
-  /** How soon it is refreshed for the first time; the next times take ten times as long each. */
+  /** The delay of the first refresh. It grows tenfold each time, up to the regular interval. */
   static final long FIRST_REFRESH_MS = 500;
 
-  /** How often peers are probed, in milliseconds, and after which silence. */
-  static final long PROBE_MS = 60_000;
+  static final long REFRESH_INTERVAL_MS = 10 * 60_000;
+  static final long PROBE_INTERVAL_MS = 60_000;
+  static final long REPROVIDE_INTERVAL_MS = 22L * 3_600_000;
 
-  static final long SILENT_MS = 30 * 60_000;
+  /** A server is probed when it has not responded for this long. */
+  static final long STALE_AFTER_MS = 30 * 60_000;
 
-  /** How often we say again what we provide, in milliseconds. */
-  static final long REPROVIDE_MS = 22L * 3_600_000;
-
-  /** The lookups per second that announce keys which were provided without an address. */
+  /** The lookups per interval that announce keys which were provided without an address. */
   private static final int ANNOUNCE_BATCH = 8;
 
-  private static final long ANNOUNCE_MS = 1_000;
+  private static final long ANNOUNCE_INTERVAL_MS = 1_000;
+
+  /** Deeper buckets get no refresh lookup, because the lookup of the local key fills them. */
+  private static final int MAX_REFRESHED_BUCKET = 12;
 
   private static final Key ZERO = Key.at(Bytes.wrap(new byte[32]));
 
-  private static final String NO_ROOM = "it has left a quarter here of all that fits";
+  /** A key that the local peer provides, and the time of its last announcement. */
+  private record Provided(Bytes key, long announcedMs) {}
 
-  /** Beyond this many shared bits no random key is sought: the lookup of ourselves finds those. */
-  private static final int MAX_REFRESHED_BITS = 12;
-
-  private final PeerId self;
-  private final Key key;
+  private final PeerId selfId;
+  private final Key selfKey;
   private final int bucketSize;
   private final RandomGenerator random;
   private final Predicate<PeerId> isConnected;
   private final RoutingTable table;
   private final RecordStore records;
-  private final NetworkSizeEstimator size;
-
-  /** What we provide. */
+  private final NetworkSizeEstimator networkSize;
   private final Map<Key, Provided> provided = new TreeMap<>();
 
   /** The provided keys whose last announcement had no address, which most servers ignore. */
   private final TreeMap<Key, Bytes> addressless = new TreeMap<>();
 
-  private boolean isAnnounceScheduled;
+  /** The connected servers, whether or not they are in the table. */
+  private final Set<PeerId> connectedServers = new LinkedHashSet<>();
+
+  /** The targets of the probes in flight, by exchange number. */
+  private final Map<Long, Contact> probes = new LinkedHashMap<>();
 
   /**
-   * Up to where in the key space we have said again what we provide, as a share of it, and when.
-   * Each peer begins elsewhere.
+   * How far the reprovide sweep has advanced, as a fraction of the key space. It starts at the
+   * local key, so that peers do not all announce to the same servers at once.
    */
-  private double swept;
+  private double sweepPosition;
 
   private long sweptMs;
-
-  /** Those that speak the protocol, in the table or not. */
-  private final Set<PeerId> connected = new LinkedHashSet<>();
-
-  /** Peers that are being asked whether they answer. */
-  private final Map<Long, Contact> probed = new LinkedHashMap<>();
-
-  /** Something that we have, and when we last said so. */
-  private record Provided(Bytes key, long saidMs) {}
-
-  private long probes;
-  private long refreshMs;
-  private boolean begun;
-  private Command.SetSelf own;
-  private boolean isOwnRecordTold = true;
+  private long lastExchange;
+  private long refreshDelayMs;
+  private boolean timersStarted;
+  private boolean isAnnounceScheduled;
+  private Command.SetSelf self;
+  private boolean isPeerRecordPending;
 
   /**
-   * A peer that begins.
+   * Creates the machine.
    *
-   * @param bucketSize k, which is also how many are nearest to a key
-   * @param maxKeys of values and providers that others may leave here, each
-   * @param isConnected whether there is a connection to a peer, a server or not
-   * @param remembered servers that a former life of this machine has known
+   * @param bucketSize k, which is also the replication factor
+   * @param maxKeys the maximum number of keys with values, and separately with provider records
+   * @param isConnected tests whether a peer is connected, be it a server or a client
+   * @param knownServers the routing table of an earlier run or actor incarnation
    */
   public Kademlia(
-      PeerId self,
+      PeerId selfId,
       int bucketSize,
       int maxKeys,
       Validators validators,
       Predicate<PeerId> isConnected,
-      List<Contact> remembered,
+      List<Contact> knownServers,
       RandomGenerator random) {
-    this.self = self;
-    this.key = Key.of(self);
+    this.selfId = selfId;
+    this.selfKey = Key.of(selfId);
     this.bucketSize = bucketSize;
     this.isConnected = isConnected;
     this.random = random;
-    this.table = new RoutingTable(key, bucketSize);
+    this.table = new RoutingTable(selfKey, bucketSize);
     this.records = new RecordStore(validators, maxKeys);
-    this.own = new Command.SetSelf(new Contact(self, List.of()), Bytes.EMPTY);
-    this.swept = ZERO.distance(key);
-    this.refreshMs = remembered.isEmpty() ? FIRST_REFRESH_MS : REFRESH_MS;
-    this.size = new NetworkSizeEstimator(bucketSize);
-    remembered.forEach(contact -> table.heard(contact, 0));
-    if (remembered.size() > bucketSize) {
-      size.learn(own.contact, table.nearest(key, bucketSize, null));
+    this.self = new Command.SetSelf(new Contact(selfId, List.of()), Bytes.EMPTY);
+    this.sweepPosition = ZERO.distance(selfKey);
+    this.refreshDelayMs = knownServers.isEmpty() ? FIRST_REFRESH_MS : REFRESH_INTERVAL_MS;
+    this.networkSize = new NetworkSizeEstimator(bucketSize);
+    knownServers.forEach(contact -> table.addOrRefresh(contact, 0));
+    if (knownServers.size() > bucketSize) {
+      networkSize.addSample(self.contact, table.closest(selfKey, bucketSize, null));
     }
   }
 
   /**
-   * Takes over a value or a provider that a former life of this machine has {@link Event.Kept}; but
-   * not what we provided then.
+   * Restores a record of an earlier run. The local peer's own provider records are skipped, because
+   * it may no longer have the content.
    */
-  public void recall(Event.Kept kept) {
-    var said = kept.said;
-    if (said.value() == null) {
-      said.providers().stream()
-          .filter(who -> !who.peer().equals(self))
-          .forEach(who -> records.provide(said.key(), who, kept.atMs));
+  public void restore(Message request, long storedAtMs) {
+    if (request.value() == null) {
+      request.providers().stream()
+          .filter(provider -> !provider.peer().equals(selfId))
+          .forEach(provider -> records.provide(request.key(), provider, storedAtMs));
       return;
     }
     try {
-      records.put(said.key(), said.value(), self, kept.atMs);
+      records.put(request.key(), request.value(), selfId, storedAtMs);
     } catch (MalformedException e) {
-      // The rules of its namespace have changed.
+      // Skip the record: the validator of its namespace has changed.
     }
   }
 
@@ -219,38 +226,37 @@ public final class Kademlia
   public void handle(
       In<Command, Message, Timer> in, long nowMs, Outbox<Message, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, Message, Timer>(Command command) -> told(command, nowMs, out);
+      case In.Do<Command, Message, Timer>(Command command) -> onCommand(command, nowMs, out);
       case In.PeerUp<Command, Message, Timer>(var peer, var link) -> {
-        connected.add(peer);
-        consider(peer, out);
+        connectedServers.add(peer);
+        probeIfAdmissible(peer, out);
       }
-      case In.PeerDown<Command, Message, Timer>(var peer) -> {
-        connected.remove(peer); // most likely it comes back, or can be dialed; a probe will tell
-      }
-      case In.Asked<Command, Message, Timer>(var from, long exchange, var question) -> {
-        var answer = answer(from, question, nowMs, out);
-        var sought = question.type() == Message.Type.FIND_NODE ? soughtPeer(from, answer) : null;
-        if (sought == null) {
-          out.reply(exchange, answer);
+      // The peer stays in the table until a probe fails, since it can probably be dialed again.
+      case In.PeerDown<Command, Message, Timer>(var peer) -> connectedServers.remove(peer);
+      case In.Asked<Command, Message, Timer>(var from, long exchange, var request) -> {
+        var response = serve(from, request, nowMs, out);
+        var target =
+            request.type() == Message.Type.FIND_NODE ? missingTarget(from, response) : null;
+        if (target == null) {
+          out.reply(exchange, response);
         } else {
-          out.emit(new Event.Sought(exchange, sought, answer));
+          out.emit(new Event.ResolveTarget(exchange, response, target));
         }
       }
-      case In.Answered<Command, Message, Timer>(long question, var answer) -> {
-        var contact = probed.remove(question);
+      case In.Answered<Command, Message, Timer>(long exchange, var response) -> {
+        var contact = probes.remove(exchange);
         if (contact != null) {
-          size.learn(contact, answer.closerPeers());
-        }
-        if (contact != null && table.heard(contact, nowMs)) {
-          out.emit(
-              new Event.Included(contact.peer())); // if it was known, its addresses may be others
+          networkSize.addSample(contact, response.closerPeers());
+          if (table.addOrRefresh(contact, nowMs)) {
+            out.emit(new Event.ResolveServer(contact.peer()));
+          }
         }
       }
-      case In.Failed<Command, Message, Timer>(long question, var why) -> {
-        var contact = probed.remove(question);
+      case In.Failed<Command, Message, Timer>(long exchange, var reason) -> {
+        var contact = probes.remove(exchange);
         if (contact != null && table.contains(contact)) {
           table.remove(contact);
-          out.emit(new Event.Removed(contact.peer()));
+          out.emit(new Event.ServerRemoved(contact.peer()));
         }
       }
       case In.Fired<Command, Message, Timer>(Timer timer) -> {
@@ -258,100 +264,104 @@ public final class Kademlia
           case REFRESH -> refresh(nowMs, out);
           case ANNOUNCE -> announceAddressless(nowMs, out);
           case PROBE -> {
-            table.silentFor(SILENT_MS, nowMs).forEach(contact -> probe(contact, out));
+            table.notSeenFor(STALE_AFTER_MS, nowMs).forEach(contact -> probe(contact, out));
             records.expire(nowMs);
             reprovide(nowMs, out);
-            out.after(PROBE_MS, Timer.PROBE);
+            out.after(PROBE_INTERVAL_MS, Timer.PROBE);
           }
         }
       }
       default -> throw in.unexpected();
     }
-    if (!begun && table.size() > 0) {
-      begun = true;
-      out.after(jitter(refreshMs), Timer.REFRESH);
+    if (!timersStarted && table.size() > 0) {
+      timersStarted = true;
+      out.after(jitter(refreshDelayMs), Timer.REFRESH);
       out.after(jitter(FIRST_REFRESH_MS), Timer.PROBE);
     }
     if (!isAnnounceScheduled && canAnnounce()) {
       isAnnounceScheduled = true;
-      out.after(ANNOUNCE_MS, Timer.ANNOUNCE);
+      out.after(ANNOUNCE_INTERVAL_MS, Timer.ANNOUNCE);
     }
-    records.changes().forEach(out::emit);
+    records.drainChanges().forEach(out::emit);
   }
 
-  private void told(Command command, long nowMs, Outbox<Message, Timer, Event> out) {
+  private void onCommand(Command command, long nowMs, Outbox<Message, Timer, Event> out) {
     switch (command) {
-      case Command.Find(var goal, var told) -> {
-        tellOwn(goal.request(), told, nowMs);
-        seek(goal, told, out);
+      case Command.Find(long requestId, var goal) ->
+          out.emit(lookup(requestId, goal, localResults(goal.request(), nowMs)));
+      case Command.Provide(long requestId, var key) -> provide(requestId, key, nowMs, out);
+      case Command.StopProviding(var key) -> {
+        provided.remove(Key.of(key));
+        addressless.remove(Key.of(key));
       }
-      case Command.Located(var contact) -> {
-        boolean known = table.contains(contact);
-        if (known && contact.addresses().isEmpty()) {
-          table.remove(contact);
-        }
-        if (known && !table.located(contact)) {
-          out.emit(new Event.Removed(contact.peer()));
-        }
-      }
-      case Command.Provide(var what, var told) -> provide(what, told, nowMs, out);
-      case Command.StopProviding(var what) -> {
-        provided.remove(Key.of(what));
-        addressless.remove(Key.of(what));
-      }
-      case Command.SetSelf now -> {
-        if (!now.contact.equals(own.contact)) {
-          own = now;
-          isOwnRecordTold = now.record.isEmpty();
-          provided.remove(Key.of(Validators.peerRecordKey(self)));
+      case Command.SetSelf changed -> {
+        if (!changed.contact.equals(self.contact)) {
+          self = changed;
+          isPeerRecordPending = !changed.record.isEmpty();
+          provided.remove(Key.of(Validators.peerRecordKey(selfId)));
         }
       }
-      case Command.Answer(long exchange, var answer) -> out.reply(exchange, answer);
-      case Command.Show(var to) -> out.emit(new Event.Shown(to, table.view()));
+      case Command.ServerResolved(var contact) -> {
+        if (table.contains(contact)) {
+          if (contact.addresses().isEmpty()) {
+            table.remove(contact);
+          }
+          out.emit(
+              table.updateAddresses(contact)
+                  ? new Event.ServerUpdated(contact)
+                  : new Event.ServerRemoved(contact.peer()));
+        }
+      }
+      case Command.TargetResolved(long exchange, var response, var target) ->
+          out.reply(exchange, response.withCloserPeer(target));
+      case Command.GetBuckets() -> out.emit(new Event.Buckets(table.buckets()));
     }
   }
 
-  /** Others may have left here what is sought. */
-  private void tellOwn(Message question, Predicate<Lookup.Event> told, long nowMs) {
-    Stream<Lookup.Event> own =
-        switch (question.type()) {
+  private List<Lookup.Event> localResults(Message request, long nowMs) {
+    Stream<Lookup.Event> results =
+        switch (request.type()) {
           case GET_VALUE ->
-              Stream.ofNullable(records.value(question.key(), nowMs)).map(Lookup.Event.Value::new);
+              Stream.ofNullable(records.value(request.key(), nowMs)).map(Lookup.Event.Value::new);
           case GET_PROVIDERS ->
-              records.providers(question.key(), nowMs).stream().map(Lookup.Event.Provider::new);
+              records.providers(request.key(), nowMs).stream().map(Lookup.Event.Provider::new);
           default -> Stream.of();
         };
-    boolean unused = own.allMatch(told);
+    return results.toList();
   }
 
-  private void seek(
-      Lookup.Goal goal, Predicate<Lookup.Event> told, Outbox<Message, Timer, Event> out) {
-    // More than are asked at first: all of the nearest may have been made up.
-    var seeds = table.nearest(Key.of(goal.request().key()), 3 * bucketSize, null);
-    out.emit(new Event.StartLookup(goal, seeds, size.peers(), told));
+  private Event lookup(long requestId, Lookup.Goal goal, List<Lookup.Event> localResults) {
+    // Start with 3k peers, because the k closest ones in the table may all be Sybils.
+    var seeds = table.closest(Key.of(goal.request().key()), 3 * bucketSize, null);
+    return new Event.StartLookup(requestId, goal, seeds, networkSize.estimate(), localResults);
   }
 
-  private void provide(
-      Bytes what, Predicate<Lookup.Event> told, long nowMs, Outbox<Message, Timer, Event> out) {
-    seek(Lookup.Goal.announce(provided(what, nowMs)), told, out);
+  /** Returns the event for a maintenance lookup. The servers that it connects to are probed. */
+  private Event backgroundLookup(Lookup.Goal goal) {
+    return lookup(BACKGROUND, goal, List.of());
   }
 
-  private Message provided(Bytes what, long nowMs) {
-    provided.put(Key.of(what), new Provided(what, nowMs));
-    if (what.equals(Validators.peerRecordKey(self))) {
-      return Message.put(what, own.record);
+  private void provide(long requestId, Bytes key, long nowMs, Outbox<Message, Timer, Event> out) {
+    out.emit(lookup(requestId, Lookup.Goal.announce(announcement(key, nowMs)), List.of()));
+  }
+
+  /** Marks a key as announced now, and returns the request that announces it. */
+  private Message announcement(Bytes key, long nowMs) {
+    provided.put(Key.of(key), new Provided(key, nowMs));
+    if (key.equals(Validators.peerRecordKey(selfId))) {
+      return Message.put(key, self.record);
     }
-    if (own.contact.addresses().isEmpty()) {
-      addressless.put(Key.of(what), what);
+    if (self.contact.addresses().isEmpty()) {
+      addressless.put(Key.of(key), key);
     } else {
-      addressless.remove(Key.of(what));
+      addressless.remove(Key.of(key));
     }
-    records.provide(what, own.contact, nowMs);
-    return Message.provide(what, own.contact);
+    records.provide(key, self.contact, nowMs);
+    return Message.provide(key, self.contact);
   }
 
   private boolean canAnnounce() {
-    return !addressless.isEmpty() && !own.contact.addresses().isEmpty() && table.size() > 0;
+    return !addressless.isEmpty() && !self.contact.addresses().isEmpty() && table.size() > 0;
   }
 
   /** Announces keys that were provided without an address, with one lookup for each region. */
@@ -360,162 +370,166 @@ public final class Kademlia
     int bits = regionBits();
     for (int i = 0; i < ANNOUNCE_BATCH && canAnnounce(); i++) {
       Key first = addressless.firstKey();
-      var messages = new ArrayList<Message>();
+      var requests = new ArrayList<Message>();
       while (!addressless.isEmpty() && first.commonPrefixLength(addressless.firstKey()) >= bits) {
-        messages.add(provided(addressless.pollFirstEntry().getValue(), nowMs));
+        requests.add(announcement(addressless.pollFirstEntry().getValue(), nowMs));
       }
-      seek(Lookup.Goal.store(messages), Kademlia::ignore, out);
+      out.emit(backgroundLookup(Lookup.Goal.store(requests)));
     }
   }
 
   /**
-   * Says again what we provide, one region of the key space after the other, so that all have their
-   * turn within {@link #REPROVIDE_MS}. One lookup finds the servers for all that is in a region.
+   * Advances the reprovide sweep, which crosses the key space once per {@link
+   * #REPROVIDE_INTERVAL_MS}. When it reaches a key, a single lookup announces the following keys of
+   * the same region too.
    */
   private void reprovide(long nowMs, Outbox<Message, Timer, Event> out) {
-    // After a long sleep it is not all due at once.
-    long passedMs = Math.min(nowMs - sweptMs, 10 * PROBE_MS);
-    double end = swept + (double) passedMs / REPROVIDE_MS;
+    // Cap the step, so that a long suspension of the process does not cause a burst of lookups.
+    long elapsedMs = Math.min(nowMs - sweptMs, 10 * PROBE_INTERVAL_MS);
+    double end = sweepPosition + (double) elapsedMs / REPROVIDE_INTERVAL_MS;
     int bits = regionBits();
-    // What was said with others of its region before its turn is not said again.
-    long recentMs = Math.min(REPROVIDE_MS / 2, (REPROVIDE_MS >> bits) + PROBE_MS);
+    // Skip keys that were just announced together with an earlier key of their region.
+    long recentMs =
+        Math.min(REPROVIDE_INTERVAL_MS / 2, (REPROVIDE_INTERVAL_MS >> bits) + PROBE_INTERVAL_MS);
     var regions = new ArrayList<List<Bytes>>();
-    Key first = null; // of the last region
+    Key regionStart = null;
     for (var entry : provided.entrySet()) {
-      double place = ZERO.distance(entry.getKey());
-      boolean isDue = (place >= swept && place < end) || place < end - 1;
-      var what = entry.getValue();
-      if (first != null && first.commonPrefixLength(entry.getKey()) >= bits) {
-        regions.getLast().add(what.key);
-      } else if (isDue && nowMs - what.saidMs >= recentMs) {
-        first = entry.getKey();
-        regions.add(new ArrayList<>(List.of(what.key)));
+      double position = ZERO.distance(entry.getKey());
+      boolean isDue = (position >= sweepPosition && position < end) || position < end - 1;
+      var item = entry.getValue();
+      if (regionStart != null && regionStart.commonPrefixLength(entry.getKey()) >= bits) {
+        regions.getLast().add(item.key);
+      } else if (isDue && nowMs - item.announcedMs >= recentMs) {
+        regionStart = entry.getKey();
+        regions.add(new ArrayList<>(List.of(item.key)));
       }
     }
     for (var region : regions) {
-      var messages = region.stream().map(what -> provided(what, nowMs)).toList();
-      seek(Lookup.Goal.store(messages), Kademlia::ignore, out);
+      var requests = region.stream().map(key -> announcement(key, nowMs)).toList();
+      out.emit(backgroundLookup(Lookup.Goal.store(requests)));
     }
-    swept = end - Math.floor(end);
+    sweepPosition = end - Math.floor(end);
     sweptMs = nowMs;
   }
 
-  /** Keys that share so many bits have about the same k servers nearest to them. */
+  /** Returns the prefix length of a region, whose keys have about the same k closest servers. */
   private int regionBits() {
-    long peers = size.peers();
-    return peers == 0
+    long servers = networkSize.estimate();
+    return servers == 0
         ? Long.SIZE - 1
-        : Long.SIZE - Long.numberOfLeadingZeros((peers - 1) / bucketSize);
+        : Long.SIZE - Long.numberOfLeadingZeros((servers - 1) / bucketSize);
   }
 
-  /** Who is new must answer before it is taken. */
-  private void consider(PeerId peer, Outbox<Message, Timer, Event> out) {
+  /** Probes a new server whose bucket has room. It enters the table only if it responds. */
+  private void probeIfAdmissible(PeerId peer, Outbox<Message, Timer, Event> out) {
     var contact = new Contact(peer, List.of());
     if (!table.contains(contact) && table.hasRoomFor(contact)) {
       probe(contact, out);
     }
   }
 
-  /**
-   * Asks a peer for its neighbours: that it answers is one thing to know, how near they are
-   * another.
-   */
+  /** Requests a peer's neighbours, which tests its liveness and samples the network size. */
   private void probe(Contact contact, Outbox<Message, Timer, Event> out) {
-    probed.put(++probes, contact);
+    probes.put(++lastExchange, contact);
     out.ask(
-        contact.peer(), probes, Message.request(Message.Type.FIND_NODE, contact.peer().bytes()));
+        contact.peer(),
+        lastExchange,
+        Message.request(Message.Type.FIND_NODE, contact.peer().bytes()));
   }
 
   /**
-   * Looks for ourselves, which makes us known to our neighbours, and for a random key at each
-   * greater distance at which the table has room. Supposes anew how many we are.
+   * Looks up the local key, which makes this peer known to its neighbours, and a random key in each
+   * more distant bucket that is not full. Also probes random servers to update the size estimate.
    */
   private void refresh(long nowMs, Outbox<Message, Timer, Event> out) {
-    connected.forEach(peer -> consider(peer, out)); // it may not have been known where they are
-    seek(Lookup.Goal.closestPeers(self.bytes()), Kademlia::ignore, out);
-    if (!isOwnRecordTold) {
-      isOwnRecordTold = true;
-      provide(Validators.peerRecordKey(self), Kademlia::ignore, nowMs, out);
+    // Retry the servers that were dropped because their addresses were not yet known.
+    connectedServers.forEach(peer -> probeIfAdmissible(peer, out));
+    out.emit(backgroundLookup(Lookup.Goal.closestPeers(selfId.bytes())));
+    if (isPeerRecordPending) {
+      isPeerRecordPending = false;
+      provide(BACKGROUND, Validators.peerRecordKey(selfId), nowMs, out);
     }
-    var buckets = table.view();
-    int nearer = table.size();
-    for (int shared = 0; nearer > bucketSize && shared <= MAX_REFRESHED_BITS; shared++) {
-      int known = buckets.get(shared).size();
-      if (known < bucketSize) {
-        seek(Lookup.Goal.closestPeers(sharing(shared)), Kademlia::ignore, out);
+    var buckets = table.buckets();
+    int remaining = table.size();
+    for (int bucket = 0; remaining > bucketSize && bucket <= MAX_REFRESHED_BUCKET; bucket++) {
+      int size = buckets.get(bucket).size();
+      if (size < bucketSize) {
+        out.emit(backgroundLookup(Lookup.Goal.closestPeers(randomKeyInBucket(bucket))));
       }
-      nearer -= known;
+      remaining -= size;
     }
-    var servers = table.silentFor(0, nowMs);
-    for (int i = 0; i < NetworkSizeEstimator.MOST_GUESSES && !servers.isEmpty(); i++) {
+    var servers = table.notSeenFor(0, nowMs);
+    for (int i = 0; i < NetworkSizeEstimator.MAX_SAMPLES && !servers.isEmpty(); i++) {
       probe(servers.get(random.nextInt(servers.size())), out);
     }
-    refreshMs = Math.min(REFRESH_MS, 10 * refreshMs);
-    out.after(jitter(refreshMs), Timer.REFRESH);
+    refreshDelayMs = Math.min(REFRESH_INTERVAL_MS, 10 * refreshDelayMs);
+    out.after(jitter(refreshDelayMs), Timer.REFRESH);
   }
 
-  /** Something whose key shares so many bits with ours: others hash it, so it has to be tried. */
-  private Bytes sharing(int bits) {
-    byte[] tried = new byte[32];
-    Bytes what;
+  /** Finds a preimage by trial, because requests carry keys before hashing. */
+  private Bytes randomKeyInBucket(int bucket) {
+    byte[] candidate = new byte[32];
+    Bytes key;
     do {
-      random.nextBytes(tried);
-      what = Bytes.copyOf(tried);
-    } while (key.commonPrefixLength(Key.of(what)) != bits);
-    return what;
+      random.nextBytes(candidate);
+      key = Bytes.copyOf(candidate);
+    } while (selfKey.commonPrefixLength(Key.of(key)) != bucket);
+    return key;
   }
 
-  /** Whoever answered a lookup is connected now, and included for that. */
-  private static boolean ignore(Lookup.Event event) {
-    return true;
+  private long jitter(long meanMs) {
+    return meanMs / 2 + random.nextLong(meanMs);
   }
 
-  private long jitter(long aboutMs) {
-    return aboutMs / 2 + random.nextLong(aboutMs);
-  }
-
-  /** Who is sought, if we know better than the answer where it is, and the seeker does not. */
-  private @Nullable PeerId soughtPeer(PeerId seeker, Message answer) {
+  /** Returns the target of a FIND_NODE request if it is connected but not in the response. */
+  private @Nullable PeerId missingTarget(PeerId requester, Message response) {
     try {
-      var peer = PeerId.fromBytes(answer.key());
-      boolean isThere = answer.closerPeers().stream().anyMatch(near -> near.peer().equals(peer));
-      return isThere || peer.equals(seeker) || !isConnected.test(peer) ? null : peer;
-    } catch (MalformedException e) {
-      return null; // what is sought is a point of the key space
+      var target = PeerId.fromBytes(response.key());
+      boolean isIncluded =
+          response.closerPeers().stream().anyMatch(contact -> contact.peer().equals(target));
+      return isIncluded || target.equals(requester) || !isConnected.test(target) ? null : target;
+    } catch (MalformedException notAPeerId) {
+      return null;
     }
   }
 
-  private Message answer(
-      PeerId from, Message question, long nowMs, Outbox<Message, Timer, Event> out) {
-    var what = question.key();
-    var closer = table.nearest(Key.of(what), bucketSize, from);
-    return switch (question.type()) {
-      case FIND_NODE -> question.answer(null, List.of(), closer);
-      case GET_VALUE -> question.answer(records.value(what, nowMs), List.of(), closer);
-      case GET_PROVIDERS -> question.answer(null, records.providers(what, nowMs), closer);
-      case PING -> question.answer(null, List.of(), List.of());
+  private Message serve(
+      PeerId from, Message request, long nowMs, Outbox<Message, Timer, Event> out) {
+    var key = request.key();
+    var closer = table.closest(Key.of(key), bucketSize, from);
+    return switch (request.type()) {
+      case FIND_NODE -> request.response(null, List.of(), closer);
+      case GET_VALUE -> request.response(records.value(key, nowMs), List.of(), closer);
+      case GET_PROVIDERS -> request.response(null, records.providers(key, nowMs), closer);
+      case PING -> request.response(null, List.of(), List.of());
       case PUT_VALUE -> {
         try {
-          if (question.value() == null) {
-            throw new MalformedException("there is no value to store");
+          if (request.value() == null) {
+            throw new MalformedException("the PUT_VALUE request has no value");
           }
           if (!records.hasRoomFor(from)) {
-            throw new MalformedException(NO_ROOM);
+            throw new MalformedException(
+                "the sender has used its quota, a quarter of the record store");
           }
-          records.put(what, question.value(), from, nowMs);
-          yield question;
+          records.put(key, request.value(), from, nowMs);
+          yield request;
         } catch (MalformedException e) {
-          out.emit(new Event.Refused(from, String.valueOf(e.getMessage())));
-          yield Message.NONE;
+          out.emit(new Event.Rejected(from, String.valueOf(e.getMessage())));
+          yield Message.NONE; // older go-libp2p releases panic on any other response
         }
       }
       case ADD_PROVIDER -> {
-        question.providers().stream()
+        request.providers().stream()
             .filter(provider -> provider.peer().equals(from) && records.hasRoomFor(from))
             .findFirst()
             .ifPresentOrElse(
-                provider -> records.provide(what, provider, nowMs),
-                () -> out.emit(new Event.Refused(from, "it named only others, or too much")));
+                provider -> records.provide(key, provider, nowMs),
+                () ->
+                    out.emit(
+                        new Event.Rejected(
+                            from,
+                            "the sender is not the announced provider, or has used its storage"
+                                + " quota")));
         yield Message.NONE;
       }
     };

@@ -6,14 +6,14 @@ import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A point of the key space: the SHA-256 of what it stands for (specs kad-dht/README.md,
- * "Distance"). Peers and values share the space; two points are as far apart as their XOR, read as
- * an unsigned number.
+ * A position in the key space that peers and records share: the SHA-256 of a peer ID or record key
+ * (libp2p specs, kad-dht/README.md, "Distance"). The distance between two keys is their XOR as an
+ * unsigned integer.
  */
 public final class Key implements Comparable<Key> {
   private final Bytes point;
 
-  /** The first 64 bits, by which most distances differ already. */
+  /** The first 64 bits, which decide most comparisons. */
   private final long head;
 
   private Key(Bytes point) {
@@ -25,32 +25,32 @@ public final class Key implements Comparable<Key> {
     this.head = first;
   }
 
-  /** The key of a peer: the hash of its multihash bytes. */
+  /** Returns the key of a peer, which is the hash of its multihash bytes. */
   public static Key of(PeerId peer) {
     return of(peer.bytes());
   }
 
-  /** The key of a value. */
+  /** Returns the position of a record key. */
   public static Key of(Bytes preimage) {
     return new Key(Sha256.of(preimage));
   }
 
-  /** A point itself; those of 8 bits show distances to the eye. */
+  /** Returns the key with exactly these bytes, without hashing. Tests use short keys. */
   public static Key at(Bytes point) {
     return new Key(point);
   }
 
-  /** The bytes of the key, 32 unless it was made by {@link #at}. */
+  /** Returns the bytes of the key: 32, unless it was created by {@link #at}. */
   public Bytes bytes() {
     return point;
   }
 
-  /** How many bits it has. */
+  /** Returns the length of the key in bits. */
   public int bits() {
     return Byte.SIZE * point.size();
   }
 
-  /** How many leading bits both keys share, 0 to {@link #bits}. */
+  /** Returns the number of leading bits that both keys share, from 0 to {@link #bits}. */
   public int commonPrefixLength(Key other) {
     if (head != other.head) {
       return Long.numberOfLeadingZeros(head ^ other.head);
@@ -64,14 +64,14 @@ public final class Key implements Comparable<Key> {
     return bits();
   }
 
-  /** How far the other key is, as a share of the key space: 0 to 1. */
+  /** Returns the XOR distance as a fraction of the key space, from 0 to 1. */
   public double distance(Key other) {
     return ((head ^ other.head) >>> 11) * 0x1p-53;
   }
 
   /**
-   * Negative if {@code a} is closer to this key than {@code b}, positive if farther, 0 if they are
-   * equal.
+   * Returns a negative number if {@code a} is closer to this key than {@code b}, a positive number
+   * if it is farther, and 0 if both are equal.
    */
   public int compareDistances(Key a, Key b) {
     if (a.head != b.head) {

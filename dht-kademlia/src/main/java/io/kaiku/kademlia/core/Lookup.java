@@ -19,51 +19,51 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One search through the network: asks the nearest peers that it has heard of for nearer ones,
- * until the nearest of all have answered (specs kad-dht/README.md, "Peer routing"). Then it may
- * tell them something, such as a value to store.
+ * One iterative Kademlia lookup (libp2p specs, kad-dht/README.md, "Peer routing"). It queries the
+ * closest known peers for closer ones until the k closest have responded, and may then send them
+ * follow-up requests such as PUT_VALUE.
  *
- * <p>With several paths no peer is asked on two of them, so that hostile ones spoil only the paths
- * on which they are (S/Kademlia, 4.4).
+ * <p>With several disjoint paths, no peer is queried on more than one, so a malicious peer can
+ * mislead only its own path (S/Kademlia, section 4.4).
  */
 public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup.Event> {
 
-  /** Begins it. */
+  /** The only command, which starts the lookup. */
   public record Start() {}
 
   /**
-   * What is sought.
+   * What a lookup searches for.
    *
-   * @param request each peer is asked this
-   * @param enough so many values or providers end the search; 0: it ends with the nearest
-   * @param then what the nearest are told in the end, one after the other
+   * @param request the request that every queried peer receives
+   * @param quorum the number of values or providers that ends the lookup early; 0 for none
+   * @param followUps the requests that are sent to the closest peers at the end, one at a time
    */
-  public record Goal(Message request, int enough, List<Message> then) {
+  public record Goal(Message request, int quorum, List<Message> followUps) {
     public Goal {
-      then = List.copyOf(then);
+      followUps = List.copyOf(followUps);
     }
 
-    /** Finds the peers nearest to a key. */
+    /** Returns a goal that finds the peers closest to a key. */
     public static Goal closestPeers(Bytes key) {
       return new Goal(Message.request(Message.Type.FIND_NODE, key), 0, List.of());
     }
 
-    /** Finds a value, of which so many peers must have one. */
+    /** Returns a goal that finds the value of a key, and ends after {@code quorum} valid values. */
     public static Goal value(Bytes key, int quorum) {
       return new Goal(Message.request(Message.Type.GET_VALUE, key), quorum, List.of());
     }
 
-    /** Finds so many providers. */
-    public static Goal providers(Bytes key, int enough) {
-      return new Goal(Message.request(Message.Type.GET_PROVIDERS, key), enough, List.of());
+    /** Returns a goal that finds up to {@code quorum} providers of a key. */
+    public static Goal providers(Bytes key, int quorum) {
+      return new Goal(Message.request(Message.Type.GET_PROVIDERS, key), quorum, List.of());
     }
 
-    /** Finds the peers nearest to the key of a message, and tells it to them. */
+    /** Returns a goal that sends a request to the peers closest to its key. */
     public static Goal store(Message message) {
       return store(List.of(message));
     }
 
-    /** The same with messages whose keys are so close together that their nearest are the same. */
+    /** Returns a goal that sends several requests whose keys have the same closest peers. */
     static Goal store(List<Message> messages) {
       var middle = messages.get(messages.size() / 2).key();
       return new Goal(Message.request(Message.Type.FIND_NODE, middle), 0, messages);
@@ -84,34 +84,36 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     }
   }
 
-  /** How it goes. */
+  /** The progress and results of a lookup. */
   public sealed interface Event {
-    /** A peer that may be asked; before that it must be known where it is. */
+    /**
+     * A new candidate was found. The runtime must record its addresses so that it can be dialed.
+     */
     record Discovered(Contact contact) implements Event {}
 
-    /** A peer is being asked. */
+    /** A request was sent to a peer. */
     record Queried(PeerId peer) implements Event {}
 
-    /** A peer has answered. */
+    /** A peer responded. */
     record Responded(PeerId peer, Message response) implements Event {}
 
-    /** A peer did not answer. */
-    record Failed(PeerId peer, Reason why) implements Event {}
+    /** A request to a peer failed. */
+    record Failed(PeerId peer, Reason reason) implements Event {}
 
-    /** The peer whose id is the key, and where somebody says that it is. */
-    record Found(Contact contact) implements Event {}
+    /** The peer whose ID is the key was found, with unverified addresses. */
+    record PeerFound(Contact contact) implements Event {}
 
-    /** Somebody provides what was sought; each one is told of once. */
+    /** A provider of the key was found. Each provider is reported once. */
     record Provider(Contact contact) implements Event {}
 
-    /** A value, better than those before it. */
+    /** A valid value was found that is better than all earlier ones. */
     record Value(Bytes value) implements Event {}
 
     /**
-     * It is over.
+     * The lookup has finished.
      *
-     * @param closest who answered, the nearest first
-     * @param stored how many of them took what they were told
+     * @param closest the closest peers that responded, closest first
+     * @param stored the number of follow-up requests that stored their record
      */
     record Finished(List<Contact> closest, int stored) implements Event {
       public Finished {
@@ -126,84 +128,83 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   }
 
   /**
-   * How it searches.
+   * The parameters of a lookup.
    *
-   * @param k how many are nearest
-   * @param alpha how many are asked at a time
-   * @param paths on which it searches apart
+   * @param k the number of closest peers to find
+   * @param alpha the number of concurrent requests
+   * @param paths the number of disjoint paths
    */
   public record Config(int k, int alpha, int paths) {
     public Config {
       if (k < 1 || paths < 1 || alpha < paths) {
-        throw new IllegalArgumentException("a lookup needs k >= 1 and alpha >= paths >= 1");
+        throw new IllegalArgumentException("kaiku.dht needs k >= 1 and alpha >= paths >= 1");
       }
     }
   }
 
   /**
-   * Whoever takes longer is late, whatever the others do; and nobody is late before that, for we
-   * may have paused ourselves.
+   * The bounds of the time after which a peer is late, whatever the measured response times. The
+   * lower bound allows for pauses of the local process.
    */
-  static final long LATE_MS = 2_000;
+  static final long MAX_LATE_MS = 2_000;
 
-  private static final long NOT_LATE_MS = 500;
+  private static final long MIN_LATE_MS = 500;
 
-  /** How often it is looked whether somebody takes long. */
-  private static final long LOOK_MS = 100;
+  /** How often a request in flight is checked for being slow or late. */
+  private static final long CHECK_INTERVAL_MS = 100;
 
-  /** So many times k peers are asked and told at most if it is crowded near what is sought. */
-  private static final int MOST_CROWDED = 8;
+  /** When a Sybil attack is suspected, the lookup widens to at most this multiple of k peers. */
+  private static final int MAX_WIDENING = 8;
 
-  /** Peers of one public network that are taken from one answer. */
-  private static final int MAX_ALIKE = 3;
+  /** The maximum number of peers per public IP prefix that are accepted from one response. */
+  private static final int MAX_PER_PREFIX = 3;
 
-  private static final Reason NO_ANSWER =
-      new Reason(ErrorCode.PROTOCOL_VIOLATION, "what it said answers another question");
+  private static final Reason WRONG_RESPONSE_TYPE =
+      new Reason(ErrorCode.PROTOCOL_VIOLATION, "the response type does not match the request");
 
-  /** Stands for every path. */
-  private static final int ALL = -1;
+  private static final int ALL_PATHS = -1;
 
   private enum State {
-    HEARD,
-    ASKED,
+    NOT_QUERIED,
+    WAITING,
 
-    /** Another one is asked in its place, but it is waited for. */
+    /** Still awaited, but another peer is queried in its slot. */
     SLOW,
 
-    /** It is not waited for any more, but may still answer. */
+    /** No longer awaited, but a response is still accepted. */
     LATE,
 
-    ANSWERED,
+    RESPONDED,
     FAILED
   }
 
-  /** How long answers take, and how much they differ in that: as TCP does it (RFC 6298). */
-  private static final class Pace {
+  /** The smoothed mean and deviation of response times, computed as in TCP (RFC 6298). */
+  private static final class ResponseTimes {
     double meanMs;
     double deviationMs;
 
-    void learn(long tookMs) {
+    void add(long elapsedMs) {
       deviationMs =
-          meanMs == 0 ? tookMs / 2.0 : 0.75 * deviationMs + 0.25 * Math.abs(tookMs - meanMs);
-      meanMs = meanMs == 0 ? tookMs : 0.875 * meanMs + 0.125 * tookMs;
+          meanMs == 0 ? elapsedMs / 2.0 : 0.75 * deviationMs + 0.25 * Math.abs(elapsedMs - meanMs);
+      meanMs = meanMs == 0 ? elapsedMs : 0.875 * meanMs + 0.125 * elapsedMs;
     }
 
-    /** After how long an answer is so many times the usual deviation late. */
-    double after(int deviations) {
-      return meanMs == 0 ? LATE_MS : Math.min(meanMs + deviations * deviationMs, LATE_MS);
+    /** Returns the mean plus this many deviations, at most {@code MAX_LATE_MS}. */
+    double thresholdMs(int deviations) {
+      return meanMs == 0 ? MAX_LATE_MS : Math.min(meanMs + deviations * deviationMs, MAX_LATE_MS);
     }
   }
 
   private static final class Candidate {
     final Contact contact;
     final int path;
-    State state = State.HEARD;
-    long askedMs;
+    State state = State.NOT_QUERIED;
+    long queriedMs;
 
-    /** It was connected when it was asked. */
+    /** Whether the peer was already connected when it was queried. */
     boolean connected;
 
-    /** What it has under the key, if that was asked. */
+    /** The value that the peer returned, if any. */
     @Nullable Bytes value;
 
     Candidate(Contact contact, int path) {
@@ -220,51 +221,54 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   private final Predicate<PeerId> isConnected;
   private final Key target;
 
-  /** If the k nearest are nearer than this, some have been made up; 0 if that is not known. */
-  private final double crowded;
+  /**
+   * A Sybil attack is suspected if the k closest peers lie within this distance; 0 if the network
+   * size is unknown.
+   */
+  private final double sybilDistance;
 
-  /** So far from the target it is searched then. */
-  private final double region;
+  /** The distance up to which the lookup searches when it suspects a Sybil attack. */
+  private final double widenedDistance;
 
-  /** All that were heard of, the nearest first. */
+  /** All known peers, closest first. */
   private final TreeMap<Key, Candidate> candidates;
 
-  private final Map<Long, Candidate> asked = new LinkedHashMap<>();
+  private final Map<Long, Candidate> inFlight = new LinkedHashMap<>();
   private final Set<PeerId> providers = new LinkedHashSet<>();
-  private long questions;
+  private long lastExchange;
   private long nowMs;
 
-  /** How long those take to answer that are connected, and those that are not yet. */
-  private final Pace connectedPace = new Pace();
+  /** Response times are tracked separately for peers that must be dialed first. */
+  private final ResponseTimes connectedTimes = new ResponseTimes();
 
-  private final Pace strangePace = new Pace();
+  private final ResponseTimes unconnectedTimes = new ResponseTimes();
 
-  /** How many answered, and how many did, did not, or take long. */
-  private int answers;
+  /** The number of responses, and of requests that succeeded, failed or became slow. */
+  private int responses;
 
-  private int settled;
+  private int outcomes;
 
   private @Nullable Bytes best;
   private int values;
 
-  private final List<Contact> nearest = new ArrayList<>();
+  private final List<Contact> closest = new ArrayList<>();
 
-  /** Those of the nearest that answer still. */
-  private final List<Contact> listening = new ArrayList<>();
+  /** The closest peers for which no follow-up request has failed. */
+  private final List<Contact> followUpTargets = new ArrayList<>();
 
-  /** Those that are still to say whether they take what they were told last. */
-  private final Map<Long, Contact> telling = new LinkedHashMap<>();
+  /** The destinations of the current follow-up request, by exchange number. */
+  private final Map<Long, Contact> followUpsInFlight = new LinkedHashMap<>();
 
-  private int told;
+  private int followUpsSent;
   private boolean searching;
-  private int took;
+  private int stored;
 
   /**
-   * A search that begins with {@link Start}.
+   * Creates a lookup, which runs once it receives {@link Start}.
    *
-   * @param seeds the nearest peers that are known
-   * @param peers how many there are in the network, about; 0 if that is not known
-   * @param isConnected whether a peer can be asked at once; others take longer to answer
+   * @param seeds the closest peers from the routing table
+   * @param networkSize the estimated number of servers, or 0 if it is unknown
+   * @param isConnected tests whether a peer is connected, and so responds sooner
    */
   public Lookup(
       PeerId self,
@@ -272,7 +276,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
       Config config,
       Validators validators,
       List<Contact> seeds,
-      long peers,
+      long networkSize,
       Predicate<PeerId> isConnected) {
     this.self = self;
     this.goal = goal;
@@ -281,8 +285,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     this.seeds = List.copyOf(seeds);
     this.isConnected = isConnected;
     this.target = Key.of(goal.request.key());
-    this.crowded = peers == 0 ? 0 : config.k / 3.0 / peers;
-    this.region = 24 * crowded;
+    this.sybilDistance = networkSize == 0 ? 0 : config.k / 3.0 / networkSize;
+    this.widenedDistance = 24 * sybilDistance;
     this.candidates = new TreeMap<>(target::compareDistances);
   }
 
@@ -290,34 +294,34 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   public void handle(In<Start, Message, Long> in, long now, Outbox<Message, Long, Event> out) {
     nowMs = now;
     switch (in) {
-      case In.Do<Start, Message, Long> command -> begin(out);
-      case In.Answered<Start, Message, Long>(long question, var answer) -> {
-        var candidate = asked.remove(question);
-        if (telling.remove(question) != null) {
-          took += confirmsStorage(goal.then.get(told - 1), answer) ? 1 : 0;
-          tell(out);
+      case In.Do<Start, Message, Long> command -> start(out);
+      case In.Answered<Start, Message, Long>(long exchange, var response) -> {
+        var candidate = inFlight.remove(exchange);
+        if (followUpsInFlight.remove(exchange) != null) {
+          stored += confirmsStorage(goal.followUps.get(followUpsSent - 1), response) ? 1 : 0;
+          sendNextFollowUp(out);
         } else if (searching && candidate != null) {
-          if (answer.type() == goal.request.type()) {
-            answered(candidate, answer, out);
+          if (response.type() == goal.request.type()) {
+            onResponse(candidate, response, out);
           } else {
-            failed(candidate, NO_ANSWER, out);
+            onFailure(candidate, WRONG_RESPONSE_TYPE, out);
           }
         }
       }
-      case In.Failed<Start, Message, Long>(long question, var why) -> {
-        var candidate = asked.remove(question);
-        var gone = telling.remove(question);
-        if (gone != null) {
-          listening.remove(gone);
-          tell(out);
+      case In.Failed<Start, Message, Long>(long exchange, var reason) -> {
+        var candidate = inFlight.remove(exchange);
+        var failedTarget = followUpsInFlight.remove(exchange);
+        if (failedTarget != null) {
+          followUpTargets.remove(failedTarget);
+          sendNextFollowUp(out);
         } else if (searching && candidate != null) {
-          failed(candidate, why, out);
+          onFailure(candidate, reason, out);
         }
       }
-      case In.Fired<Start, Message, Long>(Long question) -> {
-        var candidate = asked.get(question);
+      case In.Fired<Start, Message, Long>(Long exchange) -> {
+        var candidate = inFlight.get(exchange);
         if (searching && candidate != null) {
-          lookAfter(candidate, question, out);
+          checkResponseTime(candidate, exchange, out);
         }
       }
       default -> throw in.unexpected();
@@ -334,95 +338,96 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     };
   }
 
-  private void begin(Outbox<Message, Long, Event> out) {
+  private void start(Outbox<Message, Long, Event> out) {
     searching = true;
     for (int i = 0; i < seeds.size(); i++) {
-      hear(seeds.get(i), i % config.paths);
+      addCandidate(seeds.get(i), i % config.paths);
     }
-    tellFound(seeds, out);
+    emitIfFound(seeds, out);
     advance(out);
   }
 
-  /** Tells where the sought peer is, as often as somebody says so: the first one may be wrong. */
-  private void tellFound(List<Contact> contacts, Outbox<Message, Long, Event> out) {
+  /** Reports every occurrence of the target peer, because the first addresses may be wrong. */
+  private void emitIfFound(List<Contact> contacts, Outbox<Message, Long, Event> out) {
     if (goal.request.type() == Message.Type.FIND_NODE) {
       contacts.stream()
           .filter(contact -> contact.peer().bytes().equals(goal.request.key()))
-          .forEach(contact -> out.emit(new Event.Found(contact)));
+          .forEach(contact -> out.emit(new Event.PeerFound(contact)));
     }
   }
 
-  private boolean hear(Contact contact, int path) {
+  private boolean addCandidate(Contact contact, int path) {
     return !contact.peer().equals(self)
         && candidates.putIfAbsent(contact.key(), new Candidate(contact, path)) == null;
   }
 
-  private void answered(Candidate from, Message answer, Outbox<Message, Long, Event> out) {
-    paceOf(from).learn(nowMs - from.askedMs);
-    settle(from, State.ANSWERED);
-    answers++;
-    out.emit(new Event.Responded(from.contact.peer(), answer));
-    answer.closerPeers().stream()
+  private void onResponse(Candidate from, Message response, Outbox<Message, Long, Event> out) {
+    responseTimesOf(from).add(nowMs - from.queriedMs);
+    transition(from, State.RESPONDED);
+    responses++;
+    out.emit(new Event.Responded(from.contact.peer(), response));
+    response.closerPeers().stream()
         .limit(2L * config.k)
-        .filter(new DiversityFilter(24, MAX_ALIKE)::admits)
-        .filter(contact -> hear(contact, from.path))
+        .filter(new DiversityFilter(24, MAX_PER_PREFIX)::tryAdmit)
+        .filter(contact -> addCandidate(contact, from.path))
         .forEach(contact -> out.emit(new Event.Discovered(contact)));
-    tellFound(answer.closerPeers(), out);
+    emitIfFound(response.closerPeers(), out);
     if (goal.request.type() == Message.Type.GET_PROVIDERS) {
-      for (var provider : answer.providers()) {
-        if (providers.size() < goal.enough && providers.add(provider.peer())) {
+      for (var provider : response.providers()) {
+        if (providers.size() < goal.quorum && providers.add(provider.peer())) {
           out.emit(new Event.Provider(provider));
         }
       }
     }
     if (goal.request.type() == Message.Type.GET_VALUE
-        && answer.value() != null
-        && answer.key().equals(goal.request.key())) {
-      from.value = answer.value();
-      found(answer.value(), out);
+        && response.value() != null
+        && response.key().equals(goal.request.key())) {
+      from.value = response.value();
+      onValue(response.value(), out);
     }
-    if (goal.enough > 0 && Math.max(values, providers.size()) >= goal.enough) {
+    if (goal.quorum > 0 && Math.max(values, providers.size()) >= goal.quorum) {
       finish(out);
     } else {
       advance(out);
     }
   }
 
-  private Pace paceOf(Candidate candidate) {
-    return candidate.connected ? connectedPace : strangePace;
+  private ResponseTimes responseTimesOf(Candidate candidate) {
+    return candidate.connected ? connectedTimes : unconnectedTimes;
   }
 
-  private void settle(Candidate candidate, State state) {
-    settled += candidate.state == State.ASKED ? 1 : 0;
+  private void transition(Candidate candidate, State state) {
+    outcomes += candidate.state == State.WAITING ? 1 : 0;
     candidate.state = state;
   }
 
-  private void failed(Candidate candidate, Reason why, Outbox<Message, Long, Event> out) {
-    settle(candidate, State.FAILED);
-    out.emit(new Event.Failed(candidate.contact.peer(), why));
+  private void onFailure(Candidate candidate, Reason reason, Outbox<Message, Long, Event> out) {
+    transition(candidate, State.FAILED);
+    out.emit(new Event.Failed(candidate.contact.peer(), reason));
     advance(out);
   }
 
   /**
-   * Compares a peer that has not answered with those that have: if all were waited for that have
-   * vanished, a lookup would take many times as long.
+   * Marks a peer as slow or late, relative to the measured response times. Waiting for the request
+   * timeout of every dead peer would make lookups many times slower.
    */
-  private void lookAfter(Candidate candidate, long question, Outbox<Message, Long, Event> out) {
-    long ageMs = nowMs - candidate.askedMs;
-    if (ageMs >= Math.max(paceOf(candidate).after(3), NOT_LATE_MS)) {
-      settle(candidate, State.LATE);
+  private void checkResponseTime(
+      Candidate candidate, long exchange, Outbox<Message, Long, Event> out) {
+    long ageMs = nowMs - candidate.queriedMs;
+    if (ageMs >= Math.max(responseTimesOf(candidate).thresholdMs(3), MIN_LATE_MS)) {
+      transition(candidate, State.LATE);
       advance(out);
       return;
     }
-    out.after(LOOK_MS, question);
-    if (candidate.state == State.ASKED && ageMs >= paceOf(candidate).after(1)) {
-      settle(candidate, State.SLOW);
+    out.after(CHECK_INTERVAL_MS, exchange);
+    if (candidate.state == State.WAITING && ageMs >= responseTimesOf(candidate).thresholdMs(1)) {
+      transition(candidate, State.SLOW);
       advance(out);
     }
   }
 
-  /** Others may have older values, or wrong ones. */
-  private void found(Bytes value, Outbox<Message, Long, Event> out) {
+  /** Validates a value and reports it if it is the best so far. */
+  private void onValue(Bytes value, Outbox<Message, Long, Event> out) {
     try {
       var key = goal.request.key();
       validators.check(key, value, nowMs);
@@ -432,14 +437,14 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
         out.emit(new Event.Value(value));
       }
     } catch (MalformedException e) {
-      // It counts for nothing, and whoever has it is told the right one in the end.
+      // Ignore the value. Its sender receives the best value when the lookup finishes.
     }
   }
 
-  /** Asks as many as it may, and ends when there is nobody left to ask or to wait for. */
+  /** Fills the free request slots, and finishes if no peer is left to query or to await. */
   private void advance(Outbox<Message, Long, Event> out) {
     // Late peers are still awaited, up to the request deadline, while there is no response at all.
-    boolean waiting = answers == 0 && !asked.isEmpty();
+    boolean waiting = responses == 0 && !inFlight.isEmpty();
     for (int path = 0; path < config.paths; path++) {
       waiting |= advance(path, out);
     }
@@ -448,97 +453,101 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     }
   }
 
-  /** Whether one of the nearest peers of a path has still to answer. */
+  /**
+   * Fills the request slots of a path. Returns whether one of its closest peers has yet to respond.
+   */
   private boolean advance(int path, Outbox<Message, Long, Event> out) {
-    int free = config.alpha / config.paths;
-    for (var candidate : asked.values()) {
-      free -= candidate.path == path && candidate.state == State.ASKED ? 1 : 0;
+    int freeSlots = config.alpha / config.paths;
+    for (var candidate : inFlight.values()) {
+      freeSlots -= candidate.path == path && candidate.state == State.WAITING ? 1 : 0;
     }
     boolean waiting = false;
-    for (var candidate : nearest(path)) {
-      if (candidate.state == State.HEARD && free > 0) {
-        free--;
-        ask(candidate, out);
+    for (var candidate : closestCandidates(path)) {
+      if (candidate.state == State.NOT_QUERIED && freeSlots > 0) {
+        freeSlots--;
+        query(candidate, out);
       }
-      waiting |= candidate.state != State.ANSWERED;
+      waiting |= candidate.state != State.RESPONDED;
     }
     return waiting;
   }
 
   /**
-   * The k nearest of a path, or of all, and as many more as will most likely not answer. If they
-   * stand where a third as many are to be expected, somebody has most likely made them up to hide
-   * what is sought. Then it is all from where eight times k are to be expected (Sridhar et al.,
-   * "Content Censorship in the InterPlanetary File System", NDSS 2024).
+   * Returns the k closest candidates of a path, plus as many as are expected not to respond.
+   *
+   * <p>If the k closest lie in a region that should hold only k/3 peers, they are probably Sybils
+   * that censor the key. The result then covers the region that should hold 8k peers (Sridhar et
+   * al., "Content Censorship in the InterPlanetary File System", NDSS 2024).
    */
-  private List<Candidate> nearest(int path) {
-    var nearest = new ArrayList<Candidate>();
+  private List<Candidate> closestCandidates(int path) {
+    var closest = new ArrayList<Candidate>();
     double count = 0;
-    double reach = 0; // of the k nearest
+    double kthDistance = 0;
     for (var candidate : candidates.values()) {
-      if ((path != ALL && candidate.path != path)
+      if ((path != ALL_PATHS && candidate.path != path)
           || candidate.state == State.FAILED
           || candidate.state == State.LATE) {
         continue;
       }
       double distance = target.distance(candidate.contact.key());
       if (count >= config.k
-          && (reach > crowded || distance > region || count >= MOST_CROWDED * config.k)) {
+          && (kthDistance > sybilDistance
+              || distance > widenedDistance
+              || count >= MAX_WIDENING * config.k)) {
         break;
       }
-      nearest.add(candidate);
+      closest.add(candidate);
       count +=
           switch (candidate.state) {
-            case ANSWERED -> 1;
-            case HEARD, ASKED -> (answers + 1.0) / (settled + 1);
+            case RESPONDED -> 1;
+            case NOT_QUERIED, WAITING -> (responses + 1.0) / (outcomes + 1);
             default -> 0;
           };
-      reach = count <= config.k ? distance : reach;
+      kthDistance = count <= config.k ? distance : kthDistance;
     }
-    return nearest;
+    return closest;
   }
 
-  private void ask(Candidate candidate, Outbox<Message, Long, Event> out) {
-    candidate.state = State.ASKED;
-    candidate.askedMs = nowMs;
+  private void query(Candidate candidate, Outbox<Message, Long, Event> out) {
+    candidate.state = State.WAITING;
+    candidate.queriedMs = nowMs;
     candidate.connected = isConnected.test(candidate.contact.peer());
-    asked.put(++questions, candidate);
+    inFlight.put(++lastExchange, candidate);
     out.emit(new Event.Queried(candidate.contact.peer()));
-    out.ask(candidate.contact.peer(), questions, goal.request);
-    out.after(LOOK_MS, questions);
+    out.ask(candidate.contact.peer(), lastExchange, goal.request);
+    out.after(CHECK_INTERVAL_MS, lastExchange);
   }
 
   /**
-   * Tells the nearest what there is to tell: the goal's messages, or a better value than theirs.
+   * Ends the search, sends the best value to the closest peers that lack it, and starts the
+   * follow-ups.
    */
   private void finish(Outbox<Message, Long, Event> out) {
     searching = false;
-    for (var candidate : nearest(ALL)) {
-      if (candidate.state == State.ANSWERED) {
-        nearest.add(candidate.contact);
+    for (var candidate : closestCandidates(ALL_PATHS)) {
+      if (candidate.state == State.RESPONDED) {
+        closest.add(candidate.contact);
         if (best != null && !best.equals(candidate.value)) {
           var better = Message.put(goal.request.key(), best);
-          out.ask(candidate.contact.peer(), ++questions, better);
+          out.ask(candidate.contact.peer(), ++lastExchange, better);
         }
       }
     }
-    listening.addAll(nearest);
-    tell(out);
+    followUpTargets.addAll(closest);
+    sendNextFollowUp(out);
   }
 
-  /**
-   * When all have heard the last message, they are told the next one, and in the end it is over.
-   */
-  private void tell(Outbox<Message, Long, Event> out) {
-    if (telling.isEmpty() && told < goal.then.size()) {
-      for (var contact : listening) {
-        telling.put(++questions, contact);
-        out.ask(contact.peer(), questions, goal.then.get(told));
+  /** Sends the next follow-up once the previous one has completed everywhere, or finishes. */
+  private void sendNextFollowUp(Outbox<Message, Long, Event> out) {
+    if (followUpsInFlight.isEmpty() && followUpsSent < goal.followUps.size()) {
+      for (var contact : followUpTargets) {
+        followUpsInFlight.put(++lastExchange, contact);
+        out.ask(contact.peer(), lastExchange, goal.followUps.get(followUpsSent));
       }
-      told++;
+      followUpsSent++;
     }
-    if (telling.isEmpty()) {
-      out.emit(new Event.Finished(nearest, took));
+    if (followUpsInFlight.isEmpty()) {
+      out.emit(new Event.Finished(closest, stored));
     }
   }
 }

@@ -18,13 +18,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A question of the DHT or its answer, which have one shape (specs kad-dht/README.md, "RPC
+ * A DHT request or response; both have the same fields (libp2p specs, kad-dht/README.md, "RPC
  * messages").
  *
- * @param key what it is about
- * @param value to be stored, or found; null if there is none
- * @param providers who has what the key names, as far as the sender knows
- * @param closerPeers peers that may know more
+ * @param key the record key or peer ID that the request concerns
+ * @param value the value to store or the value found; null if there is none
+ * @param providers the providers of the key that the sender knows
+ * @param closerPeers the peers closest to the key that the sender knows
  */
 public record Message(
     Type type,
@@ -33,7 +33,7 @@ public record Message(
     List<Contact> providers,
     List<Contact> closerPeers) {
 
-  /** What is asked; the position is the number on the wire. */
+  /** The message type. The ordinal is the number on the wire. */
   public enum Type {
     PUT_VALUE,
     GET_VALUE,
@@ -43,28 +43,26 @@ public record Message(
     PING
   }
 
-  /** The answer that consists of nothing but the end of the substream. */
+  /** The absence of a response: nothing is written to the stream. */
   public static final Message NONE =
       new Message(Type.PING, Bytes.EMPTY, null, List.of(), List.of());
 
-  /** The longest request that we read. */
+  /** The maximum size of an inbound request. */
   public static final int MAX_BYTES = 64 << 10;
 
   /**
-   * How much of a response we read. go-libp2p sends up to 4 MiB: first 20 closer peers of up to 8
-   * KiB each, then every provider that fits.
+   * Longer responses are truncated to this size. go-libp2p sends up to 4 MiB: first 20 closer peers
+   * of up to 8 KiB each, then every provider that fits.
    */
   public static final int MAX_RESPONSE_BYTES = 256 << 10;
 
-  /** The longest message that we send, for rust-libp2p reads no more. */
+  /** The maximum size of an outbound message, which is the limit of rust-libp2p. */
   static final int MAX_SENT_BYTES = (16 << 10) - 16;
 
-  /** The longest key. */
+  /** The maximum size of a key. */
   public static final int MAX_KEY_BYTES = 512;
 
-  /**
-   * The longest value other than an IPNS record, so that the peers beside it fit a message, too.
-   */
+  /** The maximum size of a value other than an IPNS record. It leaves room for the closer peers. */
   public static final int MAX_VALUE_BYTES = 8 << 10;
 
   private static final List<Type> TYPES = List.of(Type.values());
@@ -80,7 +78,7 @@ public record Message(
    */
   private static final int MAX_FIELDS = MAX_RESPONSE_BYTES / 8;
 
-  /** Addresses of one peer that are passed on. */
+  /** The maximum number of addresses that are sent per peer. */
   private static final int SENT_ADDRESSES = 8;
 
   private static final ProtoLimits PEER =
@@ -115,25 +113,25 @@ public record Message(
     closerPeers = List.copyOf(closerPeers);
   }
 
-  /** A question without a value. */
+  /** Returns a request that has only a key. */
   public static Message request(Type type, Bytes key) {
     return new Message(type, key, null, List.of(), List.of());
   }
 
-  /** Asks to store a value. */
+  /** Returns a PUT_VALUE request. */
   public static Message put(Bytes key, Bytes value) {
     return new Message(Type.PUT_VALUE, key, value, List.of(), List.of());
   }
 
-  /** Says that a peer has what the key names. */
+  /** Returns an ADD_PROVIDER request. */
   public static Message provide(Bytes key, Contact provider) {
     return new Message(Type.ADD_PROVIDER, key, null, List.of(provider), List.of());
   }
 
-  /** The same with one more peer that knows more, or is sought: the first one. */
-  public Message with(Contact found) {
+  /** Returns a copy with this peer added as the first closer peer. */
+  public Message withCloserPeer(Contact peer) {
     var all = new ArrayList<Contact>(closerPeers);
-    all.addFirst(found);
+    all.addFirst(peer);
     return new Message(type, key, value, providers, all);
   }
 
@@ -146,15 +144,16 @@ public record Message(
     return new Message(type, key, value, providers, dialable);
   }
 
-  /** Answers this question. */
-  Message answer(@Nullable Bytes found, List<Contact> who, List<Contact> near) {
-    return new Message(type, key, found, who, near);
+  /** Returns the response to this request. */
+  Message response(
+      @Nullable Bytes foundValue, List<Contact> providerPeers, List<Contact> closerPeers) {
+    return new Message(type, key, foundValue, providerPeers, closerPeers);
   }
 
   /**
-   * The message on the wire; peers that do not fit are left out, the last ones first.
+   * Encodes the message. Trailing peers that do not fit are omitted.
    *
-   * @param now stands in a record as the time at which we received it, which nobody relies on
+   * @param now written as the record's {@code timeReceived}, which no implementation relies on
    */
   public Bytes encoded(Instant now) {
     var message =
@@ -166,25 +165,25 @@ public record Message(
               .setValue(ProtoBytes.toByteString(value))
               .setTimeReceived(ByteString.copyFromUtf8(now.toString())));
     }
-    int room = MAX_SENT_BYTES - message.build().getSerializedSize();
+    int remaining = MAX_SENT_BYTES - message.build().getSerializedSize();
     for (var contact : providers) {
       var peer = encoded(contact);
-      room -= size(peer);
-      if (room >= 0) {
+      remaining -= size(peer);
+      if (remaining >= 0) {
         message.addProviderPeers(peer);
       }
     }
     for (var contact : closerPeers) {
       var peer = encoded(contact);
-      room -= size(peer);
-      if (room >= 0) {
+      remaining -= size(peer);
+      if (remaining >= 0) {
         message.addCloserPeers(peer);
       }
     }
     return ProtoBytes.encode(message.build());
   }
 
-  /** With a tag of one byte and a length of at most three. */
+  /** Returns the encoded size, with a one-byte tag and a length of at most three bytes. */
   private static int size(DhtPeer peer) {
     return 4 + peer.getSerializedSize();
   }
@@ -197,13 +196,13 @@ public record Message(
     return peer.build();
   }
 
-  /** Decodes a question, which is about a key; answers do not always repeat it. */
-  public static Message decodeQuestion(Bytes bytes) throws MalformedException {
-    var question = decode(bytes);
-    if (question.key.isEmpty() && question.type != Type.PING) {
-      throw new MalformedException("a question to the DHT is about a key");
+  /** Decodes a request. Unlike a response, it must have a key unless it is a PING. */
+  public static Message decodeRequest(Bytes bytes) throws MalformedException {
+    var request = decode(bytes);
+    if (request.key.isEmpty() && request.type != Type.PING) {
+      throw new MalformedException("the DHT request has no key");
     }
-    return question;
+    return request;
   }
 
   /** Decodes a response, which may have been truncated to {@link #MAX_RESPONSE_BYTES}. */
@@ -230,13 +229,13 @@ public record Message(
     var message = LIMITS.parse(bytes, DhtMessage.parser());
     int type = message.getType();
     if (type < 0 || type >= TYPES.size()) {
-      throw new MalformedException("no message of the DHT has the type " + type);
+      throw new MalformedException("unknown DHT message type " + type);
     }
     // rust-libp2p sends the key of a GET_VALUE response in the record only.
     var key = message.getKey().isEmpty() ? message.getRecord().getKey() : message.getKey();
     var value = message.getRecord().getValue();
     if (message.hasRecord() && !message.getRecord().getKey().equals(key)) {
-      throw new MalformedException("the record is of another key");
+      throw new MalformedException("the key of the record differs from the key of the message");
     }
     return new Message(
         TYPES.get(type),
@@ -253,7 +252,7 @@ public record Message(
         var id = PeerId.fromBytes(ProtoBytes.fromByteString(peer.getId()).compact());
         contacts.add(new Contact(id, addresses(id, peer.getAddrsList())));
       } catch (MalformedException e) {
-        // A later version may have other ids; the rest of the message is as good as before.
+        // Skip the peer: it may use a newer ID format.
       }
     }
     return contacts;
@@ -268,7 +267,7 @@ public record Message(
           addresses.add(address.withoutPeerId());
         }
       } catch (MalformedException e) {
-        // There are kinds of addresses that we do not know.
+        // Skip the address: it may use an unknown protocol.
       }
     }
     addresses.remove(Multiaddr.EMPTY);

@@ -4,24 +4,24 @@ import java.util.ArrayDeque;
 import java.util.List;
 
 /**
- * About how many servers a DHT has, as the neighbours of single peers let suppose: the closer they
- * stand, the more there are. The middle of many such guesses counts, so that a few peers that lie
- * about their neighbours, or have made them up, change little.
+ * Estimates the number of DHT servers from the distances between single peers and their closest
+ * neighbours: the smaller the distances, the larger the network. The estimate is the median of
+ * recent samples, so a few peers that report false neighbours have little effect.
  */
 final class NetworkSizeEstimator {
-  /** Older guesses are from when the network was smaller. */
-  static final int MOST_GUESSES = 16;
+  /** Older samples are dropped, so that the estimate follows a growing network. */
+  static final int MAX_SAMPLES = 16;
 
   private final int k;
-  private final ArrayDeque<Double> guesses = new ArrayDeque<>(1);
+  private final ArrayDeque<Double> samples = new ArrayDeque<>(1);
 
-  /** Nothing is known yet; peers name their k nearest neighbours. */
+  /** Creates an estimator for a DHT whose peers return their {@code k} closest neighbours. */
   NetworkSizeEstimator(int k) {
     this.k = k;
   }
 
-  /** Learns from those that are said to be nearest to a peer; few tell nothing. */
-  void learn(Contact peer, List<Contact> neighbours) {
+  /** Adds a sample from a peer's closest neighbours, unless there are fewer than k/2 of them. */
+  void addSample(Contact peer, List<Contact> neighbours) {
     var distances =
         neighbours.stream()
             .filter(neighbour -> !neighbour.peer().equals(peer.peer()))
@@ -30,16 +30,16 @@ final class NetworkSizeEstimator {
             .limit(k)
             .toArray();
     if (2 * distances.length >= k && distances[distances.length - 1] > 0) {
-      guesses.add((distances.length - 1) / distances[distances.length - 1]);
-      if (guesses.size() > MOST_GUESSES) {
-        guesses.remove();
+      samples.add((distances.length - 1) / distances[distances.length - 1]);
+      if (samples.size() > MAX_SAMPLES) {
+        samples.remove();
       }
     }
   }
 
-  /** How many there are, or 0 if nothing is known. */
-  long peers() {
+  /** Returns the estimated number of servers, or 0 if there is no sample. */
+  long estimate() {
     return Math.round(
-        guesses.stream().sorted().skip((guesses.size() - 1) / 2).findFirst().orElse(0.0));
+        samples.stream().sorted().skip((samples.size() - 1) / 2).findFirst().orElse(0.0));
   }
 }

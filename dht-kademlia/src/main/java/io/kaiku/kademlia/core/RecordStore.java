@@ -12,32 +12,32 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What others have given us to keep: values, and who provides what. All of it expires, and who is
- * least asked for gives way when there is no room.
+ * Stores the values and provider records of a DHT server. All records expire, and the least
+ * recently used keys are evicted when the store is full.
  */
 final class RecordStore {
-  /** How long providers are named after they said so, in milliseconds. */
-  static final long PROVIDER_MS = 48L * 3_600_000;
+  /** How long a provider record is served after it was last announced. */
+  static final long PROVIDER_TTL_MS = 48L * 3_600_000;
 
-  /** How long values are kept, in milliseconds. */
-  static final long VALUE_MS = 48L * 3_600_000;
+  /** How long a value is served at most. */
+  static final long VALUE_TTL_MS = 48L * 3_600_000;
 
-  /** How long a provider's addresses are taken for right, in milliseconds. */
-  static final long ADDRESSES_MS = 30L * 60_000;
+  /** How long a provider record is served with its addresses. */
+  static final long ADDRESS_TTL_MS = 30L * 60_000;
 
-  /** Providers of one key. */
+  /** The maximum number of providers per key. */
   static final int MAX_PROVIDERS = 128;
 
-  /** Addresses of one provider. */
+  /** The maximum number of addresses per provider. */
   static final int MAX_ADDRESSES = 8;
 
-  /** What all values may take, and all providers, in bytes. */
+  /** The maximum total size of the values, and separately of the provider records. */
   static final long MAX_BYTES = 64L << 20;
 
-  /** What one peer may leave here, as a part of all that fits. */
-  private static final int MOST_OF_ONE = 4;
+  /** One peer may use a quarter of the capacity. */
+  private static final int PEER_QUOTA_DIVISOR = 4;
 
-  /** What an entry takes beside its bytes, about. */
+  /** The approximate memory overhead of one entry, in bytes. */
   private static final int OVERHEAD = 256;
 
   private final Validators validators;
@@ -46,8 +46,11 @@ final class RecordStore {
   private final LinkedHashMap<Bytes, LinkedHashMap<PeerId, Provider>> providers =
       new LinkedHashMap<>(16, 0.75f, true);
 
-  /** What each peer has left here, in bytes; an entry counts for no less than its share of them. */
-  private final Map<PeerId, Long> left = new HashMap<>();
+  /**
+   * The bytes charged to each peer. An entry costs at least {@code MAX_BYTES / maxKeys}, so the
+   * quota also limits the number of keys.
+   */
+  private final Map<PeerId, Long> bytesByPeer = new HashMap<>();
 
   private long valueBytes;
   private long providerBytes;
@@ -57,101 +60,105 @@ final class RecordStore {
 
   private record Provider(Contact contact, long atMs) {}
 
-  /** Keeps nothing yet, and values and providers of so many keys at most. */
+  /** Creates an empty store for at most {@code maxKeys} keys of each kind. */
   RecordStore(Validators validators, int maxKeys) {
     this.validators = validators;
     this.maxKeys = maxKeys;
   }
 
-  /** Whether a peer may leave more here; else it could push out what all others have left. */
+  /** Returns whether a peer is within its quota, which stops it from evicting all other records. */
   boolean hasRoomFor(PeerId from) {
-    return left.getOrDefault(from, 0L) < MAX_BYTES / MOST_OF_ONE;
+    return bytesByPeer.getOrDefault(from, 0L) < MAX_BYTES / PEER_QUOTA_DIVISOR;
   }
 
-  private void count(PeerId from, long bytes, int sign) {
-    long counted = sign * Math.max(bytes, MAX_BYTES / maxKeys + 1);
-    if (left.merge(from, counted, Long::sum) == 0) {
-      left.remove(from);
+  private void charge(PeerId from, long bytes, int sign) {
+    long charged = sign * Math.max(bytes, MAX_BYTES / maxKeys + 1);
+    if (bytesByPeer.merge(from, charged, Long::sum) == 0) {
+      bytesByPeer.remove(from);
     }
   }
 
-  /** Keeps a value unless a better one is there; throws if it is not valid. */
+  /**
+   * Stores a value.
+   *
+   * @throws MalformedException if the value is invalid, or not better than the stored one
+   */
   void put(Bytes key, Bytes value, PeerId from, long nowMs) throws MalformedException {
     Instant expiry = validators.check(key, value, nowMs);
-    long latestMs = nowMs + VALUE_MS;
+    long latestMs = nowMs + VALUE_TTL_MS;
     long expiresMs =
         expiry.isBefore(Instant.ofEpochMilli(latestMs)) ? expiry.toEpochMilli() : latestMs;
-    var known = value(key, nowMs);
-    if (known != null && !known.equals(value) && !validators.isBetter(key, value, known)) {
-      throw new MalformedException("there is a better value");
+    var current = value(key, nowMs);
+    if (current != null && !current.equals(value) && !validators.isBetter(key, value, current)) {
+      throw new MalformedException("a better value is already stored");
     }
-    var before = values.remove(key);
-    if (before != null) {
-      forget(key, before);
+    var previous = values.remove(key);
+    if (previous != null) {
+      release(key, previous);
     }
     values.put(key, new Value(value, expiresMs, from));
     valueBytes += size(key, value);
-    count(from, size(key, value), 1);
-    changes.add(new Kademlia.Event.Kept(Message.put(key, value), nowMs));
+    charge(from, size(key, value), 1);
+    changes.add(new Kademlia.Event.RecordStored(Message.put(key, value), nowMs));
     while (values.size() > maxKeys || valueBytes > MAX_BYTES) {
       var eldest = values.pollFirstEntry();
-      dropped(eldest.getKey(), eldest.getValue());
+      evict(eldest.getKey(), eldest.getValue());
     }
   }
 
-  private void forget(Bytes key, Value value) {
+  private void release(Bytes key, Value value) {
     valueBytes -= size(key, value.bytes);
-    count(value.from, size(key, value.bytes), -1);
+    charge(value.from, size(key, value.bytes), -1);
   }
 
-  private boolean dropped(Bytes key, Value value) {
-    forget(key, value);
-    return changes.add(new Kademlia.Event.Dropped(Message.put(key, value.bytes)));
+  private boolean evict(Bytes key, Value value) {
+    release(key, value);
+    return changes.add(new Kademlia.Event.RecordRemoved(Message.put(key, value.bytes)));
   }
 
   private static int size(Bytes key, Bytes value) {
     return OVERHEAD + key.size() + value.size();
   }
 
-  /** The value of a key, or null. */
+  /** Returns the unexpired value of a key, or null. */
   @Nullable Bytes value(Bytes key, long nowMs) {
     var value = values.get(key);
     return value == null || nowMs >= value.expiresMs ? null : value.bytes;
   }
 
-  /** Notes who provides what a key names; the one that said so first gives way to the newest. */
+  /** Stores a provider record. If the key has too many providers, the oldest one is evicted. */
   void provide(Bytes key, Contact provider, long nowMs) {
-    var of = providers.computeIfAbsent(key, first -> new LinkedHashMap<>(2));
-    providerBytes -= size(key, of);
+    var ofKey = providers.computeIfAbsent(key, absent -> new LinkedHashMap<>(2));
+    providerBytes -= size(key, ofKey);
     var addresses = provider.addresses().stream().limit(MAX_ADDRESSES).toList();
-    var kept = new Contact(provider.peer(), provider.key(), addresses);
-    var before = of.remove(provider.peer());
-    if (before != null) {
-      count(provider.peer(), size(before), -1);
+    var stored = new Contact(provider.peer(), provider.key(), addresses);
+    var previous = ofKey.remove(provider.peer());
+    if (previous != null) {
+      charge(provider.peer(), size(previous), -1);
     }
-    var now = new Provider(kept, nowMs);
-    of.put(provider.peer(), now);
-    count(provider.peer(), size(now), 1);
-    changes.add(new Kademlia.Event.Kept(Message.provide(key, kept), nowMs));
-    if (of.size() > MAX_PROVIDERS) {
-      dropped(key, of.pollFirstEntry().getValue());
+    var added = new Provider(stored, nowMs);
+    ofKey.put(provider.peer(), added);
+    charge(provider.peer(), size(added), 1);
+    changes.add(new Kademlia.Event.RecordStored(Message.provide(key, stored), nowMs));
+    if (ofKey.size() > MAX_PROVIDERS) {
+      evict(key, ofKey.pollFirstEntry().getValue());
     }
-    providerBytes += size(key, of);
+    providerBytes += size(key, ofKey);
     while (providers.size() > maxKeys || providerBytes > MAX_BYTES) {
       var eldest = providers.pollFirstEntry();
       providerBytes -= size(eldest.getKey(), eldest.getValue());
-      eldest.getValue().values().forEach(gone -> dropped(eldest.getKey(), gone));
+      eldest.getValue().values().forEach(evicted -> evict(eldest.getKey(), evicted));
     }
   }
 
-  private boolean dropped(Bytes key, Provider provider) {
-    count(provider.contact.peer(), size(provider), -1);
-    return changes.add(new Kademlia.Event.Dropped(Message.provide(key, provider.contact)));
+  private boolean evict(Bytes key, Provider provider) {
+    charge(provider.contact.peer(), size(provider), -1);
+    return changes.add(new Kademlia.Event.RecordRemoved(Message.provide(key, provider.contact)));
   }
 
-  private static long size(Bytes key, Map<PeerId, Provider> of) {
-    long size = of.isEmpty() ? 0 : OVERHEAD + key.size();
-    for (var provider : of.values()) {
+  private static long size(Bytes key, Map<PeerId, Provider> ofKey) {
+    long size = ofKey.isEmpty() ? 0 : OVERHEAD + key.size();
+    for (var provider : ofKey.values()) {
       size += size(provider);
     }
     return size;
@@ -165,40 +172,43 @@ final class RecordStore {
     return size;
   }
 
-  /** Who provides what a key names, with addresses while they are fresh. */
+  /** Returns the providers of a key, newest first. Stale addresses are omitted. */
   List<Contact> providers(Bytes key, long nowMs) {
-    var of = providers.get(key);
-    return of == null
+    var ofKey = providers.get(key);
+    return ofKey == null
         ? List.of()
-        : of.values().stream()
-            .filter(provider -> nowMs - provider.atMs < PROVIDER_MS)
+        : ofKey.values().stream()
+            .filter(provider -> nowMs - provider.atMs < PROVIDER_TTL_MS)
             .map(
                 provider ->
-                    nowMs - provider.atMs < ADDRESSES_MS
+                    nowMs - provider.atMs < ADDRESS_TTL_MS
                         ? provider.contact
                         : new Contact(provider.contact.peer(), provider.contact.key(), List.of()))
             .toList()
             .reversed();
   }
 
-  /** Forgets what has expired. */
+  /** Removes the expired records. */
   void expire(long nowMs) {
     values
         .entrySet()
         .removeIf(
             entry ->
-                nowMs >= entry.getValue().expiresMs && dropped(entry.getKey(), entry.getValue()));
+                nowMs >= entry.getValue().expiresMs && evict(entry.getKey(), entry.getValue()));
     providers.forEach(
-        (key, of) -> {
-          providerBytes -= size(key, of);
-          of.values().removeIf(one -> nowMs - one.atMs >= PROVIDER_MS && dropped(key, one));
-          providerBytes += size(key, of);
+        (key, ofKey) -> {
+          providerBytes -= size(key, ofKey);
+          ofKey
+              .values()
+              .removeIf(
+                  provider -> nowMs - provider.atMs >= PROVIDER_TTL_MS && evict(key, provider));
+          providerBytes += size(key, ofKey);
         });
     providers.values().removeIf(Map::isEmpty);
   }
 
-  /** What was kept and dropped since the last call. */
-  List<Kademlia.Event> changes() {
+  /** Returns the events for the records stored and removed since the last call. */
+  List<Kademlia.Event> drainChanges() {
     var all = List.copyOf(changes);
     changes.clear();
     return all;

@@ -7,37 +7,36 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Servers of the DHT by how many bits their keys share with ours, so many at most for each number
- * (specs kad-dht/README.md, "Kademlia routing table"). Who is in it stays as long as it answers:
- * peers that have been there for long will most likely stay, and nobody can push them out.
+ * The k-buckets: DHT servers grouped by the length of the prefix that their key shares with the
+ * local key (libp2p specs, kad-dht/README.md, "Kademlia routing table"). A peer stays as long as it
+ * responds. Long-lived peers are likely to stay online, and an attacker cannot displace them.
  */
 final class RoutingTable {
-  /** Peers of one network of public addresses: in a bucket, and in all. */
-  static final int MAX_ALIKE_IN_BUCKET = 2;
+  /** The maximum number of peers per public IP prefix, in one bucket and in the whole table. */
+  static final int MAX_PER_PREFIX_IN_BUCKET = 2;
 
-  static final int MAX_ALIKE = 3;
+  static final int MAX_PER_PREFIX = 3;
 
-  /** The blocks that one owner has most likely: /16 of IPv4, and /32 of IPv6. */
-  private static final int NETWORK_BITS = 16;
+  /** The size of a block that probably has a single owner: /16 for IPv4, /32 for IPv6. */
+  private static final int IPV4_PREFIX_BITS = 16;
 
   private final Key self;
   private final int bucketSize;
 
-  /** There may be 100,000 tables in a simulation, so they hold nothing twice. */
+  /** The only index of the entries, because a simulation may hold 100,000 tables. */
   private final List<List<Entry>> buckets = new ArrayList<>();
 
-  /** A server, and when it last answered. */
+  /** A server and the time of its last response. */
   private static final class Entry {
     Contact contact;
-    long heardMs;
+    long lastSeenMs;
 
     Entry(Contact contact, long nowMs) {
       this.contact = contact;
-      this.heardMs = nowMs;
+      this.lastSeenMs = nowMs;
     }
   }
 
-  /** An empty table. */
   RoutingTable(Key self, int bucketSize) {
     this.self = self;
     this.bucketSize = bucketSize;
@@ -51,45 +50,48 @@ final class RoutingTable {
     return find(contact) != null;
   }
 
-  /** Whether a peer would be taken if it answers. */
+  /** Returns whether the peer's bucket has a free slot. */
   boolean hasRoomFor(Contact contact) {
-    int shared = self.commonPrefixLength(contact.key());
-    return shared < self.bits()
-        && (shared >= buckets.size() || buckets.get(shared).size() < bucketSize);
+    int commonBits = self.commonPrefixLength(contact.key());
+    return commonBits < self.bits()
+        && (commonBits >= buckets.size() || buckets.get(commonBits).size() < bucketSize);
   }
 
-  /** Takes a peer that has answered, or notes that it did once more; whether it is in the table. */
-  boolean heard(Contact contact, long nowMs) {
+  /**
+   * Records a response from a peer and adds it if there is room. Returns whether it is in the
+   * table.
+   */
+  boolean addOrRefresh(Contact contact, long nowMs) {
     var known = find(contact);
     if (known != null) {
-      known.heardMs = nowMs;
+      known.lastSeenMs = nowMs;
       return true;
     }
     if (!hasRoomFor(contact)) {
       return false;
     }
-    int shared = self.commonPrefixLength(contact.key());
-    while (buckets.size() <= shared) {
+    int commonBits = self.commonPrefixLength(contact.key());
+    while (buckets.size() <= commonBits) {
       buckets.add(new ArrayList<>(0));
     }
-    buckets.get(shared).add(new Entry(contact, nowMs));
+    buckets.get(commonBits).add(new Entry(contact, nowMs));
     return true;
   }
 
   /**
-   * Says where a peer of the table can be dialed. It has to go if there are too many of its network
-   * already; whether it stays.
+   * Updates the addresses of a peer, or removes it if they would exceed the limits per IP prefix.
+   * Returns whether it is in the table afterwards.
    */
-  boolean located(Contact contact) {
+  boolean updateAddresses(Contact contact) {
     var entry = find(contact);
     if (entry == null) {
       return false;
     }
-    var before = DiversityFilter.networks(entry.contact.addresses(), NETWORK_BITS);
-    for (var network : DiversityFilter.networks(contact.addresses(), NETWORK_BITS)) {
-      if (!before.contains(network)
-          && (alike(network, List.of(bucketOf(contact))) >= MAX_ALIKE_IN_BUCKET
-              || alike(network, buckets) >= MAX_ALIKE)) {
+    var before = DiversityFilter.prefixes(entry.contact.addresses(), IPV4_PREFIX_BITS);
+    for (var prefix : DiversityFilter.prefixes(contact.addresses(), IPV4_PREFIX_BITS)) {
+      if (!before.contains(prefix)
+          && (countInPrefix(prefix, List.of(bucketOf(contact))) >= MAX_PER_PREFIX_IN_BUCKET
+              || countInPrefix(prefix, buckets) >= MAX_PER_PREFIX)) {
         remove(contact);
         return false;
       }
@@ -102,27 +104,27 @@ final class RoutingTable {
     bucketOf(contact).remove(find(contact));
   }
 
-  /** The peers nearest to a key, the nearest first. */
-  List<Contact> nearest(Key target, int count, @Nullable PeerId except) {
-    // Those that share more bits with us than the target does are all about as far from it.
-    int shared = self.commonPrefixLength(target);
-    var near = new ArrayList<Contact>();
-    collect(shared, except, near);
-    if (near.size() < count) {
-      for (int nearer = shared + 1; nearer < buckets.size(); nearer++) {
-        collect(nearer, except, near);
+  /** Returns up to {@code count} peers closest to a key, closest first. */
+  List<Contact> closest(Key target, int count, @Nullable PeerId except) {
+    // All deeper buckets are at about the same distance from the target, so all are needed.
+    int commonBits = self.commonPrefixLength(target);
+    var candidates = new ArrayList<Contact>();
+    collect(commonBits, except, candidates);
+    if (candidates.size() < count) {
+      for (int deeper = commonBits + 1; deeper < buckets.size(); deeper++) {
+        collect(deeper, except, candidates);
       }
     }
-    for (int farther = shared - 1; farther >= 0 && near.size() < count; farther--) {
-      collect(farther, except, near);
+    for (int shallower = commonBits - 1; shallower >= 0 && candidates.size() < count; shallower--) {
+      collect(shallower, except, candidates);
     }
-    near.sort((one, other) -> target.compareDistances(one.key(), other.key()));
-    return near.size() <= count ? near : near.subList(0, count);
+    candidates.sort((one, other) -> target.compareDistances(one.key(), other.key()));
+    return candidates.size() <= count ? candidates : candidates.subList(0, count);
   }
 
-  private void collect(int shared, @Nullable PeerId except, List<Contact> to) {
-    if (shared < buckets.size()) {
-      for (var entry : buckets.get(shared)) {
+  private void collect(int commonBits, @Nullable PeerId except, List<Contact> to) {
+    if (commonBits < buckets.size()) {
+      for (var entry : buckets.get(commonBits)) {
         if (!entry.contact.peer().equals(except)) {
           to.add(entry.contact);
         }
@@ -130,25 +132,25 @@ final class RoutingTable {
     }
   }
 
-  /** Those of which nothing was heard for so long. */
-  List<Contact> silentFor(long durationMs, long nowMs) {
+  /** Returns the peers that have not responded for at least this long. */
+  List<Contact> notSeenFor(long durationMs, long nowMs) {
     return buckets.stream()
         .flatMap(List::stream)
-        .filter(entry -> nowMs - entry.heardMs >= durationMs)
+        .filter(entry -> nowMs - entry.lastSeenMs >= durationMs)
         .map(entry -> entry.contact)
         .toList();
   }
 
-  /** All peers by how many bits they share with us, none first. */
-  List<List<Contact>> view() {
+  /** Returns a copy of the buckets, indexed by common prefix length. */
+  List<List<Contact>> buckets() {
     return buckets.stream()
         .map(bucket -> bucket.stream().map(entry -> entry.contact).toList())
         .toList();
   }
 
   private List<Entry> bucketOf(Contact contact) {
-    int shared = self.commonPrefixLength(contact.key());
-    return shared < buckets.size() ? buckets.get(shared) : new ArrayList<>(0);
+    int commonBits = self.commonPrefixLength(contact.key());
+    return commonBits < buckets.size() ? buckets.get(commonBits) : new ArrayList<>(0);
   }
 
   private @Nullable Entry find(Contact contact) {
@@ -160,12 +162,13 @@ final class RoutingTable {
     return null;
   }
 
-  private static long alike(IpPrefix network, List<List<Entry>> among) {
+  private static long countInPrefix(IpPrefix prefix, List<List<Entry>> among) {
     return among.stream()
         .flatMap(List::stream)
         .filter(
             entry ->
-                DiversityFilter.networks(entry.contact.addresses(), NETWORK_BITS).contains(network))
+                DiversityFilter.prefixes(entry.contact.addresses(), IPV4_PREFIX_BITS)
+                    .contains(prefix))
         .count();
   }
 }

@@ -5,19 +5,40 @@ import io.kaiku.kernel.bytes.MalformedException;
 import java.time.Instant;
 
 /**
- * What is right in one namespace of keys (specs kad-dht/README.md, "Entry validation"). All methods
- * must be deterministic and must not block. If one throws an unchecked exception, the value is
- * rejected.
+ * Validates and ranks the values of one DHT namespace (libp2p specs, kad-dht/README.md, "Entry
+ * validation"). Servers call it before they store a value, and lookups call it for every value that
+ * they receive.
+ *
+ * <p>All methods must be deterministic and thread-safe, and must not block: they run in the DHT's
+ * actors. If one throws an unchecked exception, the value is rejected.
+ *
+ * <pre>{@code
+ * Validator longestWins = new Validator() {
+ *   public void check(Bytes key, Bytes value) throws MalformedException {
+ *     if (value.isEmpty()) {
+ *       throw new MalformedException("the value is empty");
+ *     }
+ *   }
+ *
+ *   public boolean isBetter(Bytes key, Bytes candidate, Bytes known) {
+ *     return candidate.size() > known.size();
+ *   }
+ * };
+ * }</pre>
  */
 public interface Validator {
   /**
-   * Refuses a value that does not belong to its key or was forged.
+   * Checks that a value is valid for its key.
    *
-   * @param key the whole of it, such as {@code /pk/…}
+   * @param key the complete key including its namespace, such as {@code /pk/…}
+   * @throws MalformedException if the value is forged or does not belong to the key
    */
   void check(Bytes key, Bytes value) throws MalformedException;
 
-  /** Whether a valid value takes the place of another one. */
+  /**
+   * Returns whether {@code candidate} should replace {@code known}. Both have passed {@link
+   * #check}.
+   */
   boolean isBetter(Bytes key, Bytes candidate, Bytes known);
 
   /**

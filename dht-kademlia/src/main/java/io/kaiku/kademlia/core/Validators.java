@@ -14,9 +14,9 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The namespaces in which values are stored: a key is {@code /namespace/…}. There are always {@code
- * pk}, whose values are public keys, and {@code peer}, whose values are signed peer records; both
- * are named by their PeerId. {@code ipns} holds IPNS records unless the application defines it.
+ * The {@link Validator}s by namespace, for keys of the form {@code /namespace/…}. The namespaces
+ * {@code pk} (public keys) and {@code peer} (signed peer records) always exist and are keyed by
+ * peer ID. {@code ipns} holds IPNS records unless the application defines it.
  */
 public final class Validators {
   private static final Validator PUBLIC_KEYS =
@@ -25,7 +25,7 @@ public final class Validators {
         public void check(Bytes key, Bytes value) throws MalformedException {
           var peer = PeerId.fromBytes(key.slice("/pk/".length()));
           if (!peer.matches(PublicKey.decode(value))) {
-            throw new MalformedException("this is not the key of " + peer);
+            throw new MalformedException("the value is not the public key of " + peer);
           }
         }
 
@@ -35,14 +35,15 @@ public final class Validators {
         }
       };
 
-  /** Says where a peer can be dialed; only that peer can say it, and its latest word counts. */
-  private static final Validator PEERS =
+  /** Accepts a peer record only if the key's peer signed it. The highest sequence number wins. */
+  private static final Validator PEER_RECORDS =
       new Validator() {
         @Override
         public void check(Bytes key, Bytes value) throws MalformedException {
           var signed = SignedRecord.open(value);
           if (!peerRecordKey(signed.peer()).equals(key)) {
-            throw new MalformedException("this is the record of " + signed.peer());
+            throw new MalformedException(
+                "the key does not match the record, which belongs to " + signed.peer());
           }
         }
 
@@ -55,12 +56,12 @@ public final class Validators {
           try {
             return SignedRecord.seqOf(valid);
           } catch (MalformedException e) {
-            throw new IllegalArgumentException("only valid records are compared", e);
+            throw new IllegalArgumentException("the peer record has not passed validation", e);
           }
         }
       };
 
-  /** Anybody may store anything; of two values the greater one counts, as bytes are compared. */
+  /** Accepts any value. The bytewise greater value wins. */
   private static final Validator OPEN =
       new Validator() {
         @Override
@@ -75,31 +76,32 @@ public final class Validators {
   private final Map<String, Validator> byNamespace;
 
   /**
-   * Knows these besides {@code pk}, by the names of their namespaces.
+   * Creates a registry of the built-in namespaces and the given ones.
    *
-   * @param open those in which everything is right
+   * @param custom the application's validators by namespace
+   * @param open the namespaces in which any value is valid
    */
-  public Validators(Map<String, Validator> others, List<String> open) {
-    byNamespace = new LinkedHashMap<>(others);
+  public Validators(Map<String, Validator> custom, List<String> open) {
+    byNamespace = new LinkedHashMap<>(custom);
     open.forEach(name -> byNamespace.putIfAbsent(name, OPEN));
     byNamespace.put("pk", PUBLIC_KEYS);
-    byNamespace.put("peer", PEERS);
+    byNamespace.put("peer", PEER_RECORDS);
     byNamespace.putIfAbsent("ipns", new IpnsValidator());
   }
 
-  /** Under which a peer's own record is stored. */
+  /** Returns the key under which a peer's signed record is stored. */
   public static Bytes peerRecordKey(PeerId peer) {
     return Bytes.utf8("/peer/").concat(peer.bytes());
   }
 
-  /** Refuses values that are too long, of no known namespace, or wrong there. */
+  /** Rejects a value that is too long, has an unknown namespace, or fails its validator. */
   public void check(Bytes key, Bytes value) throws MalformedException {
-    Validator validator = of(key);
+    Validator validator = validatorFor(key);
     int maxBytes =
         validator instanceof IpnsValidator ? IpnsValidator.MAX_BYTES : Message.MAX_VALUE_BYTES;
     if (value.size() > maxBytes) {
       throw new MalformedException(
-          "a value has at most " + maxBytes + " bytes, not " + value.size());
+          "a value may have at most " + maxBytes + " bytes, not " + value.size());
     }
     guarded(
         key,
@@ -117,7 +119,7 @@ public final class Validators {
    */
   public Instant check(Bytes key, Bytes value, long nowMs) throws MalformedException {
     check(key, value);
-    Validator validator = of(key);
+    Validator validator = validatorFor(key);
     Instant expiry = guarded(key, () -> Objects.requireNonNull(validator.expiry(key, value)));
     if (!expiry.isAfter(Instant.ofEpochMilli(nowMs))) {
       throw new MalformedException("the value expired at " + expiry);
@@ -125,7 +127,9 @@ public final class Validators {
     return expiry;
   }
 
-  /** Whether of two valid values this one counts. */
+  /**
+   * Returns whether {@code candidate} should replace {@code known}; false if the validator throws.
+   */
   public boolean prefers(Bytes key, Bytes candidate, Bytes known) {
     try {
       return isBetter(key, candidate, known);
@@ -134,9 +138,9 @@ public final class Validators {
     }
   }
 
-  /** Whether a valid value takes the place of another one of its key. */
+  /** Like {@link #prefers}, but reports a failure of the validator. */
   boolean isBetter(Bytes key, Bytes candidate, Bytes known) throws MalformedException {
-    Validator validator = of(key);
+    Validator validator = validatorFor(key);
     return !candidate.equals(known)
         && guarded(key, () -> validator.isBetter(key, candidate, known));
   }
@@ -161,11 +165,11 @@ public final class Validators {
     return parts.length == 3 && parts[0].isEmpty() ? parts[1] : null;
   }
 
-  private Validator of(Bytes key) throws MalformedException {
+  private Validator validatorFor(Bytes key) throws MalformedException {
     var validator = byNamespace.get(namespaceOf(key));
     if (validator == null) {
       throw new MalformedException(
-          "values are stored under keys such as /pk/…, in one of the namespaces "
+          "the key must have the form /namespace/name, in one of the namespaces "
               + String.join(", ", byNamespace.keySet()));
     }
     return validator;

@@ -1,6 +1,6 @@
 /**
- * The key space of the Kademlia DHT (specs kad-dht/README.md). Routing table, lookups and records
- * come with the DHT itself.
+ * The state machines, routing table, record store and codec of the Kademlia DHT (libp2p specs,
+ * kad-dht/README.md).
  *
  * <p><b>Partly API:</b> {@code Validator}. All other types are internal.
  */

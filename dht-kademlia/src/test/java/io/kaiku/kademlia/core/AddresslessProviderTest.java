@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.SplittableRandom;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 /** A peer provides keys before it has an address, as it does behind a NAT without a relay. */
@@ -41,6 +40,7 @@ class AddresslessProviderTest {
   /** Whether the server drops providers without addresses, as go-libp2p and js-libp2p do. */
   private boolean serverNeedsAddresses = true;
 
+  private final List<Lookup.Event> events = new ArrayList<>();
   private long nowMs;
   private int announcements;
 
@@ -58,10 +58,10 @@ class AddresslessProviderTest {
 
   @Test
   void aRecordWithAnAddressIsCountedAndNotRepeatedWhenTheAddressChanges() {
-    become(REACHABLE);
+    setSelf(REACHABLE);
     assertThat(provide("song")).isOne();
 
-    become(new Contact(SELF, List.of(Multiaddr.of("/ip4/192.0.2.2/tcp/1"))));
+    setSelf(new Contact(SELF, List.of(Multiaddr.of("/ip4/192.0.2.2/tcp/1"))));
     runFor(60_000);
 
     assertThat(announcements).isOne();
@@ -75,7 +75,7 @@ class AddresslessProviderTest {
     handle(new In.Do<>(new Kademlia.Command.StopProviding(Bytes.utf8("song 0"))));
     announcements = 0;
 
-    become(REACHABLE);
+    setSelf(REACHABLE);
     runFor(1_000);
     assertThat(announcements).isBetween(1, 8);
     runFor(59_000);
@@ -88,25 +88,25 @@ class AddresslessProviderTest {
   @Test
   void anAddressThatIsLostBeforeTheAnnouncementDoesNotCount() {
     provide("song");
-    become(REACHABLE);
-    become(new Contact(SELF, List.of()));
+    setSelf(REACHABLE);
+    setSelf(new Contact(SELF, List.of()));
     runFor(60_000);
     assertThat(announcements).isOne();
 
-    become(REACHABLE);
+    setSelf(REACHABLE);
     runFor(60_000);
 
     assertThat(stored).containsEntry(Bytes.utf8("song"), REACHABLE);
   }
 
-  private void become(Contact own) {
-    handle(new In.Do<>(new Kademlia.Command.SetSelf(own, Bytes.EMPTY)));
+  private void setSelf(Contact self) {
+    handle(new In.Do<>(new Kademlia.Command.SetSelf(self, Bytes.EMPTY)));
   }
 
   /** Returns the number of servers that the lookup reports to have stored the record. */
   private int provide(String key) {
-    var events = new ArrayList<Lookup.Event>();
-    handle(new In.Do<>(new Kademlia.Command.Provide(Bytes.utf8(key), events::add)));
+
+    handle(new In.Do<>(new Kademlia.Command.Provide(1, Bytes.utf8(key))));
     return ((Lookup.Event.Finished) events.getLast()).stored();
   }
 
@@ -129,14 +129,14 @@ class AddresslessProviderTest {
             case Out.After<Message, Kademlia.Timer, Kademlia.Event>(long delayMs, var timer) ->
                 timers.add(new Due(nowMs + delayMs, timer));
             case Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(
-                    Kademlia.Event.StartLookup begin) ->
-                lookUp(begin.goal(), begin.told());
+                    Kademlia.Event.StartLookup start) ->
+                lookUp(start.goal());
             default -> {}
           }
         });
   }
 
-  private void lookUp(Lookup.Goal goal, Predicate<Lookup.Event> listener) {
+  private void lookUp(Lookup.Goal goal) {
     var config = new Lookup.Config(20, 10, 1);
     var lookup = new Lookup(SELF, goal, config, VALIDATORS, List.of(SERVER), 0, peer -> true);
     var out = new Outbox<Message, Long, Lookup.Event>();
@@ -146,9 +146,7 @@ class AddresslessProviderTest {
           switch (effect) {
             case Out.Ask<Message, Long, Lookup.Event> ask ->
                 lookup.handle(new In.Answered<>(ask.exchange(), serve(ask.question())), nowMs, out);
-            case Out.Emit<Message, Long, Lookup.Event>(var event) -> {
-              var unused = listener.test(event);
-            }
+            case Out.Emit<Message, Long, Lookup.Event>(var event) -> events.add(event);
             default -> {}
           }
         });
@@ -157,7 +155,7 @@ class AddresslessProviderTest {
   private Message serve(Message request) {
     if (request.type() != Message.Type.ADD_PROVIDER) {
       Contact provider = stored.get(request.key());
-      return request.answer(null, provider == null ? List.of() : List.of(provider), List.of());
+      return request.response(null, provider == null ? List.of() : List.of(provider), List.of());
     }
     announcements++;
     Contact provider = request.providers().getFirst();

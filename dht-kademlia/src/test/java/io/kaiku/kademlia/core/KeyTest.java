@@ -17,7 +17,7 @@ class KeyTest {
   }
 
   @Test
-  void isTheSha256OfWhatItStandsFor() {
+  void isTheSha256OfItsPreimage() {
     assertThat(Key.of(Bytes.utf8("abc")))
         .hasToString("ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
   }

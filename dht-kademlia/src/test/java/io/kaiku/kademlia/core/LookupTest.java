@@ -18,18 +18,18 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** What a lookup makes of single answers. */
+/** Drives one lookup response by response. */
 class LookupTest {
   private static final Bytes KEY = Bytes.utf8("/text/a");
-  private static final Reason GONE = new Reason(ErrorCode.NO_ERROR, "gone");
+  private static final Reason FAILURE = new Reason(ErrorCode.NO_ERROR, "connection refused");
   private static final Validators VALIDATORS =
       new Validators(Map.of("text", ValidatorsTest.LONGEST), List.of());
 
   private final Outbox<Message, Long, Lookup.Event> out = new Outbox<>();
   private final List<Lookup.Event> events = new ArrayList<>();
 
-  /** What peers were asked, and under which number. */
-  private final Map<PeerId, Out.Ask<Message, Long, Lookup.Event>> asked = new LinkedHashMap<>();
+  /** The latest request to each peer. */
+  private final Map<PeerId, Out.Ask<Message, Long, Lookup.Event>> requests = new LinkedHashMap<>();
 
   private long nowMs;
 
@@ -43,37 +43,40 @@ class LookupTest {
     return lookup(goal, new Lookup.Config(k, alpha, paths), contacts, 0);
   }
 
-  private Lookup lookup(Lookup.Goal goal, Lookup.Config config, List<Contact> seeds, long peers) {
+  private Lookup lookup(
+      Lookup.Goal goal, Lookup.Config config, List<Contact> seeds, long networkSize) {
     var lookup =
-        new Lookup(SimPeer.numbered(0), goal, config, VALIDATORS, seeds, peers, peer -> false);
-    tell(lookup, new In.Do<>(new Lookup.Start()));
+        new Lookup(
+            SimPeer.numbered(0), goal, config, VALIDATORS, seeds, networkSize, peer -> false);
+    handle(lookup, new In.Do<>(new Lookup.Start()));
     return lookup;
   }
 
-  private void tell(Lookup lookup, In<Lookup.Start, Message, Long> in) {
+  private void handle(Lookup lookup, In<Lookup.Start, Message, Long> in) {
     lookup.handle(in, nowMs, out);
     out.drain(
         effect -> {
           if (effect instanceof Out.Ask<Message, Long, Lookup.Event> ask) {
-            asked.put(ask.to(), ask);
+            requests.put(ask.to(), ask);
           } else if (effect instanceof Out.Emit<Message, Long, Lookup.Event>(var event)) {
             events.add(event);
           }
         });
   }
 
-  private void answers(Lookup lookup, int peer, Bytes value, List<Contact> closer) {
-    var ask = asked.remove(SimPeer.numbered(peer));
-    tell(
-        lookup, new In.Answered<>(ask.exchange(), ask.question().answer(value, List.of(), closer)));
+  private void respond(Lookup lookup, int peer, Bytes value, List<Contact> closerPeers) {
+    var ask = requests.remove(SimPeer.numbered(peer));
+    handle(
+        lookup,
+        new In.Answered<>(ask.exchange(), ask.question().response(value, List.of(), closerPeers)));
   }
 
-  private long heard() {
+  private long discovered() {
     return events.stream().filter(Lookup.Event.Discovered.class::isInstance).count();
   }
 
   @Test
-  void takesFewPeersFromOneAnswerAndNeitherItselfNorOthersTwice() {
+  void acceptsAtMostTwiceKPeersPerResponseWithoutSelfOrDuplicates() {
     var lookup = lookup(Lookup.Goal.closestPeers(KEY), 20, 10, 1, 1);
     var many = new ArrayList<Contact>();
     many.add(contact(0));
@@ -82,67 +85,67 @@ class LookupTest {
       many.add(contact(number, "/ip4/10.0.0.1/tcp/" + number));
     }
 
-    answers(lookup, 1, null, many);
+    respond(lookup, 1, null, many);
 
-    assertThat(heard()).isEqualTo(38);
+    assertThat(discovered()).isEqualTo(38);
   }
 
   @Test
-  void takesThreePeersOfOnePublicNetworkFromAnAnswer() {
+  void acceptsThreePeersPerPublicPrefixFromAResponse() {
     var lookup = lookup(Lookup.Goal.closestPeers(KEY), 20, 10, 1, 1);
     var sybils =
         IntStream.range(2, 30)
             .mapToObj(number -> contact(number, "/ip4/8.8.8." + number + "/tcp/1"))
             .toList();
 
-    answers(lookup, 1, null, sybils);
+    respond(lookup, 1, null, sybils);
 
-    assertThat(heard()).isEqualTo(3);
+    assertThat(discovered()).isEqualTo(3);
   }
 
   @Test
   void waitsForALateServerWhileNoneHasResponded() {
     var lookup = lookup(Lookup.Goal.closestPeers(KEY), 3, 3, 1, 1);
-    nowMs = Lookup.LATE_MS;
-    tell(lookup, new In.Fired<>(asked.get(SimPeer.numbered(1)).exchange()));
+    nowMs = Lookup.MAX_LATE_MS;
+    handle(lookup, new In.Fired<>(requests.get(SimPeer.numbered(1)).exchange()));
     assertThat(events).noneMatch(Lookup.Event.Finished.class::isInstance);
 
-    answers(lookup, 1, null, List.of());
+    respond(lookup, 1, null, List.of());
 
     assertThat(events.getLast()).isEqualTo(new Lookup.Event.Finished(List.of(contact(1)), 0));
   }
 
   @Test
-  void waitsForNobodyWhoIsLateOrGone() {
+  void doesNotWaitForLateOrFailedPeers() {
     var lookup = lookup(Lookup.Goal.closestPeers(KEY), 3, 3, 1, 1, 2, 3);
-    nowMs = Lookup.LATE_MS;
-    tell(lookup, new In.Fired<>(asked.get(SimPeer.numbered(1)).exchange()));
-    tell(lookup, new In.Failed<>(asked.get(SimPeer.numbered(2)).exchange(), GONE));
-    answers(lookup, 3, null, List.of());
+    nowMs = Lookup.MAX_LATE_MS;
+    handle(lookup, new In.Fired<>(requests.get(SimPeer.numbered(1)).exchange()));
+    handle(lookup, new In.Failed<>(requests.get(SimPeer.numbered(2)).exchange(), FAILURE));
+    respond(lookup, 3, null, List.of());
 
     assertThat(events.getLast())
         .isInstanceOfSatisfying(
             Lookup.Event.Finished.class,
-            ended -> assertThat(ended.closest()).containsExactly(contact(3)));
+            finished -> assertThat(finished.closest()).containsExactly(contact(3)));
   }
 
   @Test
-  void waitsForNobodyWhoTakesMuchLongerThanTheOthers() {
+  void doesNotWaitForAPeerMuchSlowerThanTheRest() {
     var lookup = lookup(Lookup.Goal.closestPeers(KEY), 3, 3, 1, 1, 2, 3);
     nowMs = 400;
-    answers(lookup, 2, null, List.of());
-    answers(lookup, 3, null, List.of());
-    var silent =
-        new In.Fired<Lookup.Start, Message, Long>(asked.get(SimPeer.numbered(1)).exchange());
-    nowMs = 800; // 400 and three times a deviation of 150
-    tell(lookup, silent);
+    respond(lookup, 2, null, List.of());
+    respond(lookup, 3, null, List.of());
+    var check =
+        new In.Fired<Lookup.Start, Message, Long>(requests.get(SimPeer.numbered(1)).exchange());
+    nowMs = 800; // late after 850 ms: a mean of 400 plus three deviations of 150
+    handle(lookup, check);
     assertThat(events.getLast()).isNotInstanceOf(Lookup.Event.Finished.class);
     nowMs = 850;
-    tell(lookup, silent);
+    handle(lookup, check);
     assertThat(events.getLast()).isInstanceOf(Lookup.Event.Finished.class);
   }
 
-  /** A peer whose distance from the sought key is so many 256ths of the key space. */
+  /** Returns a peer at {@code distance}/256 of the key space from the target. */
   private static Contact at(int number, int distance) {
     byte[] point = Key.of(KEY).bytes().toArray();
     point[0] ^= (byte) distance;
@@ -150,27 +153,27 @@ class LookupTest {
   }
 
   @Test
-  void searchesFartherWhereMoreStandThanCan() {
+  void widensTheSearchWhenPeersAreImplausiblyClose() {
     var seeds = List.of(at(1, 0), at(2, 1), at(3, 2), at(4, 20), at(5, 40), at(6, 100));
     var config = new Lookup.Config(3, 6, 1);
 
     lookup(Lookup.Goal.closestPeers(KEY), config, seeds, 0);
-    assertThat(asked).as("nobody knows how many there can be").hasSize(3);
-    asked.clear();
+    assertThat(requests).as("the network size is unknown").hasSize(3);
+    requests.clear();
     lookup(Lookup.Goal.closestPeers(KEY), config, seeds, 256);
-    assertThat(asked).as("three among 256 are nothing unusual").hasSize(3);
-    asked.clear();
+    assertThat(requests).as("the density is plausible for 256 peers").hasSize(3);
+    requests.clear();
     lookup(Lookup.Goal.closestPeers(KEY), config, seeds, 64);
-    assertThat(asked).as("where 24 are to be expected").hasSize(5);
+    assertThat(requests).as("all within the region that should hold 24 peers").hasSize(5);
   }
 
   @Test
-  void tellsTheBestValueToThoseWithAWorseOneOrNone() {
+  void sendsTheBestValueToPeersWithAWorseOneOrNone() {
     var lookup = lookup(Lookup.Goal.value(KEY, 9), 4, 4, 1, 1, 2, 3, 4);
-    answers(lookup, 1, Bytes.utf8("long"), List.of());
-    answers(lookup, 2, Bytes.utf8("longer"), List.of());
-    answers(lookup, 3, Bytes.EMPTY, List.of()); // which is not valid
-    answers(lookup, 4, null, List.of());
+    respond(lookup, 1, Bytes.utf8("long"), List.of());
+    respond(lookup, 2, Bytes.utf8("longer"), List.of());
+    respond(lookup, 3, Bytes.EMPTY, List.of()); // an invalid value
+    respond(lookup, 4, null, List.of());
 
     assertThat(events)
         .contains(
@@ -178,37 +181,37 @@ class LookupTest {
             new Lookup.Event.Value(Bytes.utf8("longer")))
         .last()
         .isInstanceOf(Lookup.Event.Finished.class);
-    assertThat(asked.keySet())
+    assertThat(requests.keySet())
         .containsExactlyInAnyOrder(SimPeer.numbered(1), SimPeer.numbered(3), SimPeer.numbered(4));
-    assertThat(asked.values())
+    assertThat(requests.values())
         .allMatch(ask -> ask.question().equals(Message.put(KEY, Bytes.utf8("longer"))));
   }
 
   @Test
-  void tellsOneMessageAfterTheOtherToThoseThatListen() {
+  void sendsFollowUpsInSequenceAndSkipsFailedPeers() {
     var first = Message.provide(KEY, contact(0, "/ip4/192.0.2.1/tcp/1"));
     var second = Message.provide(Bytes.utf8("/text/b"), contact(0, "/ip4/192.0.2.1/tcp/1"));
     var lookup = lookup(Lookup.Goal.store(List.of(first, second)), 2, 2, 1, 1, 2);
-    answers(lookup, 1, null, List.of());
-    answers(lookup, 2, null, List.of());
-    assertThat(asked.values()).hasSize(2).allMatch(ask -> ask.question().equals(first));
+    respond(lookup, 1, null, List.of());
+    respond(lookup, 2, null, List.of());
+    assertThat(requests.values()).hasSize(2).allMatch(ask -> ask.question().equals(first));
 
-    tell(lookup, new In.Failed<>(asked.remove(SimPeer.numbered(1)).exchange(), GONE));
-    answers(lookup, 2, null, List.of());
-    assertThat(asked.keySet()).containsExactly(SimPeer.numbered(2));
-    answers(lookup, 2, null, List.of());
+    handle(lookup, new In.Failed<>(requests.remove(SimPeer.numbered(1)).exchange(), FAILURE));
+    respond(lookup, 2, null, List.of());
+    assertThat(requests.keySet()).containsExactly(SimPeer.numbered(2));
+    respond(lookup, 2, null, List.of());
 
     assertThat(events.getLast())
         .isEqualTo(new Lookup.Event.Finished(List.of(contact(1), contact(2)), 2));
   }
 
   @Test
-  void noPeerIsAskedOnTwoPaths() {
+  void noPeerIsQueriedOnTwoPaths() {
     var lookup = lookup(Lookup.Goal.closestPeers(KEY), 20, 2, 2, 1, 2);
-    answers(lookup, 1, null, List.of(contact(3), contact(4)));
-    answers(lookup, 2, null, List.of(contact(3), contact(4)));
+    respond(lookup, 1, null, List.of(contact(3), contact(4)));
+    respond(lookup, 2, null, List.of(contact(3), contact(4)));
 
-    assertThat(heard()).isEqualTo(2);
-    assertThat(asked).as("one path has nobody left to ask").hasSize(1);
+    assertThat(discovered()).isEqualTo(2);
+    assertThat(requests).as("the second path has no candidate left").hasSize(1);
   }
 }

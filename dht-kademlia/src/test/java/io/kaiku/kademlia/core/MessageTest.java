@@ -25,7 +25,7 @@ class MessageTest {
   }
 
   @Test
-  void readsWhatItWrites() throws MalformedException {
+  void roundTrips() throws MalformedException {
     var message =
         new Message(
             Message.Type.GET_VALUE,
@@ -38,7 +38,7 @@ class MessageTest {
   }
 
   @Test
-  void aQuestionIsAsOthersWriteIt() {
+  void encodesRequestsLikeOtherImplementations() {
     assertThat(Message.request(Message.Type.FIND_NODE, Bytes.utf8("k")).encoded(NOW).hex())
         .isEqualTo("080412016b");
     assertThat(Message.put(Bytes.utf8("k"), Bytes.utf8("v")).encoded(NOW).hex())
@@ -46,7 +46,7 @@ class MessageTest {
   }
 
   @Test
-  void saysNoMoreThanRustReads() throws MalformedException {
+  void staysWithinTheSizeLimitOfRustLibp2p() throws MalformedException {
     var value = Bytes.wrap(new byte[Message.MAX_VALUE_BYTES]);
     var many = IntStream.range(0, 200).mapToObj(number -> contact(number, 60)).toList();
     var encoded = new Message(Message.Type.GET_VALUE, KEY, value, many, many).encoded(NOW);
@@ -56,7 +56,7 @@ class MessageTest {
   }
 
   @Test
-  void leavesOutWhatMakesNoSense() throws MalformedException {
+  void skipsInvalidPeersAndAddresses() throws MalformedException {
     var peer = SimPeer.numbered(1).bytes().hex();
     var foreign = SimPeer.numbered(2);
     var good = Multiaddr.of("/ip4/192.0.2.1/tcp/1");
@@ -79,16 +79,16 @@ class MessageTest {
     return Bytes.wrap(new byte[] {(byte) number}).hex();
   }
 
-  /** As go-libp2p has them. */
+  /** go-libp2p omits the key from responses. */
   @Test
-  void anAnswerNeedNotRepeatItsKey() throws MalformedException {
+  void onlyRequestsNeedAKey() throws MalformedException {
     assertThat(Message.decode(Bytes.fromHex("0804")).type()).isEqualTo(Message.Type.FIND_NODE);
-    assertThatThrownBy(() -> Message.decodeQuestion(Bytes.fromHex("0804")))
+    assertThatThrownBy(() -> Message.decodeRequest(Bytes.fromHex("0804")))
         .isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void refusesUnknownTypesAndRecordsOfOtherKeys() {
+  void rejectsUnknownTypesAndRecordsOfOtherKeys() {
     for (var message : new String[] {"0806", "08ffffffffffffffffff01", "080112016b1a030a016c"}) {
       assertThatThrownBy(() -> Message.decode(Bytes.fromHex(message)))
           .as(message)

@@ -17,7 +17,7 @@ class NetworkSizeEstimatorTest {
       IntStream.range(0, PEERS)
           .mapToObj(number -> new Contact(SimPeer.numbered(number), List.of()))
           .toList();
-  private final NetworkSizeEstimator size = new NetworkSizeEstimator(K);
+  private final NetworkSizeEstimator estimator = new NetworkSizeEstimator(K);
 
   private List<Contact> neighbours(Contact peer) {
     return all.stream()
@@ -27,17 +27,18 @@ class NetworkSizeEstimatorTest {
   }
 
   @Test
-  void supposesItFromNeighboursThoughSomeLie() {
-    assertThat(size.peers()).isZero();
+  void estimatesTheSizeDespiteSomeFalseSamples() {
+    assertThat(estimator.estimate()).isZero();
     for (int i = 0; i < 40; i++) {
-      size.learn(all.get(i), i % 5 == 0 ? neighbours(all.get(i + 1)) : neighbours(all.get(i)));
+      estimator.addSample(
+          all.get(i), i % 5 == 0 ? neighbours(all.get(i + 1)) : neighbours(all.get(i)));
     }
-    assertThat(size.peers()).isCloseTo(PEERS, Percentage.withPercentage(20));
+    assertThat(estimator.estimate()).isCloseTo(PEERS, Percentage.withPercentage(20));
   }
 
   @Test
-  void learnsNothingFromWhoNamesOnlyItself() {
-    size.learn(all.getFirst(), List.of(all.getFirst()));
-    assertThat(size.peers()).isZero();
+  void ignoresAPeerThatReturnsOnlyItself() {
+    estimator.addSample(all.getFirst(), List.of(all.getFirst()));
+    assertThat(estimator.estimate()).isZero();
   }
 }

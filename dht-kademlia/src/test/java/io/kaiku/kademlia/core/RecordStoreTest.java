@@ -17,54 +17,54 @@ class RecordStoreTest {
   private final RecordStore records =
       new RecordStore(new Validators(Map.of(), List.of("text")), 1_000_000);
 
-  private static final PeerId ONE = SimPeer.numbered(1);
+  private static final PeerId PEER = SimPeer.numbered(1);
 
   private static Bytes key(int number) {
     return Bytes.utf8("/text/" + number);
   }
 
   @Test
-  void valuesTakeNoMoreThanTheirBytes() throws MalformedException {
+  void evictsLeastRecentlyUsedValuesAtTheByteLimit() throws MalformedException {
     int many = (int) (RecordStore.MAX_BYTES / Message.MAX_VALUE_BYTES) + 100;
     var value = Bytes.wrap(new byte[Message.MAX_VALUE_BYTES]);
     for (int number = 0; number < many; number++) {
-      records.put(key(number), value, ONE, 0);
-      records.put(key(number), value, ONE, 0); // which takes no more room
-      assertThat(records.value(key(0), 0)).as("what is asked for stays").isEqualTo(value);
+      records.put(key(number), value, PEER, 0);
+      records.put(key(number), value, PEER, 0); // a duplicate uses no further space
+      assertThat(records.value(key(0), 0)).as("a recently read value stays").isEqualTo(value);
     }
 
     assertThat(records.value(key(1), 0)).isNull();
     assertThat(records.value(key(many - 1), 0)).isEqualTo(value);
-    assertThat(records.value(key(many - 1), RecordStore.VALUE_MS)).isNull();
+    assertThat(records.value(key(many - 1), RecordStore.VALUE_TTL_MS)).isNull();
   }
 
   @Test
-  void aWorseValueChangesNothing() throws MalformedException {
-    records.put(key(1), Bytes.utf8("b"), ONE, 0);
-    assertThatThrownBy(() -> records.put(key(1), Bytes.utf8("a"), ONE, 0))
+  void rejectsAWorseValue() throws MalformedException {
+    records.put(key(1), Bytes.utf8("b"), PEER, 0);
+    assertThatThrownBy(() -> records.put(key(1), Bytes.utf8("a"), PEER, 0))
         .isInstanceOf(MalformedException.class);
     assertThat(records.value(key(1), 0)).isEqualTo(Bytes.utf8("b"));
   }
 
   @Test
-  void nobodyTakesMoreThanAQuarter() throws MalformedException {
-    var few = new RecordStore(new Validators(Map.of(), List.of("text")), 400);
+  void limitsOnePeerToAQuarterOfTheCapacity() throws MalformedException {
+    var small = new RecordStore(new Validators(Map.of(), List.of("text")), 400);
     for (int number = 0; number < 99; number++) {
-      few.put(key(number), Bytes.utf8("a"), ONE, 0);
+      small.put(key(number), Bytes.utf8("a"), PEER, 0);
     }
-    few.put(key(0), Bytes.utf8("b"), ONE, 0);
-    assertThat(few.hasRoomFor(ONE)).isTrue();
-    few.provide(key(0), new Contact(ONE, List.of()), 0);
-    few.provide(key(0), new Contact(ONE, List.of()), 0);
-    assertThat(few.hasRoomFor(ONE)).isFalse();
-    assertThat(few.hasRoomFor(SimPeer.numbered(2))).isTrue();
+    small.put(key(0), Bytes.utf8("b"), PEER, 0);
+    assertThat(small.hasRoomFor(PEER)).isTrue();
+    small.provide(key(0), new Contact(PEER, List.of()), 0);
+    small.provide(key(0), new Contact(PEER, List.of()), 0);
+    assertThat(small.hasRoomFor(PEER)).isFalse();
+    assertThat(small.hasRoomFor(SimPeer.numbered(2))).isTrue();
 
-    few.expire(RecordStore.PROVIDER_MS);
-    assertThat(few.hasRoomFor(ONE)).isTrue();
+    small.expire(RecordStore.PROVIDER_TTL_MS);
+    assertThat(small.hasRoomFor(PEER)).isTrue();
   }
 
   @Test
-  void providersTakeNoMoreThanTheirBytes() {
+  void boundsAndExpiresProviderRecords() {
     var addresses = Collections.nCopies(64, Multiaddr.of("/dns4/" + "a".repeat(60) + ".org/tcp/1"));
     for (int number = 0; number < 50_000; number++) {
       records.provide(key(number), new Contact(SimPeer.numbered(number), addresses), 0);
@@ -74,8 +74,8 @@ class RecordStoreTest {
     var last = records.providers(key(49_999), 0);
     assertThat(last).hasSize(1);
     assertThat(last.getFirst().addresses()).hasSize(RecordStore.MAX_ADDRESSES);
-    assertThat(records.providers(key(49_999), RecordStore.ADDRESSES_MS).getFirst().addresses())
+    assertThat(records.providers(key(49_999), RecordStore.ADDRESS_TTL_MS).getFirst().addresses())
         .isEmpty();
-    assertThat(records.providers(key(49_999), RecordStore.PROVIDER_MS)).isEmpty();
+    assertThat(records.providers(key(49_999), RecordStore.PROVIDER_TTL_MS)).isEmpty();
   }
 }

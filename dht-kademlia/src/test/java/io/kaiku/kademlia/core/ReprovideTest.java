@@ -15,21 +15,21 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What a peer that provides much says again, and when. */
+/** Checks the reprovide schedule of a peer with many keys. */
 class ReprovideTest {
   private static final int KEYS = 10_000;
   private static final long HOUR_MS = 3_600_000;
 
   private final Outbox<Message, Kademlia.Timer, Kademlia.Event> out = new Outbox<>();
 
-  /** When each key was said last. */
-  private final Map<Bytes, Long> said = new HashMap<>();
+  /** The time of each key's last announcement. */
+  private final Map<Bytes, Long> announcedMs = new HashMap<>();
 
   private int lookups;
   private int messages;
 
-  /** Answers every probe, and notes the lookups that tell something. */
-  private void tell(
+  /** Runs the machine, responds to its probes and records the lookups that announce keys. */
+  private void handle(
       Kademlia kademlia, In<Kademlia.Command, Message, Kademlia.Timer> in, long nowMs) {
     kademlia.handle(in, nowMs, out);
     out.drain(
@@ -39,28 +39,27 @@ class ReprovideTest {
           } else if (effect
                   instanceof
                   Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(
-                      Kademlia.Event.StartLookup begin)
-              && !begin.goal().then().isEmpty()) {
+                      Kademlia.Event.StartLookup start)
+              && !start.goal().followUps().isEmpty()) {
             lookups++;
-            messages += begin.goal().then().size();
-            begin.goal().then().forEach(message -> said.put(message.key(), nowMs));
+            messages += start.goal().followUps().size();
+            start.goal().followUps().forEach(message -> announcedMs.put(message.key(), nowMs));
           }
         });
   }
 
   @Test
   void reprovidesInASmallNetwork() {
-    saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(50, 0.01);
+    assertReprovidesAllKeysEvenly(50, 0.01);
   }
 
   @Test
   @Tag("long")
   void reprovidesInALargeNetwork() {
-    saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(5_000, 0.06);
+    assertReprovidesAllKeysEvenly(5_000, 0.06);
   }
 
-  private void saysEverythingAgainWithinADayWithFewLookupsAndNeverManyAtOnce(
-      int peers, double aKey) {
+  private void assertReprovidesAllKeysEvenly(int peers, double maxLookupsPerKey) {
     var kademlia =
         new Kademlia(
             SimPeer.numbered(0),
@@ -74,26 +73,30 @@ class ReprovideTest {
             new SplittableRandom(1));
     for (int number = 0; number < KEYS; number++) {
       var key = Bytes.utf8("key " + number);
-      tell(kademlia, new In.Do<>(new Kademlia.Command.Provide(key, event -> true)), 0);
+      handle(kademlia, new In.Do<>(new Kademlia.Command.Provide(Kademlia.BACKGROUND, key)), 0);
     }
     assertThat(lookups).isEqualTo(KEYS);
 
     lookups = 0;
     messages = 0;
-    int most = 0;
+    int peak = 0;
     long nowMs = 0;
-    while (nowMs < 3 * Kademlia.REPROVIDE_MS) {
-      nowMs += Kademlia.PROBE_MS;
+    while (nowMs < 3 * Kademlia.REPROVIDE_INTERVAL_MS) {
+      nowMs += Kademlia.PROBE_INTERVAL_MS;
       int before = lookups;
-      tell(kademlia, new In.Fired<>(Kademlia.Timer.PROBE), nowMs);
-      most = Math.max(most, lookups - before);
+      handle(kademlia, new In.Fired<>(Kademlia.Timer.PROBE), nowMs);
+      peak = Math.max(peak, lookups - before);
       if (nowMs % HOUR_MS == 0) {
-        long oldestMs = nowMs - Kademlia.REPROVIDE_MS * 3 / 2 - HOUR_MS;
-        assertThat(said.values()).allMatch(atMs -> atMs >= oldestMs);
+        long oldestMs = nowMs - Kademlia.REPROVIDE_INTERVAL_MS * 3 / 2 - HOUR_MS;
+        assertThat(announcedMs.values()).allMatch(atMs -> atMs >= oldestMs);
       }
     }
-    assertThat(most).as("lookups in a minute").isLessThan(5);
-    assertThat((double) lookups / 3 / KEYS).as("lookups a key, each time").isLessThan(aKey);
-    assertThat((double) messages / 3 / KEYS).as("how often in 22 hours").isBetween(0.9, 1.8);
+    assertThat(peak).as("lookups in a minute").isLessThan(5);
+    assertThat((double) lookups / 3 / KEYS)
+        .as("lookups per key and interval")
+        .isLessThan(maxLookupsPerKey);
+    assertThat((double) messages / 3 / KEYS)
+        .as("announcements per key and interval")
+        .isBetween(0.9, 1.8);
   }
 }

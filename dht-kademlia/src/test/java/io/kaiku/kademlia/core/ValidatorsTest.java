@@ -17,13 +17,13 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 class ValidatorsTest {
-  /** Takes everything that is not empty; the longest is the best. */
+  /** Accepts every non-empty value. The longest wins. */
   static final Validator LONGEST =
       new Validator() {
         @Override
         public void check(Bytes key, Bytes value) throws MalformedException {
           if (value.isEmpty()) {
-            throw new MalformedException("it is empty");
+            throw new MalformedException("the value is empty");
           }
         }
 
@@ -36,7 +36,7 @@ class ValidatorsTest {
   private final Validators validators = new Validators(Map.of("text", LONGEST), List.of("open"));
 
   @Test
-  void takesAPublicKeyUnderItsPeerIdOnly() throws MalformedException {
+  void acceptsAPublicKeyOnlyUnderItsPeerId() throws MalformedException {
     var key = Identity.generate(KeyType.RSA, new SecureRandom()).publicKey();
     var peer = PeerId.of(key);
     var name = Bytes.utf8("/pk/").concat(peer.bytes());
@@ -49,18 +49,18 @@ class ValidatorsTest {
   }
 
   @Test
-  void aPeerSaysItselfWhereItIsAndItsLatestWordCounts() throws MalformedException {
-    var one = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
-    var name = Validators.peerRecordKey(one.peerId());
-    var old = new PeerRecord(one.peerId(), 1, List.of()).seal(one).encoded();
-    var latest = new PeerRecord(one.peerId(), 2, List.of()).seal(one).encoded();
+  void peerRecordMustBeSelfSignedAndTheNewestWins() throws MalformedException {
+    var identity = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
+    var name = Validators.peerRecordKey(identity.peerId());
+    var old = new PeerRecord(identity.peerId(), 1, List.of()).seal(identity).encoded();
+    var latest = new PeerRecord(identity.peerId(), 2, List.of()).seal(identity).encoded();
 
     validators.check(name, old);
     assertThat(validators.prefers(name, latest, old)).isTrue();
     assertThat(validators.prefers(name, old, latest)).isFalse();
     var other = Validators.peerRecordKey(SimPeer.numbered(1));
     assertThatThrownBy(() -> validators.check(other, old))
-        .hasMessageContaining("this is the record of " + one.peerId());
+        .hasMessageContaining("belongs to " + identity.peerId());
     byte[] forged = latest.toArray();
     forged[forged.length - 1] ^= 1;
     assertThatThrownBy(() -> validators.check(name, Bytes.wrap(forged)))
@@ -68,7 +68,7 @@ class ValidatorsTest {
   }
 
   @Test
-  void refusesOtherNamespacesAndLongValues() {
+  void rejectsUnknownNamespacesAndLongValues() {
     for (var key : new String[] {"", "text", "/text", "text/a", "/other/a", "//a"}) {
       assertThatThrownBy(() -> validators.check(Bytes.utf8(key), Bytes.utf8("x")))
           .as(key)

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,6 +120,9 @@ final class DhtSimulation {
 
   /** Each has a value and a provider. */
   private final List<Bytes> keys = new ArrayList<>();
+
+  /** The listeners of the measured lookups. A lookup's request ID is its index plus one. */
+  private final List<Predicate<Lookup.Event>> listeners = new ArrayList<>();
 
   private DhtSimulation(int peers, long seed, int lookups, Trouble trouble) {
     this.lookups = lookups;
@@ -224,7 +228,17 @@ final class DhtSimulation {
   private void happened(
       SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> peer,
       Kademlia.Event event) {
-    if (event instanceof Kademlia.Event.StartLookup(var goal, var seeds, long peers, var told)) {
+    if (event
+        instanceof
+        Kademlia.Event.StartLookup(
+            long requestId,
+            var goal,
+            var seeds,
+            long peers,
+            var localResults)) {
+      Predicate<Lookup.Event> told =
+          requestId == Kademlia.BACKGROUND ? ignored -> true : listeners.get((int) requestId - 1);
+      boolean unused = localResults.stream().allMatch(told);
       var config = new Lookup.Config(K, ALPHA, trouble.paths);
       network
           .child(
@@ -299,8 +313,8 @@ final class DhtSimulation {
   private void store() {
     for (var key : keys) {
       var value = Lookup.Goal.store(Message.put(key, VALUE));
-      network.command(any(honest), new Kademlia.Command.Find(value, event -> true));
-      network.command(any(honest), new Kademlia.Command.Provide(key, event -> true));
+      network.command(any(honest), new Kademlia.Command.Find(Kademlia.BACKGROUND, value));
+      network.command(any(honest), new Kademlia.Command.Provide(Kademlia.BACKGROUND, key));
     }
     network.runForMs(keys.isEmpty() ? 0 : MOST_MS);
   }
@@ -391,7 +405,8 @@ final class DhtSimulation {
 
     void begin() {
       startMs = network.nowMs();
-      network.command(seeker, new Kademlia.Command.Find(goal, this::hear));
+      listeners.add(this::hear);
+      network.command(seeker, new Kademlia.Command.Find(listeners.size(), goal));
     }
 
     boolean hear(Lookup.Event event) {
