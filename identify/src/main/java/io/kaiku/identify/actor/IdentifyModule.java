@@ -4,17 +4,12 @@ import io.kaiku.identify.core.Identify;
 import io.kaiku.identify.core.IdentifyEvent;
 import io.kaiku.identify.core.IdentifyEvent.Identified;
 import io.kaiku.identify.core.IdentifyMessage;
-import io.kaiku.identify.core.IdentifyReader;
 import io.kaiku.identify.core.IdentifyRpc;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.Carrier;
@@ -33,97 +28,89 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
- * Identify and identify/push for a peer: learns who every connected peer is and what it speaks, and
- * tells the same of ourselves. What it learns goes to the peerstore and the swarm.
+ * Runs the {@link Identify} machine in a peer, as the actor {@code identify/identify}, and passes
+ * what it learns to the peerstore and the swarm. One instance serves one peer. The public methods
+ * are thread-safe.
  */
 public final class IdentifyModule
     extends MachineModule<Identify.Command, IdentifyRpc, Identify.Timer, IdentifyEvent> {
-  /** The peer did not say who it is. */
-  public static final class UnansweredException extends Exception {
-    UnansweredException(PeerId peer, String reason) {
-      super(peer + " did not say who it is: " + reason, null, false, false);
+
+  /** A remote peer could not be identified. */
+  public static final class FailedException extends Exception {
+    FailedException(PeerId peer, String reason) {
+      super("failed to identify " + peer + ": " + reason, null, false, false);
     }
   }
 
+  private record Waiter(PeerId remote, CompletableFuture<Identified> result) {}
+
   private final IdentifySettings settings;
+  private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
+  private volatile BiConsumer<Connection, Multiaddr> observedListener = (connection, address) -> {};
 
-  /** Those who wait for what one of our peers hears of another. */
-  private final Set<Waiter> waiting = ConcurrentHashMap.newKeySet();
-
-  private volatile BiConsumer<Connection, Multiaddr> observations = (way, address) -> {};
-
-  private record Waiter(PeerId self, PeerId remote, CompletableFuture<Identified> answer) {}
-
-  /** A module with these settings. */
+  /** Creates the module. */
   public IdentifyModule(IdentifySettings settings) {
     super("identify", Identify.Command.class, List.of(Identify.ID, Identify.PUSH));
     this.settings = settings;
   }
 
-  /** What our implementation is called. */
+  /** Returns the configured agent version. */
   public String agentVersion() {
     return settings.agentVersion();
   }
 
   /**
-   * Asks a connected peer who it is.
+   * Queries a connected peer.
    *
-   * @param peer started with this module
-   * @return what it says; fails with {@link UnansweredException}
+   * @param peer the local peer that was started with this module
+   * @return the remote peer's identity; fails with {@link FailedException}
    */
   public CompletionStage<Identified> identify(PeerHandle peer, PeerId remote) {
-    CompletableFuture<Identified> answer = new CompletableFuture<>();
-    Waiter waiter = new Waiter(peer.id(), remote, answer);
-    long mostMs = 2 * settings.requests().deadlineMs(); // to open the substream, and to answer
-    String late = "nothing came within " + mostMs + " ms";
-    Registration alarm =
+    var waiter = new Waiter(remote, new CompletableFuture<>());
+    Consumer<String> fail =
+        reason -> waiter.result.completeExceptionally(new FailedException(remote, reason));
+    long timeoutMs = 2 * settings.requests().deadlineMs(); // one to open the stream, one to respond
+    Registration timer =
         peer.tools()
             .alarms()
-            .in(mostMs, () -> answer.completeExceptionally(new UnansweredException(remote, late)));
-    waiting.add(waiter);
+            .in(timeoutMs, () -> fail.accept("no response within " + timeoutMs + " ms"));
+    waiters.add(waiter);
     var actor = peer.protocol(this);
-    actor.tell(new Identify.Command.Ask(remote));
+    actor.tell(new Identify.Command.Query(remote));
     if (actor.isClosed()) {
-      answer.completeExceptionally(new UnansweredException(remote, "our peer has stopped"));
+      fail.accept("the local peer has stopped");
     }
-    return answer.whenComplete(
+    return waiter.result.whenComplete(
         (identified, cause) -> {
-          waiting.remove(waiter);
-          alarm.close();
+          waiters.remove(waiter);
+          timer.close();
         });
   }
 
-  /** Says who hears as which address a remote peer sees us over a connection: a claim, no more. */
+  /**
+   * Sets the listener for the unverified local address that a peer reports on a direct connection.
+   */
   public void onObservedAddress(BiConsumer<Connection, Multiaddr> listener) {
-    observations = listener;
+    observedListener = listener;
   }
 
-  /** Asks over one connection as which address the other side sees us there, and nothing else. */
-  public CompletionStage<Multiaddr> requestObservedAddress(Connection way, Alarms alarms) {
-    return way.openKnown(Identify.ID)
-        .thenCompose(
-            substream -> {
-              FramedStream opening = new FramedStream(substream, IdentifyReader.MAX_MESSAGE_BYTES);
-              var unused = opening.deadline(alarms, settings.requests().deadlineMs());
-              opening.outbound().onComplete();
-              return opening
-                  .read(IdentifyModule::observedIn)
-                  .whenComplete((observed, cause) -> opening.reset(ErrorCode.NO_ERROR));
-            });
+  /** Queries one specific connection, and returns only the observed address of the response. */
+  public CompletionStage<Multiaddr> requestObservedAddress(Connection connection, Alarms alarms) {
+    return IdentifyProtocol.requestObservedAddress(
+        connection, alarms, settings.requests().deadlineMs());
   }
 
-  private static Multiaddr observedIn(Bytes message) throws MalformedException {
-    IdentifyReader reader = new IdentifyReader();
-    reader.add(message);
-    return Objects.requireNonNullElse(reader.result().observedAddress(), Multiaddr.EMPTY)
-        .withoutPeerId();
+  @Override
+  public String actorPath() {
+    return "identify/identify";
   }
 
   @Override
   protected Identify machine(ProtocolContext context) {
-    return new Identify(own(context.self()));
+    return new Identify(localMessage(context.self()));
   }
 
   @Override
@@ -131,7 +118,7 @@ public final class IdentifyModule
     return new Requests<>(settings.requests(), List.of(IdentifyProtocol.values()));
   }
 
-  /** Who does not speak identify says so when it is asked. */
+  /** Returns true, because a peer's protocols are unknown until it has been identified. */
   @Override
   protected boolean isForAll() {
     return true;
@@ -139,15 +126,15 @@ public final class IdentifyModule
 
   @Override
   protected Identify.Command whenConnectedAgain(PeerId peer) {
-    return new Identify.Command.Ask(peer);
+    return new Identify.Command.Query(peer);
   }
 
   @Override
   protected Identify.Command whenSelfChanges(ProtocolContext context) {
-    return new Identify.Command.Own(own(context.self()));
+    return new Identify.Command.SetSelf(localMessage(context.self()));
   }
 
-  private IdentifyMessage own(LocalPeer self) {
+  private IdentifyMessage localMessage(LocalPeer self) {
     return new IdentifyMessage(
         self.identity().publicKey().encoded(),
         self.advertisedAddresses(),
@@ -159,67 +146,67 @@ public final class IdentifyModule
   }
 
   @Override
-  protected void happened(IdentifyEvent event, Life<Identify.Command, IdentifyRpc> life) {
-    ProtocolContext context = life.context();
+  protected void happened(IdentifyEvent event, Life<Identify.Command, IdentifyRpc> incarnation) {
+    ProtocolContext context = incarnation.context();
     PeerId peer = event.peer();
     switch (event) {
-      case Identified who -> {
-        learn(who, context);
-        answer(context, peer, waiter -> waiter.complete(who));
+      case Identified identified -> {
+        store(identified, context);
+        resultsFor(peer).forEach(result -> result.complete(identified));
       }
-      case IdentifyEvent.Unanswered(var silent, var reason) -> {
+      case IdentifyEvent.Failed failed -> {
         context.tools().counters().count("identify.unanswered");
-        context.tools().log().note("identify.unanswered", peer, () -> reason);
-        var unanswered = new UnansweredException(peer, reason);
-        answer(context, peer, waiter -> waiter.completeExceptionally(unanswered));
+        context.tools().log().note("identify.unanswered", peer, failed::reason);
+        var cause = new FailedException(peer, failed.reason());
+        resultsFor(peer).forEach(result -> result.completeExceptionally(cause));
       }
-      case IdentifyEvent.ObservedAs(var observer, long connection, Multiaddr address) ->
+      case IdentifyEvent.AddressObserved observed ->
           context.swarm().peer(peer).stream()
               .flatMap(state -> state.connections().stream())
-              .filter(way -> way.id() == connection && !way.relayed()) // a relay's says nothing
-              .forEach(way -> observations.accept(way, address));
-      case IdentifyEvent.Ignored(var liar, var cause) -> {
-        String name = "identify.ignored." + cause.name().toLowerCase(Locale.ROOT);
+              .filter(
+                  connection -> connection.id() == observed.connection() && !connection.relayed())
+              .forEach(connection -> observedListener.accept(connection, observed.address()));
+      case IdentifyEvent.Ignored ignored -> {
+        String name = "identify.ignored." + ignored.cause().name().toLowerCase(Locale.ROOT);
         context.tools().counters().count(name);
-        context.tools().log().note(name, peer, () -> "identify ignored a part of what it said");
+        context
+            .tools()
+            .log()
+            .note(
+                name, peer, () -> "ignored all or part of an identify message: " + ignored.cause());
       }
-      case IdentifyEvent.Trimmed(var receiver, int leftOut) ->
-          context.tools().counters().count("identify.trimmed", leftOut);
+      case IdentifyEvent.Truncated truncated ->
+          context.tools().counters().count("identify.trimmed", truncated.omitted());
     }
   }
 
-  private void answer(
-      ProtocolContext context, PeerId remote, Consumer<CompletableFuture<Identified>> how) {
-    for (Waiter waiter : waiting) {
-      if (waiter.self().equals(context.localPeer()) && waiter.remote().equals(remote)) {
-        how.accept(waiter.answer());
-      }
-    }
+  private Stream<CompletableFuture<Identified>> resultsFor(PeerId remote) {
+    return waiters.stream().filter(waiter -> waiter.remote.equals(remote)).map(Waiter::result);
   }
 
-  /** Protocols come last: who hears of them looks up where the peer is. */
-  private static void learn(Identified who, ProtocolContext context) {
-    PeerId peer = who.peer();
-    SignedRecord record = who.record();
+  /** Publishes the protocols last, because modules that react to them read the peer's addresses. */
+  private static void store(Identified identified, ProtocolContext context) {
+    PeerId peer = identified.peer();
+    IdentifyMessage message = identified.message();
+    SignedRecord record = identified.record();
     context
         .peerstore()
         .update(
             (peerstore, nowMs) -> {
-              peerstore.protocols(peer, who.message().protocols(), nowMs);
+              peerstore.protocols(peer, message.protocols(), nowMs);
               peerstore.versions(
                   peer,
-                  Objects.requireNonNullElse(who.message().agentVersion(), ""),
-                  Objects.requireNonNullElse(who.message().protocolVersion(), ""),
+                  Objects.requireNonNullElse(message.agentVersion(), ""),
+                  Objects.requireNonNullElse(message.protocolVersion(), ""),
                   nowMs);
-              peerstore.add(peer, who.addresses(), Provenance.IDENTIFY, nowMs);
+              peerstore.add(peer, identified.addresses(), Provenance.IDENTIFY, nowMs);
               if (record != null) {
                 peerstore.accept(record, new RecordSource.Volunteered(peer), nowMs);
               }
             });
-    Bytes envelope = who.message().signedPeerRecord();
-    if (record != null && envelope != null) {
-      context.swarm().recordKnown(peer, envelope);
+    if (record != null && message.signedPeerRecord() != null) {
+      context.swarm().recordKnown(peer, message.signedPeerRecord());
     }
-    context.swarm().protocolsKnown(peer, who.message().protocols());
+    context.swarm().protocolsKnown(peer, message.protocols());
   }
 }

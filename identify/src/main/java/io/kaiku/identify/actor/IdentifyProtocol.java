@@ -3,19 +3,26 @@ package io.kaiku.identify.actor;
 import io.kaiku.identify.core.Identify;
 import io.kaiku.identify.core.IdentifyReader;
 import io.kaiku.identify.core.IdentifyRpc;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.carrier.Requests.Frames;
+import io.kaiku.node.protocol.Alarms;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
 
 /**
- * Identify on the wire: to open a substream of {@code /ipfs/id} is to ask, and what is written on
- * one of {@code /ipfs/id/push} is told. A message may come in several parts.
+ * The wire format of the two identify protocols. Opening an {@code /ipfs/id} stream is the request,
+ * and the message is the response. On an {@code /ipfs/id/push} stream the message is the request. A
+ * message may be split into several frames.
  */
 enum IdentifyProtocol implements Requests.Protocol<IdentifyRpc> {
-  ASK(Identify.ID),
+  QUERY(Identify.ID),
   PUSH(Identify.PUSH);
 
   private static final Frames MESSAGE =
@@ -38,50 +45,78 @@ enum IdentifyProtocol implements Requests.Protocol<IdentifyRpc> {
 
   @Override
   public Frames question() {
-    return this == ASK ? Frames.NONE : MESSAGE;
+    return this == QUERY ? Frames.NONE : MESSAGE;
   }
 
   @Override
-  public Frames answer(IdentifyRpc question) {
-    return this == ASK ? MESSAGE : Frames.NONE;
+  public Frames answer(IdentifyRpc request) {
+    return this == QUERY ? MESSAGE : Frames.NONE;
   }
 
   @Override
-  public boolean asks(IdentifyRpc question) {
-    return question instanceof IdentifyRpc.Who == (this == ASK);
+  public boolean asks(IdentifyRpc request) {
+    return request instanceof IdentifyRpc.Who == (this == QUERY);
   }
 
   @Override
   public boolean spokenByAll() {
-    return this == ASK;
+    return this == QUERY;
   }
 
   @Override
   public List<Bytes> encode(IdentifyRpc message) {
-    return message instanceof IdentifyRpc.Telling(Bytes told) ? List.of(told) : List.of();
+    return message instanceof IdentifyRpc.Outgoing(Bytes encoded) ? List.of(encoded) : List.of();
   }
 
   @Override
-  public IdentifyRpc readQuestion(Connection way, List<Bytes> frames) throws MalformedException {
-    return this == ASK ? new IdentifyRpc.Who(way.remoteAddress()) : said(way, frames);
+  public IdentifyRpc readQuestion(Connection connection, List<Bytes> frames)
+      throws MalformedException {
+    return this == QUERY
+        ? new IdentifyRpc.Who(connection.remoteAddress())
+        : decode(connection, frames);
   }
 
   @Override
-  public IdentifyRpc readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
+  public IdentifyRpc readAnswer(Connection connection, List<Bytes> frames)
+      throws MalformedException {
     if (this == PUSH) {
-      return new IdentifyRpc.Heard();
+      return new IdentifyRpc.PushAck();
     }
     if (frames.isEmpty()) {
-      throw new MalformedException("the substream ended before it said anything");
+      throw new MalformedException("the stream ended without an identify message");
     }
-    return said(way, frames);
+    return decode(connection, frames);
   }
 
-  private static IdentifyRpc said(Connection way, List<Bytes> frames) throws MalformedException {
+  /** Sends a query outside the machine, and returns the observed address or an empty one. */
+  static CompletionStage<Multiaddr> requestObservedAddress(
+      Connection connection, Alarms alarms, long timeoutMs) {
+    return connection
+        .openKnown(Identify.ID)
+        .thenCompose(
+            substream -> {
+              var stream = new FramedStream(substream, IdentifyReader.MAX_MESSAGE_BYTES);
+              var unused = stream.deadline(alarms, timeoutMs);
+              stream.closeWrite();
+              return stream
+                  .read(IdentifyProtocol::decodeObservedAddress)
+                  .whenComplete((observed, cause) -> stream.reset(ErrorCode.NO_ERROR));
+            });
+  }
+
+  private static Multiaddr decodeObservedAddress(Bytes message) throws MalformedException {
+    IdentifyReader reader = new IdentifyReader();
+    reader.add(message);
+    return Objects.requireNonNullElse(reader.result().observedAddress(), Multiaddr.EMPTY)
+        .withoutPeerId();
+  }
+
+  private static IdentifyRpc decode(Connection connection, List<Bytes> frames)
+      throws MalformedException {
     IdentifyReader reader = new IdentifyReader();
     for (Bytes frame : frames) {
       reader.add(frame);
     }
-    return new IdentifyRpc.Said(way.id(), reader.result(), reader.dropped() > 0);
+    return new IdentifyRpc.Incoming(connection.id(), reader.result(), reader.dropped() > 0);
   }
 }

@@ -6,32 +6,30 @@ import io.kaiku.identify.core.IdentifyReader;
 import io.kaiku.node.carrier.Requests;
 
 /**
- * How identify behaves; every value is explained in {@code reference.conf} under {@code
- * kaiku.identify}.
+ * The settings under {@code kaiku.identify}, which {@code reference.conf} documents.
  *
- * @param protocolVersion names the network, by convention {@code ipfs/0.1.0}
- * @param agentVersion names the implementation
- * @param requests how queries and pushes are bounded
+ * @param protocolVersion the protocol family, by convention {@code ipfs/0.1.0}
+ * @param agentVersion the name and version of the implementation
+ * @param requests the timeout and concurrency limits of queries and pushes
  */
 public record IdentifySettings(
     String protocolVersion, String agentVersion, Requests.Bounds requests) {
 
-  /** Checks the versions. */
   public IdentifySettings {
     IdentifyReader.requireVersion("kaiku.identify.protocol-version", protocolVersion);
     IdentifyReader.requireVersion("kaiku.identify.agent-version", agentVersion);
   }
 
-  /** The defaults, under what the system properties and {@code application.conf} say. */
+  /** Loads the defaults, overridden by {@code application.conf} and system properties. */
   public static IdentifySettings load() {
     return parse(ConfigFactory.load().getConfig("kaiku.identify"));
   }
 
   /**
-   * Reads the settings below {@code kaiku.identify}.
+   * Parses the {@code kaiku.identify} section.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static IdentifySettings parse(Config identify) {
     return new IdentifySettings(

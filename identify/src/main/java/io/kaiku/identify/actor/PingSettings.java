@@ -5,31 +5,30 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.node.carrier.PeerQuota;
 
 /**
- * How ping behaves; every value is explained in {@code reference.conf} under {@code kaiku.ping}.
+ * The settings under {@code kaiku.ping}, which {@code reference.conf} documents.
  *
- * @param deadlineMs for the answer to one ping, in milliseconds
- * @param idleMs how long a substream that others ping on may be silent, in milliseconds
- * @param served substreams that others ping on
+ * @param timeoutMs how long to wait for the response to one ping
+ * @param idleTimeoutMs how long an inbound ping stream may be idle
+ * @param inbound the limits on concurrent inbound ping streams
  */
-public record PingSettings(long deadlineMs, long idleMs, PeerQuota.Bounds served) {
-  /** Checks the values. */
+public record PingSettings(long timeoutMs, long idleTimeoutMs, PeerQuota.Bounds inbound) {
   public PingSettings {
-    if (deadlineMs < 1 || idleMs < 1) {
+    if (timeoutMs < 1 || idleTimeoutMs < 1) {
       throw new IllegalArgumentException(
           "kaiku.ping.deadline and kaiku.ping.serve.idle must be positive");
     }
   }
 
-  /** The defaults, under what the system properties and {@code application.conf} say. */
+  /** Loads the defaults, overridden by {@code application.conf} and system properties. */
   public static PingSettings load() {
     return parse(ConfigFactory.load().getConfig("kaiku.ping"));
   }
 
   /**
-   * Reads the settings below {@code kaiku.ping}.
+   * Parses the {@code kaiku.ping} section.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static PingSettings parse(Config ping) {
     return new PingSettings(

@@ -1,5 +1,5 @@
 /**
- * identify, identify/push and ping.
+ * The modules that run identify, identify/push and ping in a peer.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

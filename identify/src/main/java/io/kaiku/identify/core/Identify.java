@@ -18,76 +18,76 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Identify and identify/push (specs identify/README.md): asks every peer who it is, answers the
- * same question, and tells all peers that understand a push when we have changed.
+ * The identify and identify/push protocols (libp2p specs, identify/README.md). Queries every peer
+ * that connects, responds to its queries, and pushes local changes to the peers that support push.
  *
- * <p>A bad signed record, key or address never fails an exchange: the rest of the message stands,
- * as deployed implementations disagree about records (rust sends the form of RFC 0003).
+ * <p>An invalid signed record, key or address is ignored and the rest of the message is accepted,
+ * because implementations disagree about the record format: rust-libp2p sends that of RFC 0003.
  */
 public final class Identify
     implements Machine<Identify.Command, IdentifyRpc, Identify.Timer, IdentifyEvent> {
-  /** The protocol of a query. */
+  /** The protocol ID of a query. */
   public static final String ID = "/ipfs/id/1.0.0";
 
-  /** The protocol of a push. */
+  /** The protocol ID of a push. */
   public static final String PUSH = "/ipfs/id/push/1.0.0";
 
-  /** What the local peer asks of identify. */
+  /** A command from the local peer. */
   public sealed interface Command {
-    /** Who we are has changed; peers are told after 100 ms. */
-    record Own(IdentifyMessage own) implements Command {}
+    /** Replaces the local peer's identify message. A change is pushed after 100 ms. */
+    record SetSelf(IdentifyMessage self) implements Command {}
 
-    /** Ask a connected peer once more. */
-    record Ask(PeerId peer) implements Command {}
+    /** Queries a connected peer again. */
+    record Query(PeerId peer) implements Command {}
   }
 
-  /** The one timer: changes of the last while are pushed now. */
+  /** The only timer, which pushes the accumulated local changes. */
   public enum Timer {
     PUSH_DUE
   }
 
-  /** How long changes of our own are gathered before they are pushed, in milliseconds. */
+  /** How long local changes are batched before they are pushed. */
   private static final long PUSH_DELAY_MS = 100;
 
-  /** Pushes of one peer: so many at once, and then one in so many milliseconds, as go believes. */
+  /** The rate limit for the pushes of one peer, as in go-libp2p: a burst, then one per period. */
   private static final int PUSH_BURST = 10;
 
   private static final long PUSH_PERIOD_MS = 5_000;
 
-  /** The version of us that a peer has been told when that is not known. */
+  /** The {@code sentVersion} of a peer that may have received any version. */
   private static final int UNKNOWN = -1;
 
-  /** The number of no exchange. */
+  /** The exchange number that means that no request is in flight. */
   private static final long NONE = 0;
 
-  private final Map<PeerId, Remote> peers = new LinkedHashMap<>();
+  private final Map<PeerId, RemotePeer> peers = new LinkedHashMap<>();
 
-  /** Whom our questions and pushes went to that are under way. */
-  private final Map<Long, PeerId> asked = new LinkedHashMap<>();
+  /** The destinations of the queries and pushes in flight, by exchange number. */
+  private final Map<Long, PeerId> pending = new LinkedHashMap<>();
 
-  private long exchanges;
-  private IdentifyMessage own;
-  private int ownVersion;
+  private long lastExchange;
+  private IdentifyMessage self;
+  private int selfVersion;
 
   /**
-   * What changes faster is pushed together: others drop pushes that come faster than they believe,
-   * and would not hear of the last change.
+   * Keeps outbound pushes below the rate limit of remote peers. They drop excess pushes, and would
+   * then miss the latest change.
    */
-  private final TokenBucket ownPushes = new TokenBucket(8, 1_000.0 / PUSH_PERIOD_MS, 0);
+  private final TokenBucket outboundPushes = new TokenBucket(8, 1_000.0 / PUSH_PERIOD_MS, 0);
 
-  /** Pushes that are believed, of all peers together. */
-  private final TokenBucket pushes = new TokenBucket(2_000, 2_000, 0);
+  /** The rate limit for the pushes of all remote peers together. */
+  private final TokenBucket inboundPushes = new TokenBucket(2_000, 2_000, 0);
 
   private boolean pushPending;
-  private boolean begun;
+  private boolean initialized;
 
   /**
-   * Creates the machine of one incarnation.
+   * Creates the machine.
    *
-   * @param own what we say of ourselves: everything but where we see the receiver
+   * @param self the local peer's identify message, without an observed address
    */
-  public Identify(IdentifyMessage own) {
-    this.own = own;
+  public Identify(IdentifyMessage self) {
+    this.self = self;
   }
 
   @Override
@@ -96,89 +96,94 @@ public final class Identify
       long nowMs,
       Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
     switch (in) {
-      case In.Do<Command, IdentifyRpc, Timer>(Command.Own(var changed)) -> become(changed, out);
-      case In.Do<Command, IdentifyRpc, Timer>(Command.Ask(var peer)) -> {
-        Remote remote = peers.get(peer);
+      case In.Do<Command, IdentifyRpc, Timer>(Command.SetSelf(var changed)) ->
+          setSelf(changed, out);
+      case In.Do<Command, IdentifyRpc, Timer>(Command.Query(var peer)) -> {
+        RemotePeer remote = peers.get(peer);
         if (remote == null) {
-          out.emit(new IdentifyEvent.Unanswered(peer, "there is no connection to it"));
+          out.emit(new IdentifyEvent.Failed(peer, "there is no connection to the peer"));
         } else {
-          ask(peer, remote, out);
+          query(peer, remote, out);
         }
       }
       case In.PeerUp<Command, IdentifyRpc, Timer>(var peer, var link) -> {
-        Remote remote = new Remote(ownVersion);
+        RemotePeer remote = new RemotePeer(selfVersion);
         peers.put(peer, remote);
-        ask(peer, remote, out);
+        query(peer, remote, out);
       }
       case In.PeerDown<Command, IdentifyRpc, Timer>(var peer) -> {
-        Remote gone = peers.remove(peer);
-        if (gone != null) {
-          asked.remove(gone.question);
-          asked.remove(gone.telling);
-          if (gone.question != NONE) {
-            out.emit(new IdentifyEvent.Unanswered(peer, "it went before it answered"));
+        RemotePeer removed = peers.remove(peer);
+        if (removed != null) {
+          pending.remove(removed.queryExchange);
+          pending.remove(removed.pushExchange);
+          if (removed.queryExchange != NONE) {
+            out.emit(new IdentifyEvent.Failed(peer, "the peer disconnected before it responded"));
           }
         }
       }
-      case In.Asked<Command, IdentifyRpc, Timer>(var from, long exchange, var question) ->
-          asked(from, exchange, question, nowMs, out);
-      case In.Answered<Command, IdentifyRpc, Timer>(long exchange, var answer) ->
-          over(exchange, answer, "", out);
-      case In.Failed<Command, IdentifyRpc, Timer>(long exchange, var why) ->
-          over(exchange, null, why.detail(), out);
-      case In.Fired<Command, IdentifyRpc, Timer>(var timer) -> pushDue(nowMs, out);
+      case In.Asked<Command, IdentifyRpc, Timer>(var from, long exchange, var request) ->
+          onRequest(from, exchange, request, nowMs, out);
+      case In.Answered<Command, IdentifyRpc, Timer>(long exchange, var response) ->
+          onCompleted(exchange, response, "", out);
+      case In.Failed<Command, IdentifyRpc, Timer>(long exchange, var reason) ->
+          onCompleted(exchange, null, reason.detail(), out);
+      case In.Fired<Command, IdentifyRpc, Timer>(var timer) -> onPushTimer(nowMs, out);
       default -> throw in.unexpected();
     }
   }
 
-  /** Whoever is up when we are told who we are for the first time has asked a former life of us. */
-  private void become(IdentifyMessage changed, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    if (!begun) {
-      begun = true;
-      peers.values().forEach(remote -> remote.toldVersion = UNKNOWN);
+  /**
+   * Records a local change and schedules a push. Peers that are connected at the first call may
+   * have queried the previous incarnation of the actor, so their version is unknown.
+   */
+  private void setSelf(IdentifyMessage changed, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
+    if (!initialized) {
+      initialized = true;
+      peers.values().forEach(remote -> remote.sentVersion = UNKNOWN);
     }
-    if (changed.equals(own)) {
+    if (changed.equals(self)) {
       return;
     }
-    own = changed;
-    ownVersion++;
+    self = changed;
+    selfVersion++;
     if (!pushPending) {
       pushPending = true;
       out.after(PUSH_DELAY_MS, Timer.PUSH_DUE);
     }
   }
 
-  /** What is under way answers this, too: js resets a second question on the same connection. */
-  private void ask(PeerId peer, Remote remote, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    if (remote.question == NONE) {
-      remote.overtaken = false;
-      remote.question = ++exchanges;
-      asked.put(remote.question, peer);
-      out.ask(peer, remote.question, new IdentifyRpc.Who(null));
+  /** Sends a query unless one is in flight: js-libp2p resets a second query on a connection. */
+  private void query(
+      PeerId peer, RemotePeer remote, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
+    if (remote.queryExchange == NONE) {
+      remote.pushedSinceQuery = false;
+      remote.queryExchange = ++lastExchange;
+      pending.put(remote.queryExchange, peer);
+      out.ask(peer, remote.queryExchange, new IdentifyRpc.Who(null));
     }
   }
 
-  /** A question or a push is over; perhaps the peer has to hear more of us now. */
-  private void over(
+  /** Handles the end of a query or push, then pushes any change that the peer has missed. */
+  private void onCompleted(
       long exchange,
-      @Nullable IdentifyRpc answer,
+      @Nullable IdentifyRpc response,
       String failure,
       Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    PeerId peer = asked.remove(exchange);
-    Remote remote = peer == null ? null : peers.get(peer);
+    PeerId peer = pending.remove(exchange);
+    RemotePeer remote = peer == null ? null : peers.get(peer);
     if (peer == null || remote == null) {
       return;
     }
-    if (exchange == remote.telling) {
-      remote.telling = NONE;
+    if (exchange == remote.pushExchange) {
+      remote.pushExchange = NONE;
     } else {
-      remote.question = NONE;
-      if (remote.overtaken && answer != null) {
-        ask(peer, remote, out);
-      } else if (answer instanceof IdentifyRpc.Said said) {
-        learn(peer, remote, said, out);
+      remote.queryExchange = NONE;
+      if (remote.pushedSinceQuery && response != null) {
+        query(peer, remote, out);
+      } else if (response instanceof IdentifyRpc.Incoming incoming) {
+        onMessage(peer, remote, incoming, out);
       } else {
-        out.emit(new IdentifyEvent.Unanswered(peer, failure));
+        out.emit(new IdentifyEvent.Failed(peer, failure));
       }
     }
     if (!pushPending) {
@@ -186,8 +191,8 @@ public final class Identify
     }
   }
 
-  private void pushDue(long nowMs, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    if (!ownPushes.take(nowMs)) {
+  private void onPushTimer(long nowMs, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
+    if (!outboundPushes.take(nowMs)) {
       out.after(PUSH_PERIOD_MS, Timer.PUSH_DUE);
       return;
     }
@@ -196,80 +201,83 @@ public final class Identify
   }
 
   /**
-   * Tells a peer who we are now. One that asked us after the change knows already; to one that is
-   * being told the last change is told afterwards.
+   * Pushes the local message unless the peer already has this version. If a push is in flight, the
+   * next one is sent when it completes.
    */
-  private void push(PeerId peer, Remote remote, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    if (remote.toldVersion != ownVersion
-        && remote.said.protocols().contains(PUSH)
-        && remote.telling == NONE) {
-      remote.toldVersion = ownVersion;
-      remote.telling = ++exchanges;
-      asked.put(remote.telling, peer);
-      Bytes message = IdentifyWriter.write(own).bytes();
-      out.ask(peer, remote.telling, new IdentifyRpc.Telling(message));
+  private void push(PeerId peer, RemotePeer remote, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
+    if (remote.sentVersion != selfVersion
+        && remote.message.protocols().contains(PUSH)
+        && remote.pushExchange == NONE) {
+      remote.sentVersion = selfVersion;
+      remote.pushExchange = ++lastExchange;
+      pending.put(remote.pushExchange, peer);
+      Bytes message = IdentifyWriter.write(self).bytes();
+      out.ask(peer, remote.pushExchange, new IdentifyRpc.Outgoing(message));
     }
   }
 
-  private void asked(
+  private void onRequest(
       PeerId from,
       long exchange,
-      IdentifyRpc question,
+      IdentifyRpc request,
       long nowMs,
       Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    Remote remote = peers.get(from);
-    switch (question) {
+    RemotePeer remote = peers.get(from);
+    switch (request) {
       case IdentifyRpc.Who(var observed) -> {
-        var written = IdentifyWriter.write(observed == null ? own : own.seenAt(observed));
+        var encoded =
+            IdentifyWriter.write(observed == null ? self : self.withObservedAddress(observed));
         if (remote != null) {
-          remote.toldVersion = ownVersion;
+          remote.sentVersion = selfVersion;
         }
-        out.reply(exchange, new IdentifyRpc.Telling(written.bytes()));
-        if (written.leftOut() > 0) {
-          out.emit(new IdentifyEvent.Trimmed(from, written.leftOut()));
+        out.reply(exchange, new IdentifyRpc.Outgoing(encoded.bytes()));
+        if (encoded.omitted() > 0) {
+          out.emit(new IdentifyEvent.Truncated(from, encoded.omitted()));
         }
       }
-      case IdentifyRpc.Said said -> {
-        if (remote != null && remote.pushes.take(nowMs) && pushes.take(nowMs)) {
-          remote.overtaken = true;
-          learn(from, remote, said, out);
+      case IdentifyRpc.Incoming incoming -> {
+        if (remote != null && remote.pushes.take(nowMs) && inboundPushes.take(nowMs)) {
+          remote.pushedSinceQuery = true;
+          onMessage(from, remote, incoming, out);
         } else {
           out.emit(new IdentifyEvent.Ignored(from, IdentifyEvent.Cause.PUSH_RATE));
         }
-        out.reply(exchange, new IdentifyRpc.Heard());
+        out.reply(exchange, new IdentifyRpc.PushAck());
       }
-      case IdentifyRpc.Telling ours -> throw new IllegalStateException("ours: " + ours);
-      case IdentifyRpc.Heard ours -> throw new IllegalStateException("ours: " + ours);
+      case IdentifyRpc.Outgoing unexpected ->
+          throw new IllegalStateException("not a request: " + unexpected);
+      case IdentifyRpc.PushAck unexpected ->
+          throw new IllegalStateException("not a request: " + unexpected);
     }
   }
 
-  private void learn(
+  private void onMessage(
       PeerId from,
-      Remote remote,
-      IdentifyRpc.Said said,
+      RemotePeer remote,
+      IdentifyRpc.Incoming incoming,
       Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
-    IdentifyMessage message = said.message();
+    IdentifyMessage message = incoming.message();
     var ignored = new LinkedHashSet<IdentifyEvent.Cause>();
-    if (said.cut()) {
+    if (incoming.entriesDropped()) {
       ignored.add(IdentifyEvent.Cause.ENTRIES);
     }
-    var believed = message;
+    var accepted = message;
     if (message.publicKey() != null && !isKeyOf(from, message.publicKey())) {
       ignored.add(IdentifyEvent.Cause.WRONG_PUBLIC_KEY);
-      believed = message.withoutKey();
+      accepted = message.withoutKey();
     }
-    var record = record(from, message, remote, ignored);
+    var record = newerRecord(from, message, remote, ignored);
     if (ignored.contains(IdentifyEvent.Cause.BAD_RECORD)) {
-      believed = believed.withoutRecord();
+      accepted = accepted.withoutRecord();
     }
-    var known = remote.said.updatedBy(believed);
+    var known = remote.message.merge(accepted);
     var addresses = addresses(from, known, ignored);
-    remote.said = known.aboutItself();
+    remote.message = known.persistentFields();
     ignored.forEach(cause -> out.emit(new IdentifyEvent.Ignored(from, cause)));
     out.emit(new IdentifyEvent.Identified(from, known, addresses, record));
     if (message.observedAddress() != null) {
       var observed = message.observedAddress().withoutPeerId();
-      out.emit(new IdentifyEvent.ObservedAs(from, said.connection(), observed));
+      out.emit(new IdentifyEvent.AddressObserved(from, incoming.connection(), observed));
     }
   }
 
@@ -281,7 +289,10 @@ public final class Identify
     }
   }
 
-  /** The addresses without {@code /p2p}; those that name another peer are dropped, as go does. */
+  /**
+   * Returns the listen addresses without {@code /p2p}. Like go-libp2p, drops those that end in
+   * another peer's ID.
+   */
   private static List<Multiaddr> addresses(
       PeerId peer, IdentifyMessage message, Set<IdentifyEvent.Cause> ignored) {
     var addresses = new LinkedHashSet<Multiaddr>();
@@ -296,8 +307,8 @@ public final class Identify
     return List.copyOf(addresses);
   }
 
-  private static @Nullable SignedRecord record(
-      PeerId from, IdentifyMessage message, Remote remote, Set<IdentifyEvent.Cause> ignored) {
+  private static @Nullable SignedRecord newerRecord(
+      PeerId from, IdentifyMessage message, RemotePeer remote, Set<IdentifyEvent.Cause> ignored) {
     if (message.signedPeerRecord() == null) {
       return null;
     }
@@ -325,25 +336,31 @@ public final class Identify
     }
   }
 
-  /** What is remembered of a connected peer. */
-  private static final class Remote {
+  /** The state of one connected peer. */
+  private static final class RemotePeer {
     final TokenBucket pushes = new TokenBucket(PUSH_BURST, 1_000.0 / PUSH_PERIOD_MS, 0);
-    IdentifyMessage said = IdentifyMessage.EMPTY;
+    IdentifyMessage message = IdentifyMessage.EMPTY;
     @Nullable Long recordSeq;
 
-    /** Of us, that it has been told: it asks when it connects, so nothing is to be pushed yet. */
-    int toldVersion;
+    /**
+     * The version of the local message that the peer has. It starts as the current one, because a
+     * peer queries when it connects.
+     */
+    int sentVersion;
 
-    /** The exchanges with it that are under way: our question, and our push. */
-    long question;
+    /** The exchange numbers of the query and the push in flight, or {@code NONE}. */
+    long queryExchange;
 
-    long telling;
+    long pushExchange;
 
-    /** Whether a push has come since we asked: the answer may be older than it, or newer. */
-    boolean overtaken;
+    /**
+     * Whether a push arrived during the query. The response may then be older than the push, so the
+     * query is repeated.
+     */
+    boolean pushedSinceQuery;
 
-    Remote(int toldVersion) {
-      this.toldVersion = toldVersion;
+    RemotePeer(int sentVersion) {
+      this.sentVersion = sentVersion;
     }
   }
 }

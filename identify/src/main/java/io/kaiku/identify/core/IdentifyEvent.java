@@ -6,19 +6,19 @@ import io.kaiku.kernel.record.SignedRecord;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What identify tells the rest of the peer. */
+/** An event of the {@link Identify} machine. */
 public sealed interface IdentifyEvent {
-  /** The peer this is about. */
+  /** Returns the remote peer that the event concerns. */
   PeerId peer();
 
   /**
-   * What a peer is known to say of itself now, after a report or a push.
+   * A response or a push was accepted from the peer.
    *
-   * @param message everything it said so far that still stands; key, record and observed address
-   *     only if they came with the last message, and the key only if it is the peer's
-   * @param addresses where it listens, without {@code /p2p}, at most {@link
+   * @param message the merge of all its messages so far. The key, record and observed address are
+   *     present only if the last message had them, and the key only if it matches the peer ID
+   * @param addresses its listen addresses without {@code /p2p}, at most {@link
    *     IdentifyReader#MAX_ADDRESSES}
-   * @param record its signed record, if it sent one that is valid, its own and newer than the last
+   * @param record its signed peer record, if it sent a valid one that is newer than the last
    */
   record Identified(
       PeerId peer,
@@ -27,34 +27,35 @@ public sealed interface IdentifyEvent {
       @Nullable SignedRecord record)
       implements IdentifyEvent {}
 
-  /** The peer did not answer, on any of its connections, or is not connected. */
-  record Unanswered(PeerId peer, String reason) implements IdentifyEvent {}
+  /** A query failed, or the peer is not connected. */
+  record Failed(PeerId peer, String reason) implements IdentifyEvent {}
 
   /**
-   * The peer says that it sees us at this address, given without {@code /p2p}; not to be believed
-   * alone.
+   * The peer reported the address, without {@code /p2p}, at which it sees the local peer. A single
+   * report is not trustworthy.
    */
-  record ObservedAs(PeerId peer, long connection, Multiaddr address) implements IdentifyEvent {}
+  record AddressObserved(PeerId peer, long connection, Multiaddr address)
+      implements IdentifyEvent {}
 
-  /** Something that the peer said was ignored. */
+  /** All or part of a message from the peer was ignored. */
   record Ignored(PeerId peer, Cause cause) implements IdentifyEvent {}
 
-  /** Entries of our own did not fit the message for the peer. */
-  record Trimmed(PeerId peer, int leftOut) implements IdentifyEvent {}
+  /** Entries of the local message were omitted from a response because they did not fit. */
+  record Truncated(PeerId peer, int omitted) implements IdentifyEvent {}
 
-  /** Why something was ignored; the names of counters. */
+  /** The reason for ignoring input. The constant names are part of metric names. */
   enum Cause {
-    /** The public key is not the one that the connection proved. */
+    /** The public key does not match the authenticated peer ID. */
     WRONG_PUBLIC_KEY,
     /** The signed record is malformed, wrongly signed, or another peer's. */
     BAD_RECORD,
     /** The signed record is older than the one that is known. */
     OLD_RECORD,
-    /** A listen address that leads to another peer. */
+    /** A listen address ends in another peer's ID. */
     OTHER_PEERS_ADDRESS,
-    /** Entries of a list that are malformed, or too many. */
+    /** Addresses or protocols were malformed or exceeded their limit. */
     ENTRIES,
-    /** More pushes than allowed, or from a peer that is gone. */
+    /** The push exceeded a rate limit, or its sender has disconnected. */
     PUSH_RATE
   }
 }

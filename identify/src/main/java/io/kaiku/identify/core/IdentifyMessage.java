@@ -6,17 +6,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a peer says about itself; the message of identify and identify/push (specs
- * identify/README.md, "The Identify Message"). A push may say only a part: what is absent or empty
- * is unchanged.
+ * The message of identify and identify/push (libp2p specs, identify/README.md, "The Identify
+ * Message"). A push may be partial: absent or empty fields are unchanged.
  *
- * @param publicKey the encoded key of the sender
- * @param listenAddresses where the sender listens, with or without {@code /p2p}
- * @param protocols the protocol ids that the sender answers
- * @param observedAddress where the sender sees the receiver
- * @param protocolVersion names the network, such as {@code ipfs/0.1.0}
- * @param agentVersion names the implementation, such as {@code kaiku/0.1.0}
- * @param signedPeerRecord an encoded envelope with a peer record
+ * @param publicKey the sender's encoded public key
+ * @param listenAddresses the sender's listen addresses, with or without {@code /p2p}
+ * @param protocols the protocol IDs that the sender supports
+ * @param observedAddress the receiver's address as the sender sees it
+ * @param protocolVersion the protocol family, such as {@code ipfs/0.1.0}
+ * @param agentVersion the implementation, such as {@code kaiku/0.1.0}
+ * @param signedPeerRecord an encoded envelope that contains a peer record
  */
 public record IdentifyMessage(
     @Nullable Bytes publicKey,
@@ -27,7 +26,7 @@ public record IdentifyMessage(
     @Nullable String agentVersion,
     @Nullable Bytes signedPeerRecord) {
 
-  /** Says nothing. */
+  /** The message without any field. */
   public static final IdentifyMessage EMPTY =
       new IdentifyMessage(null, List.of(), List.of(), null, null, null, null);
 
@@ -36,8 +35,8 @@ public record IdentifyMessage(
     protocols = List.copyOf(protocols);
   }
 
-  /** This, changed by what a later push says. */
-  public IdentifyMessage updatedBy(IdentifyMessage later) {
+  /** Returns this message with the fields that are present in {@code later} replaced. */
+  public IdentifyMessage merge(IdentifyMessage later) {
     return new IdentifyMessage(
         later.publicKey != null ? later.publicKey : publicKey,
         later.listenAddresses.isEmpty() ? listenAddresses : later.listenAddresses,
@@ -48,12 +47,10 @@ public record IdentifyMessage(
         later.signedPeerRecord != null ? later.signedPeerRecord : signedPeerRecord);
   }
 
-  /** This, for a peer that we see there. */
-  IdentifyMessage seenAt(Multiaddr observed) {
-    return updatedBy(new IdentifyMessage(null, List.of(), List.of(), observed, null, null, null));
+  IdentifyMessage withObservedAddress(Multiaddr observed) {
+    return merge(new IdentifyMessage(null, List.of(), List.of(), observed, null, null, null));
   }
 
-  /** This without the key. */
   IdentifyMessage withoutKey() {
     return new IdentifyMessage(
         null,
@@ -65,7 +62,6 @@ public record IdentifyMessage(
         signedPeerRecord);
   }
 
-  /** This without the record. */
   IdentifyMessage withoutRecord() {
     return new IdentifyMessage(
         publicKey,
@@ -77,8 +73,8 @@ public record IdentifyMessage(
         null);
   }
 
-  /** What stands until a later push changes it, and is kept nowhere else. */
-  IdentifyMessage aboutItself() {
+  /** Returns only the fields that stay valid until a later message replaces them. */
+  IdentifyMessage persistentFields() {
     return new IdentifyMessage(
         null, listenAddresses, protocols, null, protocolVersion, agentVersion, null);
   }

@@ -12,37 +12,37 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Merges the messages of one identify or push substream into one, as go and js do: lists are
- * joined, of single fields the last one stands. An address or protocol that cannot be understood,
- * or is one too many, is dropped alone, so that one odd entry does not hide a peer.
+ * Decodes and merges the messages of one identify or push stream, as go-libp2p and js-libp2p do:
+ * repeated fields are concatenated, and the last value of a singular field wins. A malformed or
+ * excess address or protocol is dropped without rejecting the rest.
  *
- * <p>The specs name no bounds; go-libp2p reads 10 messages of 8 KiB and keeps 1,024 protocols.
+ * <p>The spec sets no limits. go-libp2p reads 10 messages of 8 KiB and keeps 1,024 protocols.
  */
 public final class IdentifyReader {
-  /** Messages that one substream may carry; what they say is merged. */
+  /** The maximum number of messages on one stream. */
   public static final int MAX_MESSAGES = 10;
 
-  /** Bytes of one message. */
+  /** The maximum size of one message. */
   public static final int MAX_MESSAGE_BYTES = 8 * 1024;
 
-  /** Bytes of all messages of one substream. */
+  /** The maximum total size of the messages on one stream. */
   public static final int MAX_TOTAL_BYTES = 64 * 1024;
 
-  /** Addresses kept of one peer; further ones are dropped. */
+  /** The maximum number of addresses kept per peer. */
   public static final int MAX_ADDRESSES = 100;
 
-  /** Protocols kept of one peer; further ones are dropped. */
+  /** The maximum number of protocols kept per peer. */
   public static final int MAX_PROTOCOLS = 1024;
 
-  /** Bytes of one protocol id; a longer one is dropped. */
+  /** Longer protocol IDs are dropped. */
   private static final int MAX_PROTOCOL_BYTES = 256;
 
-  /** Code points kept of the agent and protocol versions. */
+  /** Longer agent and protocol versions are truncated. */
   private static final int MAX_VERSION_CODE_POINTS = 128;
 
   /**
-   * As lenient as protobuf itself, for one odd field must not hide a peer: of single fields the
-   * last stands, unknown ones are skipped. The size bounds everything.
+   * Allows duplicate and unknown fields, as protobuf does, so that an unusual field does not make a
+   * peer unidentifiable. The message size bounds all of them.
    */
   private static final ProtoLimits LIMITS =
       ProtoLimits.message("Identify")
@@ -59,57 +59,57 @@ public final class IdentifyReader {
 
   private final Set<Multiaddr> addresses = new LinkedHashSet<>();
   private final Set<String> protocols = new LinkedHashSet<>();
-  private IdentifyMessage singles = IdentifyMessage.EMPTY;
+  private IdentifyMessage singularFields = IdentifyMessage.EMPTY;
   private int dropped;
 
   /**
-   * Takes one message, without its length prefix.
+   * Decodes one message, without its length prefix, and merges it into the result.
    *
-   * @throws MalformedException if it is too long or not protobuf; nothing of this substream is to
-   *     be believed then
+   * @throws MalformedException if it is too long or not valid protobuf; the caller must then
+   *     discard the whole stream
    */
   public void add(Bytes encoded) throws MalformedException {
     Identify message = LIMITS.parse(encoded, Identify.parser());
     message.getListenAddrsList().forEach(this::addAddress);
     message.getProtocolsList().forEach(this::addProtocol);
-    singles =
-        singles.updatedBy(
+    singularFields =
+        singularFields.merge(
             new IdentifyMessage(
                 message.hasPublicKey() ? bytes(message.getPublicKey()) : null,
                 List.of(),
                 List.of(),
                 message.hasObservedAddr() ? address(message.getObservedAddr()) : null,
-                message.hasProtocolVersion() ? shown(message.getProtocolVersion()) : null,
-                message.hasAgentVersion() ? shown(message.getAgentVersion()) : null,
+                message.hasProtocolVersion() ? sanitize(message.getProtocolVersion()) : null,
+                message.hasAgentVersion() ? sanitize(message.getAgentVersion()) : null,
                 message.hasSignedPeerRecord() ? bytes(message.getSignedPeerRecord()) : null));
   }
 
-  /** What all messages so far say together. */
+  /** Returns the merge of all messages added so far. */
   public IdentifyMessage result() {
-    return singles.updatedBy(
+    return singularFields.merge(
         new IdentifyMessage(
             null, List.copyOf(addresses), List.copyOf(protocols), null, null, null, null));
   }
 
-  /** Entries that were dropped because they were malformed or too many. */
+  /** Returns the number of malformed or excess entries that were dropped. */
   public int dropped() {
     return dropped;
   }
 
   /**
-   * Checks a version of our own.
+   * Validates a configured agent or protocol version.
    *
-   * @param setting its name, for the message
-   * @throws IllegalArgumentException if peers would not show it as it is
+   * @param setting the setting's key, for the error message
+   * @throws IllegalArgumentException if remote peers would truncate or sanitize the text
    */
   public static void requireVersion(String setting, String text) {
     if (text.codePointCount(0, text.length()) > MAX_VERSION_CODE_POINTS
-        || !text.codePoints().allMatch(IdentifyReader::isShown)) {
+        || !text.codePoints().allMatch(IdentifyReader::isPrintable)) {
       throw new IllegalArgumentException(
           setting
               + " must have at most "
               + MAX_VERSION_CODE_POINTS
-              + " characters and no control characters; choose a shorter one");
+              + " characters and no control characters");
     }
   }
 
@@ -122,14 +122,17 @@ public final class IdentifyReader {
     }
   }
 
-  /** Interned, for most peers say the same few, and they are kept as long as a peer is known. */
+  /**
+   * Adds a protocol ID. It is interned because most peers share the same few IDs, which are
+   * retained for as long as the peer is known.
+   */
   private void addProtocol(ByteString encoded) {
     boolean kept =
         protocols.size() < MAX_PROTOCOLS
             && !encoded.isEmpty()
             && encoded.size() <= MAX_PROTOCOL_BYTES
             && encoded.isValidUtf8()
-            && encoded.toStringUtf8().codePoints().allMatch(IdentifyReader::isShown);
+            && encoded.toStringUtf8().codePoints().allMatch(IdentifyReader::isPrintable);
     if (kept) {
       protocols.add(encoded.toStringUtf8().intern());
     } else {
@@ -148,27 +151,27 @@ public final class IdentifyReader {
     }
   }
 
-  /** A copy of its own, for the message shares the memory of what was read from the network. */
+  /** Copies the bytes, so that the result does not retain the network buffer. */
   private static Bytes bytes(ByteString from) {
     return Bytes.wrap(from.toByteArray());
   }
 
   /**
-   * What a peer calls itself, made fit to be shown (specs pull request 491): control, format,
-   * surrogate and unassigned characters are replaced by U+FFFD, and it is cut.
+   * Makes a version string safe to display (libp2p specs, pull request 491): truncates it and
+   * replaces control, format, surrogate and unassigned characters with U+FFFD.
    */
-  private static String shown(ByteString encoded) {
-    var shown = new StringBuilder();
+  private static String sanitize(ByteString encoded) {
+    var printable = new StringBuilder();
     encoded
         .toStringUtf8()
         .codePoints()
         .limit(MAX_VERSION_CODE_POINTS)
-        .map(c -> isShown(c) ? c : 0xFFFD)
-        .forEach(shown::appendCodePoint);
-    return shown.toString();
+        .map(c -> isPrintable(c) ? c : 0xFFFD)
+        .forEach(printable::appendCodePoint);
+    return printable.toString();
   }
 
-  private static boolean isShown(int codePoint) {
+  private static boolean isPrintable(int codePoint) {
     return switch (Character.getType(codePoint)) {
       case Character.CONTROL,
           Character.FORMAT,

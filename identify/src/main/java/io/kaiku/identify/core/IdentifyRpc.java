@@ -4,26 +4,28 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** The questions and answers of identify. */
+/** The requests and responses that the {@link Identify} machine sends and receives. */
 public sealed interface IdentifyRpc {
   /**
-   * Asks a peer who it is.
+   * An identify query. On the wire it is only the opening of a stream. The name of this record is
+   * part of released metric tags.
    *
-   * @param observed where we see the peer that asks; null in questions of our own
+   * @param observed the sender's address as the local peer sees it; null in outbound queries
    */
   record Who(@Nullable Multiaddr observed) implements IdentifyRpc {}
 
   /**
-   * What a peer says of itself: its answer, or a push.
+   * A remote peer's identify message, received as a response or a push.
    *
-   * @param connection that it came over
-   * @param cut whether entries were left out that are malformed, or too many
+   * @param connection the ID of the connection on which it arrived
+   * @param entriesDropped whether malformed or excess entries were dropped while decoding
    */
-  record Said(long connection, IdentifyMessage message, boolean cut) implements IdentifyRpc {}
+  record Incoming(long connection, IdentifyMessage message, boolean entriesDropped)
+      implements IdentifyRpc {}
 
-  /** What we say of ourselves, encoded: our answer, or a push. */
-  record Telling(Bytes message) implements IdentifyRpc {}
+  /** The local peer's encoded identify message, sent as a response or a push. */
+  record Outgoing(Bytes message) implements IdentifyRpc {}
 
-  /** A push was heard. */
-  record Heard() implements IdentifyRpc {}
+  /** The response to a push. On the wire it is only the end of the stream. */
+  record PushAck() implements IdentifyRpc {}
 }

@@ -8,43 +8,43 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes what we say about ourselves as one message below {@link #MAX_SENT_BYTES}, which every
- * implementation reads. What does not fit is left out: first addresses from the end of the list,
- * which the signed record repeats, then the signed record, then protocols from the end of the list.
+ * Encodes the local identify message below {@link #MAX_SENT_BYTES}, a size that every
+ * implementation accepts. If it does not fit, entries are omitted in this order: trailing addresses
+ * (the signed record repeats them), the signed record, trailing protocols.
  */
 public final class IdentifyWriter {
-  /** Bytes of what we send: rust-libp2p reads one message of at most this size. */
+  /** The size limit: rust-libp2p reads a single message of at most this size. */
   static final int MAX_SENT_BYTES = 4096;
 
-  /** An encoded message and how many entries did not fit. */
-  public record Written(Bytes bytes, int leftOut) {}
+  /** An encoded message and the number of entries that did not fit. */
+  public record Encoded(Bytes bytes, int omitted) {}
 
   private IdentifyWriter() {}
 
-  public static Written write(IdentifyMessage message) {
+  public static Encoded write(IdentifyMessage message) {
     var builder = Identify.newBuilder();
-    setSingles(message, builder);
+    setSingularFields(message, builder);
     var protocols = message.protocols().stream().map(ByteString::copyFromUtf8).toList();
-    builder.addAllProtocols(fitting(protocols, IdentifyReader.MAX_PROTOCOLS, builder));
-    int leftOut = protocols.size() - builder.getProtocolsCount();
+    builder.addAllProtocols(prefixThatFits(protocols, IdentifyReader.MAX_PROTOCOLS, builder));
+    int omitted = protocols.size() - builder.getProtocolsCount();
     var record = message.signedPeerRecord();
     if (record != null) {
       builder.setSignedPeerRecord(ProtoBytes.toByteString(record));
-      if (room(builder) < 0) {
+      if (remainingBytes(builder) < 0) {
         builder.clearSignedPeerRecord();
-        leftOut++;
+        omitted++;
       }
     }
     var addresses =
         message.listenAddresses().stream()
             .map(address -> ProtoBytes.toByteString(address.bytes()))
             .toList();
-    builder.addAllListenAddrs(fitting(addresses, IdentifyReader.MAX_ADDRESSES, builder));
-    leftOut += addresses.size() - builder.getListenAddrsCount();
-    return new Written(ProtoBytes.encode(builder.build()), leftOut);
+    builder.addAllListenAddrs(prefixThatFits(addresses, IdentifyReader.MAX_ADDRESSES, builder));
+    omitted += addresses.size() - builder.getListenAddrsCount();
+    return new Encoded(ProtoBytes.encode(builder.build()), omitted);
   }
 
-  private static void setSingles(IdentifyMessage message, Identify.Builder builder) {
+  private static void setSingularFields(IdentifyMessage message, Identify.Builder builder) {
     if (message.publicKey() != null) {
       builder.setPublicKey(ProtoBytes.toByteString(message.publicKey()));
     }
@@ -55,23 +55,26 @@ public final class IdentifyWriter {
     builder.setAgentVersion(text(message.agentVersion()));
   }
 
-  /** As many from the front of a list as there is room for, and at most so many. */
-  private static List<ByteString> fitting(
-      List<ByteString> values, int most, Identify.Builder builder) {
-    int room = room(builder);
+  /** Returns the longest prefix of at most {@code maxCount} values that fits the message. */
+  private static List<ByteString> prefixThatFits(
+      List<ByteString> values, int maxCount, Identify.Builder builder) {
+    int remaining = remainingBytes(builder);
     int count = 0;
-    while (count < Math.min(most, values.size()) && room >= fieldSize(values.get(count))) {
-      room -= fieldSize(values.get(count));
+    while (count < Math.min(maxCount, values.size()) && remaining >= fieldSize(values.get(count))) {
+      remaining -= fieldSize(values.get(count));
       count++;
     }
     return values.subList(0, count);
   }
 
-  private static int room(Identify.Builder builder) {
+  private static int remainingBytes(Identify.Builder builder) {
     return MAX_SENT_BYTES - 1 - builder.build().getSerializedSize();
   }
 
-  /** Tag of one byte, length of at most two: larger values never fit. */
+  /**
+   * Returns the encoded size: a one-byte tag and a length of at most two bytes, since larger values
+   * never fit.
+   */
   private static int fieldSize(ByteString value) {
     return 1 + (value.size() < 128 ? 1 : 2) + value.size();
   }

@@ -1,5 +1,5 @@
 /**
- * identify, identify/push and ping.
+ * The state machines and codecs of identify, identify/push and ping.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

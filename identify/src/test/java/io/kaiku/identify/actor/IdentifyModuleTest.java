@@ -30,204 +30,209 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class IdentifyModuleTest {
-  private final LoopbackPeers world = new LoopbackPeers();
-  private final IdentifyModule ours = new IdentifyModule(IdentifySettings.load());
-  private final IdentifyModule theirs = new IdentifyModule(IdentifySettings.load());
+  private final LoopbackPeers peers = new LoopbackPeers();
+  private final IdentifyModule aliceModule = new IdentifyModule(IdentifySettings.load());
+  private final IdentifyModule bobModule = new IdentifyModule(IdentifySettings.load());
 
   @AfterEach
   void stop() {
-    world.close();
+    peers.close();
   }
 
-  private PeerInfo known(PeerHandle peer, PeerHandle other) {
+  private PeerInfo peerInfo(PeerHandle peer, PeerHandle other) {
     return await(peer.peerstore().ask((store, nowMs) -> store.info(other.id(), nowMs)))
         .orElseThrow();
   }
 
   @Test
-  void bothSidesLearnWhoTheOtherIs() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void bothSidesIdentifyEachOther() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
 
-    assertThat(world.awaitPeer(alice, bob.id(), PeerState::identified).protocols())
+    assertThat(peers.awaitPeer(alice, bob.id(), PeerState::identified).protocols())
         .contains(Identify.ID, Identify.PUSH);
-    assertThat(world.awaitPeer(bob, alice.id(), PeerState::identified).protocols())
+    assertThat(peers.awaitPeer(bob, alice.id(), PeerState::identified).protocols())
         .contains(Identify.ID, Identify.PUSH);
-    world.awaitTrue(
+    peers.awaitAssert(
         () -> {
-          assertThat(known(bob, alice).software().agentVersion()).isEqualTo("kaiku/0.1.0");
-          assertThat(known(bob, alice).software().protocolVersion()).isEqualTo("ipfs/0.1.0");
-          assertThat(known(bob, alice).addresses().stream().map(KnownAddress::address))
-              .as("where it listens, although it dialed")
+          assertThat(peerInfo(bob, alice).software().agentVersion()).isEqualTo("kaiku/0.1.0");
+          assertThat(peerInfo(bob, alice).software().protocolVersion()).isEqualTo("ipfs/0.1.0");
+          assertThat(peerInfo(bob, alice).addresses().stream().map(KnownAddress::address))
+              .as("the dialer's listen addresses")
               .containsAll(alice.self().listenAddresses());
-          assertThat(known(bob, alice).addresses().stream().map(KnownAddress::provenance))
-              .as("its record is believed")
+          assertThat(peerInfo(bob, alice).addresses().stream().map(KnownAddress::provenance))
+              .as("the signed record is accepted")
               .contains(Provenance.SIGNED_RECORD);
         });
   }
 
   @Test
-  void aPeerCanBeAskedAgain() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
-    assertThatThrownBy(() -> await(ours.identify(alice, bob.id())))
-        .hasCauseInstanceOf(IdentifyModule.UnansweredException.class)
+  void connectedPeerCanBeIdentifiedOnDemand() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
+    assertThatThrownBy(() -> await(aliceModule.identify(alice, bob.id())))
+        .hasCauseInstanceOf(IdentifyModule.FailedException.class)
         .hasMessageContaining("no connection");
     var connection = connect(alice, bob);
-    var said = await(ours.identify(alice, bob.id()));
+    var identified = await(aliceModule.identify(alice, bob.id()));
 
-    assertThat(said.addresses()).isEqualTo(bob.self().listenAddresses());
-    assertThat(said.message().publicKey()).isEqualTo(bob.self().identity().publicKey().encoded());
-    assertThat(said.message().observedAddress()).isEqualTo(connection.facts().localAddress());
-    assertThat(said.message().signedPeerRecord()).isEqualTo(bob.self().signedRecord());
+    assertThat(identified.addresses()).isEqualTo(bob.self().listenAddresses());
+    assertThat(identified.message().publicKey())
+        .isEqualTo(bob.self().identity().publicKey().encoded());
+    assertThat(identified.message().observedAddress()).isEqualTo(connection.facts().localAddress());
+    assertThat(identified.message().signedPeerRecord()).isEqualTo(bob.self().signedRecord());
   }
 
   @Test
-  void whoeverIsConnectedCanBeAskedAtOnce() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void peerCanBeIdentifiedImmediatelyAfterTheDial() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     var address = bob.self().listenAddresses().getFirst().withPeerId(bob.id());
     for (int i = 0; i < 300; i++) {
-      var said = alice.swarm().dial(address).thenCompose(way -> ours.identify(alice, bob.id()));
-      assertThat(await(said).peer()).isEqualTo(bob.id());
-      alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "until the next time"));
+      var identified =
+          alice
+              .swarm()
+              .dial(address)
+              .thenCompose(connection -> aliceModule.identify(alice, bob.id()));
+      assertThat(await(identified).peer()).isEqualTo(bob.id());
+      alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "end of round"));
     }
   }
 
   @Test
-  void aPeerThatGoesWhileItIsAskedHasNotAnswered() {
-    var alice = world.start(1, ours);
-    var mallory = world.start(3);
-    var asked = new CompletableFuture<Substream>();
-    var unused = mallory.swarm().handle(List.of(Identify.ID), asked::complete);
+  void failsAtOnceIfThePeerDisconnects() {
+    var alice = peers.start(1, aliceModule);
+    var mallory = peers.start(3);
+    var query = new CompletableFuture<Substream>();
+    var unused = mallory.swarm().handle(List.of(Identify.ID), query::complete);
     connect(alice, mallory);
-    var answer = ours.identify(alice, mallory.id());
-    await(asked).connection().close(ErrorCode.NO_ERROR, "enough");
+    var response = aliceModule.identify(alice, mallory.id());
+    await(query).connection().close(ErrorCode.NO_ERROR, "enough");
 
-    assertThatThrownBy(() -> await(answer))
-        .as("at once, not after a deadline")
-        .hasCauseInstanceOf(IdentifyModule.UnansweredException.class)
+    assertThatThrownBy(() -> await(response))
+        .as("fails without waiting for the timeout")
+        .hasCauseInstanceOf(IdentifyModule.FailedException.class)
         .hasMessageNotContaining(" ms");
   }
 
-  /** A frozen process still takes connections and bytes. */
+  /** A frozen process still accepts connections and data. */
   @Test
-  void aPeerThatSaysNothingHasNotAnsweredAtTheDeadline() {
-    var impatient =
+  void timesOutIfThePeerDoesNotRespond() {
+    var shortTimeout =
         new IdentifyModule(
             IdentifySettings.parse(
                 ConfigFactory.parseString("deadline = 100ms")
                     .withFallback(ConfigFactory.load().getConfig("kaiku.identify"))));
-    var alice = world.start(1, impatient);
-    var mallory = world.start(3);
+    var alice = peers.start(1, shortTimeout);
+    var mallory = peers.start(3);
     var unused = mallory.swarm().handle(List.of(Identify.ID), substream -> {});
     connect(alice, mallory);
 
-    assertThatThrownBy(() -> await(impatient.identify(alice, mallory.id())))
-        .hasCauseInstanceOf(IdentifyModule.UnansweredException.class)
+    assertThatThrownBy(() -> await(shortTimeout.identify(alice, mallory.id())))
+        .hasCauseInstanceOf(IdentifyModule.FailedException.class)
         .hasMessageContaining("00 ms");
   }
 
   @Test
-  void whatChangesIsPushed() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void pushesProtocolChanges() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    world.awaitPeer(bob, alice.id(), PeerState::identified);
+    peers.awaitPeer(bob, alice.id(), PeerState::identified);
     var registration =
         bob.swarm().handle(List.of("/new/1.0.0"), substream -> substream.reset(ErrorCode.NO_ERROR));
 
-    world.awaitPeer(alice, bob.id(), state -> state.protocols().contains("/new/1.0.0"));
+    peers.awaitPeer(alice, bob.id(), state -> state.protocols().contains("/new/1.0.0"));
     registration.close();
-    world.awaitPeer(alice, bob.id(), state -> !state.protocols().contains("/new/1.0.0"));
+    peers.awaitPeer(alice, bob.id(), state -> !state.protocols().contains("/new/1.0.0"));
   }
 
   @Test
-  void aPeerWhoseIdentifyWasKilledSpeaksAgain() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void respondsAgainAfterItsActorWasKilled() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    world.awaitPeer(alice, bob.id(), PeerState::identified);
-    var killed = bob.protocol(theirs).current();
+    peers.awaitPeer(alice, bob.id(), PeerState::identified);
+    var killed = bob.protocol(bobModule).current();
     Adapter.toClassic(killed)
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
-    world.kit().createTestProbe().expectTerminated(killed);
+    peers.kit().createTestProbe().expectTerminated(killed);
 
-    assertThat(await(ours.identify(alice, bob.id())).message().agentVersion())
+    assertThat(await(aliceModule.identify(alice, bob.id())).message().agentVersion())
         .isEqualTo("kaiku/0.1.0");
     assertThat(alice.swarm().peer(bob.id()).orElseThrow().connections()).hasSize(1);
   }
 
-  /** What a broken peer may do when it is asked who it is. */
-  static Stream<Consumer<Substream>> broken() {
+  /** Returns stream handlers that respond to a query incorrectly. */
+  static Stream<Consumer<Substream>> malformedResponders() {
     return Stream.of(
         substream -> substream.reset(ErrorCode.NO_ERROR),
-        substream -> new RawStream(substream).finish(),
-        substream -> new RawStream(substream).write(Bytes.fromHex("05ffffffffff")).finish(),
+        substream -> new RawStream(substream).closeWrite(),
+        substream -> new RawStream(substream).write(Bytes.fromHex("05ffffffffff")).closeWrite(),
         substream -> new RawStream(substream).write(Bytes.fromHex("ffffffff7f")),
-        substream -> new RawStream(substream).write(Bytes.fromHex("20")).finish(),
-        IdentifyModuleTest::flood,
-        IdentifyModuleTest::tooMuch);
+        substream -> new RawStream(substream).write(Bytes.fromHex("20")).closeWrite(),
+        IdentifyModuleTest::tooManyMessages,
+        IdentifyModuleTest::tooManyBytes);
   }
 
-  /** Eleven messages, each of which would be good. */
-  private static void flood(Substream substream) {
+  /** Sends eleven messages that are valid individually. */
+  private static void tooManyMessages(Substream substream) {
     var raw = new RawStream(substream);
     for (int i = 0; i < 11; i++) {
       raw.write(Varint.delimited(Bytes.fromHex("3200")));
     }
-    raw.finish();
+    raw.closeWrite();
   }
 
-  /** Nine messages of eight kibibytes, each of which would be good. */
-  private static void tooMuch(Substream substream) {
+  /** Sends nine messages of 8 KiB that are valid individually. */
+  private static void tooManyBytes(Substream substream) {
     var raw = new RawStream(substream);
     for (int i = 0; i < 9; i++) {
       byte[] message = new byte[8 << 10];
-      message[0] = 0x32; // the agent version, which is as long as the rest
+      message[0] = 0x32; // the agent version, which fills the rest of the message
       message[1] = (byte) 0xfd;
       message[2] = 0x3f;
       raw.write(Varint.delimited(Bytes.wrap(message)));
     }
-    raw.finish();
+    raw.closeWrite();
   }
 
   @ParameterizedTest
-  @MethodSource("broken")
-  void aBrokenPeerIsNotIdentifiedAndDisturbsNobody(Consumer<Substream> broken) {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
-    var mallory = world.start(3);
-    var unused = mallory.swarm().handle(List.of(Identify.ID), broken);
+  @MethodSource("malformedResponders")
+  void malformedResponseFailsOnlyThatPeer(Consumer<Substream> responder) {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
+    var mallory = peers.start(3);
+    var unused = mallory.swarm().handle(List.of(Identify.ID), responder);
     connect(alice, mallory);
 
-    assertThatThrownBy(() -> await(ours.identify(alice, mallory.id())))
-        .hasCauseInstanceOf(IdentifyModule.UnansweredException.class);
+    assertThatThrownBy(() -> await(aliceModule.identify(alice, mallory.id())))
+        .hasCauseInstanceOf(IdentifyModule.FailedException.class);
     assertThat(alice.swarm().peer(mallory.id()).orElseThrow().identified()).isFalse();
     connect(alice, bob);
-    world.awaitPeer(alice, bob.id(), PeerState::identified);
+    peers.awaitPeer(alice, bob.id(), PeerState::identified);
   }
 
   @Test
-  void aPushIsBelievedOrItsSubstreamIsReset() {
-    var alice = world.start(1, ours);
-    var mallory = world.start(3);
+  void acceptsAValidPushAndResetsAMalformedOne() {
+    var alice = peers.start(1, aliceModule);
+    var mallory = peers.start(3);
     var connection = connect(mallory, alice);
     var good = new RawStream(await(connection.open(List.of(Identify.PUSH))));
-    good.write(Varint.delimited(Bytes.fromHex("1a022f61"))).finish();
+    good.write(Varint.delimited(Bytes.fromHex("1a022f61"))).closeWrite();
 
-    world.awaitPeer(alice, mallory.id(), state -> state.protocols().contains("/a"));
+    peers.awaitPeer(alice, mallory.id(), state -> state.protocols().contains("/a"));
     var bad = new RawStream(await(connection.open(List.of(Identify.PUSH))));
-    bad.write(Varint.delimited(Bytes.fromHex("0a05"))).finish();
+    bad.write(Varint.delimited(Bytes.fromHex("0a05"))).closeWrite();
     assertThat(await(bad.substream().closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(alice.swarm().peer(mallory.id()).orElseThrow().protocols()).contains("/a");
   }
 
   @Test
-  void whoWritesIntoAQueryIsReset() {
-    var alice = world.start(1, ours);
-    var mallory = world.start(3);
+  void resetsAQueryStreamThatCarriesData() {
+    var alice = peers.start(1, aliceModule);
+    var mallory = peers.start(3);
     var query = new RawStream(await(connect(mallory, alice).open(List.of(Identify.ID))));
     query.write(Bytes.wrap(new byte[100_000]));
 
@@ -236,39 +241,39 @@ class IdentifyModuleTest {
   }
 
   @Test
-  void aStoppedPeerAsksNobody() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void failsAtOnceAfterTheLocalPeerStopped() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     await(alice.stop());
 
-    assertThat(ours.identify(alice, bob.id()).toCompletableFuture())
-        .as("at once, not after a deadline")
+    assertThat(aliceModule.identify(alice, bob.id()).toCompletableFuture())
+        .as("fails without waiting for the timeout")
         .isCompletedExceptionally();
   }
 
   @Test
-  void refusesSettingsThatCannotWork() {
+  void rejectsInvalidSettings() {
     var reference = ConfigFactory.load().getConfig("kaiku.identify");
     assertThat(IdentifySettings.parse(reference).requests().deadlineMs()).isEqualTo(5_000);
-    for (var wrong :
+    for (var invalid :
         List.of(
             "agent-version = \"" + "x".repeat(129) + "\"",
             "deadline = 0s",
             "serve.max-per-peer = 0")) {
-      var config = ConfigFactory.parseString(wrong).withFallback(reference);
+      var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> IdentifySettings.parse(config))
-          .as(wrong)
+          .as(invalid)
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("kaiku.identify.");
     }
   }
 
   @Test
-  void observedAddressesAreOnlyClaims() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void observedAddressesAreNotAdvertised() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    world.awaitPeer(alice, bob.id(), PeerState::identified);
+    peers.awaitPeer(alice, bob.id(), PeerState::identified);
 
     assertThat(alice.self().advertisedAddresses())
         .doesNotContain(Multiaddr.of("/ip4/127.0.0.1/tcp/1"))

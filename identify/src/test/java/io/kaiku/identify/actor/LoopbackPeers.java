@@ -29,16 +29,16 @@ import java.util.function.Predicate;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.assertj.core.api.Condition;
 
-/** Whole peers on TCP over loopback, in one actor system. */
+/** Runs real peers over loopback TCP in one actor system. */
 final class LoopbackPeers implements AutoCloseable {
-  private static final long PATIENCE_S = 20;
+  private static final long TIMEOUT_SECONDS = 20;
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
       NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   private final List<PeerHandle> peers = new ArrayList<>();
 
-  /** Starts a peer that speaks these protocols; equal numbers are equal peers. */
+  /** Starts a peer with these modules and an identity derived from {@code number}. */
   PeerHandle start(int number, ProtocolModule<?>... modules) {
     var seed = Bytes.wrap(ByteBuffer.allocate(32).putInt(number).array());
     var config = PeerConfig.load().withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0")));
@@ -61,25 +61,26 @@ final class LoopbackPeers implements AutoCloseable {
   }
 
   static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(PATIENCE_S, TimeUnit.SECONDS).join();
+    return stage.toCompletableFuture().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
   }
 
-  /** Waits until what one peer knows of another is so. */
-  PeerState awaitPeer(PeerHandle peer, PeerId other, Predicate<PeerState> so) {
+  /** Waits until {@code peer}'s view of {@code other} meets the condition. */
+  PeerState awaitPeer(PeerHandle peer, PeerId other, Predicate<PeerState> condition) {
     return kit.createTestProbe()
         .awaitAssert(
-            Duration.ofSeconds(PATIENCE_S),
+            Duration.ofSeconds(TIMEOUT_SECONDS),
             () -> {
-              assertThat(peer.swarm().peer(other)).hasValueSatisfying(new Condition<>(so, "so"));
+              assertThat(peer.swarm().peer(other))
+                  .hasValueSatisfying(new Condition<>(condition, "the awaited state"));
               return peer.swarm().peer(other).orElseThrow();
             });
   }
 
-  /** Waits until something that nobody tells of is so. */
-  void awaitTrue(Runnable assertion) {
+  /** Polls until the assertion passes. */
+  void awaitAssert(Runnable assertion) {
     kit.createTestProbe()
         .awaitAssert(
-            Duration.ofSeconds(PATIENCE_S),
+            Duration.ofSeconds(TIMEOUT_SECONDS),
             () -> {
               assertion.run();
               return true;

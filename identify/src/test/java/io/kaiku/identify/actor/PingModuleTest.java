@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.identify.actor.PingModule.Result;
+import io.kaiku.identify.core.Ping;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Connection;
@@ -24,15 +25,15 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class PingModuleTest {
-  private final LoopbackPeers world = new LoopbackPeers();
+  private final LoopbackPeers peers = new LoopbackPeers();
   private final PingSettings settings = PingSettings.load();
-  private final PingModule ours = new PingModule(settings);
-  private final PingModule theirs = new PingModule(settings);
+  private final PingModule aliceModule = new PingModule(settings);
+  private final PingModule bobModule = new PingModule(settings);
   private final ConcurrentLinkedQueue<Result> results = new ConcurrentLinkedQueue<>();
 
   @AfterEach
   void stop() {
-    world.close();
+    peers.close();
   }
 
   private static Bytes bytes(int size) {
@@ -42,15 +43,15 @@ class PingModuleTest {
   }
 
   private static RawStream open(PeerHandle from, PeerHandle to) {
-    return new RawStream(await(connect(from, to).open(List.of(PingModule.PROTOCOL))));
+    return new RawStream(await(connect(from, to).open(List.of(Ping.PROTOCOL))));
   }
 
   @Test
   void measuresRoundTrips() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    await(ours.ping(alice, bob.id(), 5, Duration.ZERO, results::add));
+    await(aliceModule.ping(alice, bob.id(), 5, Duration.ZERO, results::add));
 
     assertThat(results)
         .hasSize(5)
@@ -62,26 +63,26 @@ class PingModuleTest {
   }
 
   @Test
-  void answersOnOneSubstreamAsOftenAsItIsAsked() {
-    var alice = world.start(1);
-    var bob = world.start(2, theirs);
+  void echoesManyPingsOnOneStream() {
+    var alice = peers.start(1);
+    var bob = peers.start(2, bobModule);
     var raw = open(alice, bob);
     raw.write(bytes(32));
-    assertThat(await(raw.atLeast(32))).isEqualTo(bytes(32));
+    assertThat(await(raw.readAtLeast(32))).isEqualTo(bytes(32));
     raw.write(bytes(20)).write(bytes(32 * 100 + 12));
-    assertThat(await(raw.atLeast(32 * 102)).size()).isEqualTo(32 * 102);
-    raw.finish();
+    assertThat(await(raw.readAtLeast(32 * 102)).size()).isEqualTo(32 * 102);
+    raw.closeWrite();
 
-    assertThat(await(raw.all()).size()).isEqualTo(32 * 102);
+    assertThat(await(raw.readToEnd()).size()).isEqualTo(32 * 102);
   }
 
   @Test
-  void aSubstreamThatEndsInsideAPingIsReset() {
-    var alice = world.start(1);
-    var bob = world.start(2, theirs);
+  void resetsAStreamThatEndsInsideAPing() {
+    var alice = peers.start(1);
+    var bob = peers.start(2, bobModule);
     for (int size : List.of(31, 33)) {
       var raw = open(alice, bob);
-      raw.write(bytes(size)).finish();
+      raw.write(bytes(size)).closeWrite();
 
       assertThat(await(raw.substream().closed()).code())
           .as("%d bytes", size)
@@ -90,31 +91,35 @@ class PingModuleTest {
   }
 
   @Test
-  void answersTwoSubstreamsOfAPeerAndResetsTheThird() {
-    var alice = world.start(1);
-    var bob = world.start(2, theirs);
+  void servesTwoStreamsPerPeerAndResetsTheThird() {
+    var alice = peers.start(1);
+    var bob = peers.start(2, bobModule);
     var first = open(alice, bob);
     var second = open(alice, bob);
-    assertThat(await(first.write(bytes(32)).atLeast(32))).isEqualTo(bytes(32));
-    assertThat(await(second.write(bytes(32)).atLeast(32))).isEqualTo(bytes(32));
+    assertThat(await(first.write(bytes(32)).readAtLeast(32))).isEqualTo(bytes(32));
+    assertThat(await(second.write(bytes(32)).readAtLeast(32))).isEqualTo(bytes(32));
     for (int i = 0; i < 62; i++) {
-      assertThat(endOf(connect(alice, bob))).contains("RESOURCE_LIMIT_EXCEEDED");
+      assertThat(outcomeOfAnotherStream(connect(alice, bob))).contains("RESOURCE_LIMIT_EXCEEDED");
     }
-    assertThat(await(first.write(bytes(32)).atLeast(64)).size()).isEqualTo(64);
+    assertThat(await(first.write(bytes(32)).readAtLeast(64)).size()).isEqualTo(64);
 
-    await(first.finish().all());
-    world.awaitTrue(() -> assertThat(endOf(connect(alice, bob))).isEqualTo("answered"));
+    await(first.closeWrite().readToEnd());
+    peers.awaitAssert(
+        () -> assertThat(outcomeOfAnotherStream(connect(alice, bob))).isEqualTo("answered"));
   }
 
-  /** What becomes of another substream to ping on; whether it is reset early or late is a race. */
-  private static String endOf(Connection connection) {
+  /**
+   * Pings on a new stream and returns "answered" or the error. A reset may arrive during or after
+   * negotiation.
+   */
+  private static String outcomeOfAnotherStream(Connection connection) {
     return await(
         connection
-            .open(List.of(PingModule.PROTOCOL))
+            .open(List.of(Ping.PROTOCOL))
             .thenCompose(
                 substream -> {
                   var raw = new RawStream(substream).write(bytes(32));
-                  var answered = raw.atLeast(32).thenApply(pong -> "answered");
+                  var answered = raw.readAtLeast(32).thenApply(pong -> "answered");
                   var ended = substream.closed().thenApply(end -> end.code().toString());
                   return answered.applyToEither(ended, first -> first);
                 })
@@ -122,109 +127,110 @@ class PingModuleTest {
   }
 
   @Test
-  void aWrongAnswerFailsThePingAndTheNextOneOpensASubstreamAnew() {
-    var alice = world.start(1, ours);
-    var mallory = world.start(3);
+  void wrongEchoFailsThePingAndTheNextPingOpensANewStream() {
+    var alice = peers.start(1, aliceModule);
+    var mallory = peers.start(3);
     var opened = new AtomicInteger();
     var reset = new ConcurrentLinkedQueue<ErrorCode>();
     var unused =
         mallory
             .swarm()
             .handle(
-                List.of(PingModule.PROTOCOL),
+                List.of(Ping.PROTOCOL),
                 substream -> {
                   opened.incrementAndGet();
                   substream.closed().thenAccept(end -> reset.add(end.code()));
                   new RawStream(substream).write(bytes(32));
                 });
     connect(alice, mallory);
-    await(ours.ping(alice, mallory.id(), 3, Duration.ZERO, results::add));
+    await(aliceModule.ping(alice, mallory.id(), 3, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(3).allMatch(result -> result instanceof Result.Failed);
     assertThat(opened).hasValue(3);
-    world.awaitTrue(() -> assertThat(reset).hasSize(3).containsOnly(ErrorCode.PROTOCOL_VIOLATION));
+    peers.awaitAssert(
+        () -> assertThat(reset).hasSize(3).containsOnly(ErrorCode.PROTOCOL_VIOLATION));
   }
 
   @Test
-  void aSubstreamThatTheOtherSideEndsBetweenPingsIsNoFailure() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2);
+  void reopensAStreamThatWasClosedBetweenPings() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2);
     var opened = new AtomicInteger();
     var unused =
         bob.swarm()
             .handle(
-                List.of(PingModule.PROTOCOL),
+                List.of(Ping.PROTOCOL),
                 substream -> {
                   opened.incrementAndGet();
-                  answerOnce(substream);
+                  echoOnce(substream);
                 });
     connect(alice, bob);
-    await(ours.ping(alice, bob.id(), 3, Duration.ZERO, results::add));
+    await(aliceModule.ping(alice, bob.id(), 3, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(3).allMatch(result -> result instanceof Result.Pong);
     assertThat(opened).hasValue(3);
   }
 
-  private static void answerOnce(Substream substream) {
+  private static void echoOnce(Substream substream) {
     var raw = new RawStream(substream);
-    raw.atLeast(32)
+    raw.readAtLeast(32)
         .thenAccept(
             ping -> {
               raw.write(ping);
-              raw.finish();
+              raw.closeWrite();
             });
   }
 
   @Test
-  void aPingWithoutAnswerFailsAtItsDeadline() {
-    var impatient =
+  void timesOutWithoutAResponse() {
+    var shortTimeout =
         new PingModule(
             PingSettings.parse(
                 ConfigFactory.parseString("deadline = 50ms")
                     .withFallback(ConfigFactory.load().getConfig("kaiku.ping"))));
-    var alice = world.start(1, impatient);
-    var bob = world.start(2);
+    var alice = peers.start(1, shortTimeout);
+    var bob = peers.start(2);
     Consumer<Substream> silent = RawStream::new;
-    var unused = bob.swarm().handle(List.of(PingModule.PROTOCOL), silent);
+    var unused = bob.swarm().handle(List.of(Ping.PROTOCOL), silent);
     connect(alice, bob);
-    await(impatient.ping(alice, bob.id(), 2, Duration.ZERO, results::add));
+    await(shortTimeout.ping(alice, bob.id(), 2, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(2);
     assertThat(results.peek())
         .isInstanceOfSatisfying(
             Result.Failed.class,
-            failed -> assertThat(failed.reason()).contains("no answer after 50 ms"));
+            failed -> assertThat(failed.reason()).contains("no response within 50 ms"));
   }
 
   @Test
   void aPeerThatCannotBeReachedFailsEveryPing() {
-    var alice = world.start(1, ours);
-    var gone = world.start(2);
-    await(gone.stop());
-    await(ours.ping(alice, gone.id(), 2, Duration.ZERO, results::add));
+    var alice = peers.start(1, aliceModule);
+    var stopped = peers.start(2);
+    await(stopped.stop());
+    await(aliceModule.ping(alice, stopped.id(), 2, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(2).allMatch(result -> result instanceof Result.Failed);
   }
 
   @Test
   void aPeerWithoutPingFailsEveryPing() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2);
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2);
     connect(alice, bob);
 
-    await(ours.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
+    await(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(1).allMatch(result -> result instanceof Result.Failed);
   }
 
   @Test
-  void whoeverPingsAPeerWaitsForTheOneBefore() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void concurrentCallsForOnePeerRunInSequence() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
     for (var request :
         IntStream.range(0, 100)
-            .mapToObj(i -> ours.ping(alice, bob.id(), 1, Duration.ZERO, results::add))
+            .mapToObj(i -> aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add))
             .toList()) {
       await(request);
     }
@@ -233,13 +239,13 @@ class PingModuleTest {
   }
 
   @Test
-  void whoCancelsLetsTheNextOneBegin() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void cancellingACallStartsTheNextOne() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    var first = ours.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
-    var second = ours.ping(alice, bob.id(), 1, Duration.ZERO, results::add);
-    world.awaitTrue(() -> assertThat(results).hasSize(1));
+    var first = aliceModule.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
+    var second = aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add);
+    peers.awaitAssert(() -> assertThat(results).hasSize(1));
 
     first.toCompletableFuture().cancel(true);
 
@@ -248,15 +254,15 @@ class PingModuleTest {
   }
 
   @Test
-  void whoPingsWhenPingIsStoppedIsTold() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void pendingCallsFailWhenTheActorStops() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    var first = ours.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
-    var second = ours.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
-    world.awaitTrue(() -> assertThat(results).hasSize(1));
+    var first = aliceModule.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
+    var second = aliceModule.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
+    peers.awaitAssert(() -> assertThat(results).hasSize(1));
 
-    Adapter.toClassic(alice.protocol(ours).current())
+    Adapter.toClassic(alice.protocol(aliceModule).current())
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
 
     for (var request : List.of(first, second)) {
@@ -265,23 +271,24 @@ class PingModuleTest {
   }
 
   @Test
-  void aStoppedPeerPingsNobody() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void failsAfterTheLocalPeerStopped() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     await(alice.stop());
 
-    assertThatThrownBy(() -> await(ours.ping(alice, bob.id(), 1, Duration.ZERO, results::add)))
+    assertThatThrownBy(
+            () -> await(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add)))
         .hasMessageContaining("was stopped");
   }
 
   @Test
-  void aCallerWhoThrowsFailsAlone() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void throwingListenerFailsOnlyItsOwnCall() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    var actor = alice.protocol(ours).current();
+    var actor = alice.protocol(aliceModule).current();
     var broken =
-        ours.ping(
+        aliceModule.ping(
             alice,
             bob.id(),
             2,
@@ -289,51 +296,51 @@ class PingModuleTest {
             result -> {
               throw new IllegalStateException("a bug of the caller");
             });
-    var sound = ours.ping(alice, bob.id(), 2, Duration.ZERO, results::add);
+    var healthy = aliceModule.ping(alice, bob.id(), 2, Duration.ZERO, results::add);
 
     assertThatThrownBy(() -> await(broken)).hasMessageContaining("a bug of the caller");
-    await(sound);
+    await(healthy);
     assertThat(results).hasSize(2).allMatch(result -> result instanceof Result.Pong);
-    assertThat(alice.protocol(ours).current()).isSameAs(actor);
+    assertThat(alice.protocol(aliceModule).current()).isSameAs(actor);
   }
 
   @Test
-  void answersAgainAfterItsActorWasKilled() {
-    var alice = world.start(1, ours);
-    var bob = world.start(2, theirs);
+  void respondsAgainAfterItsActorWasKilled() {
+    var alice = peers.start(1, aliceModule);
+    var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    var killed = bob.protocol(theirs).current();
+    var killed = bob.protocol(bobModule).current();
     Adapter.toClassic(killed)
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
-    world.kit().createTestProbe().expectTerminated(killed);
+    peers.kit().createTestProbe().expectTerminated(killed);
 
-    await(ours.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
+    await(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
     assertThat(results).hasSize(1).allMatch(result -> result instanceof Result.Pong);
   }
 
   @Test
-  void closesASubstreamOnWhichNothingComes() {
-    var hasty =
+  void closesAnIdleStream() {
+    var shortIdle =
         new PingModule(
             PingSettings.parse(
                 ConfigFactory.parseString("serve.idle = 50ms")
                     .withFallback(ConfigFactory.load().getConfig("kaiku.ping"))));
-    var alice = world.start(1);
-    var bob = world.start(2, hasty);
+    var alice = peers.start(1);
+    var bob = peers.start(2, shortIdle);
     var raw = open(alice, bob);
 
     assertThat(await(raw.substream().closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
   @Test
-  void refusesSettingsThatCannotWork() {
+  void rejectsInvalidSettings() {
     var reference = ConfigFactory.load().getConfig("kaiku.ping");
-    for (var wrong :
+    for (var invalid :
         List.of(
             "deadline = 0s", "serve.idle = 0s", "serve.max-per-peer = 0", "serve.max-total = 1")) {
-      var config = ConfigFactory.parseString(wrong).withFallback(reference);
+      var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> PingSettings.parse(config))
-          .as(wrong)
+          .as(invalid)
           .isInstanceOf(IllegalArgumentException.class);
     }
   }

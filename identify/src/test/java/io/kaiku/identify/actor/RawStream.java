@@ -6,10 +6,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 
-/** The end of a substream on which a test does what it wants. */
+/** Reads and writes raw bytes on a stream, ignoring flow control. */
 final class RawStream implements Flow.Subscriber<Bytes> {
   private final Substream substream;
-  private final CompletableFuture<Bytes> all = new CompletableFuture<>();
+  private final CompletableFuture<Bytes> atEnd = new CompletableFuture<>();
   private Bytes received = Bytes.EMPTY;
   private CompletableFuture<Bytes> enough = new CompletableFuture<>();
   private int wanted = Integer.MAX_VALUE;
@@ -38,18 +38,18 @@ final class RawStream implements Flow.Subscriber<Bytes> {
     return this;
   }
 
-  RawStream finish() {
+  RawStream closeWrite() {
     substream.outbound().onComplete();
     return this;
   }
 
-  /** Everything until the other side ends. */
-  CompletionStage<Bytes> all() {
-    return all;
+  /** Returns all received bytes once the remote side has closed. */
+  CompletionStage<Bytes> readToEnd() {
+    return atEnd;
   }
 
-  /** What came, as soon as it is so many bytes. */
-  synchronized CompletionStage<Bytes> atLeast(int bytes) {
+  /** Returns all received bytes once there are at least this many. */
+  synchronized CompletionStage<Bytes> readAtLeast(int bytes) {
     wanted = bytes;
     enough = new CompletableFuture<>();
     check();
@@ -69,12 +69,12 @@ final class RawStream implements Flow.Subscriber<Bytes> {
 
   @Override
   public void onError(Throwable cause) {
-    all.completeExceptionally(cause);
+    atEnd.completeExceptionally(cause);
   }
 
   @Override
   public synchronized void onComplete() {
-    all.complete(received);
+    atEnd.complete(received);
   }
 
   private void check() {

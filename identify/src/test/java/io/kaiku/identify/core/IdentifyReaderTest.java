@@ -33,16 +33,16 @@ class IdentifyReaderTest {
     return ByteString.copyFrom(Multiaddr.of(address).bytes().toArray());
   }
 
-  /** A message of exactly this size that says nothing that is kept. */
+  /** Returns a message of exactly this size, padded in the agent version. */
   private static Bytes ofSize(int size) {
     var filled = message().setAgentVersion(ByteString.copyFrom(new byte[size - 3]));
     assertThat(filled.build().getSerializedSize()).isEqualTo(size);
     return encoded(filled);
   }
 
-  /** Thousands of peers speak the same dozen protocols. */
+  /** Thousands of peers support the same dozen protocols. */
   @Test
-  void protocolsOfManyPeersAreKeptOnce() throws MalformedException {
+  void internsProtocolIds() throws MalformedException {
     var another = new IdentifyReader();
     reader.add(encoded(message().addProtocols(utf8("/many/speak/this"))));
     another.add(encoded(message().addProtocols(utf8("/many/speak/this"))));
@@ -52,7 +52,7 @@ class IdentifyReaderTest {
   }
 
   @Test
-  void joinsListsAndTakesTheLastOfWhatIsSingle() throws MalformedException {
+  void concatenatesRepeatedFieldsAndKeepsTheLastSingularValue() throws MalformedException {
     reader.add(
         encoded(
             message()
@@ -82,26 +82,25 @@ class IdentifyReaderTest {
   }
 
   @Test
-  void readsGosSecondMessageWithTheRecordAlone() throws MalformedException {
-    var someone = IdentifyTestPeer.number(1);
+  void readsASecondMessageWithOnlyTheRecordAsGoSendsIt() throws MalformedException {
+    var peer = IdentifyTestPeer.number(1);
     reader.add(
-        IdentifyWriter.write(someone.message(1).updatedBy(IdentifyTestPeer.protocols("/a")))
-            .bytes());
+        IdentifyWriter.write(peer.message(1).merge(IdentifyTestPeer.protocols("/a"))).bytes());
     reader.add(
-        encoded(message().setSignedPeerRecord(ByteString.copyFrom(someone.sealed(2).toArray()))));
+        encoded(message().setSignedPeerRecord(ByteString.copyFrom(peer.sealed(2).toArray()))));
 
-    assertThat(reader.result().signedPeerRecord()).isEqualTo(someone.sealed(2));
+    assertThat(reader.result().signedPeerRecord()).isEqualTo(peer.sealed(2));
     assertThat(reader.result().protocols()).containsExactly("/a");
   }
 
   @Test
-  void anEmptyMessageSaysNothing() throws MalformedException {
+  void emptyMessageHasNoFields() throws MalformedException {
     reader.add(Bytes.EMPTY);
     assertThat(reader.result()).isEqualTo(IdentifyMessage.EMPTY);
   }
 
   @Test
-  void aBadEntryIsDroppedAlone() throws MalformedException {
+  void dropsOnlyTheMalformedEntries() throws MalformedException {
     reader.add(
         encoded(
             message()
@@ -125,7 +124,7 @@ class IdentifyReaderTest {
   }
 
   @Test
-  void unknownAndRepeatedFieldsDoNotHideAPeer() throws MalformedException {
+  void toleratesUnknownAndDuplicateFields() throws MalformedException {
     var once = encoded(message().setAgentVersion(utf8("one")));
     var twice = encoded(message().setAgentVersion(utf8("two")).setPublicKey(utf8("k")));
     var unknown = Bytes.fromHex("3a0361626348015501020304f202020a00");
@@ -173,7 +172,7 @@ class IdentifyReaderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {127, 128, 129, 4_000})
-  void cutsVersionsByCodePoints(int codePoints) throws MalformedException {
+  void truncatesVersionsByCodePoints(int codePoints) throws MalformedException {
     reader.add(encoded(message().setAgentVersion(utf8("\ud83d\ude80".repeat(codePoints / 2)))));
     reader.add(encoded(message().setProtocolVersion(utf8("v".repeat(codePoints)))));
     var agent = String.valueOf(reader.result().agentVersion());
@@ -184,7 +183,7 @@ class IdentifyReaderTest {
   }
 
   @Test
-  void makesVersionsFitToBeShown() throws MalformedException {
+  void replacesUnprintableCharactersInVersions() throws MalformedException {
     reader.add(
         encoded(message().setAgentVersion(utf8("a\u0000b\u001bc\nd\u202ee\u200bf\u2028g\ue000h"))));
     reader.add(
@@ -199,7 +198,7 @@ class IdentifyReaderTest {
   }
 
   @Test
-  void refusesAMessageOfMoreThanEightKibibytes() throws MalformedException {
+  void rejectsAMessageOfMoreThanEightKibibytes() throws MalformedException {
     reader.add(ofSize(8 * 1024 - 1));
     reader.add(ofSize(8 * 1024));
 
@@ -218,12 +217,12 @@ class IdentifyReaderTest {
         "0801", // a key that is a number
         "ffffffffffffffffffffff" // a tag that never ends
       })
-  void refusesWhatIsNoProtobuf(String hex) {
+  void rejectsInvalidProtobuf(String hex) {
     assertThatThrownBy(() -> reader.add(Bytes.fromHex(hex))).isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void holdsOnToNothingOfTheNetworksMemory() throws MalformedException {
+  void doesNotRetainTheNetworkBuffer() throws MalformedException {
     var large = new byte[1 << 16];
     var small = IdentifyTestPeer.number(1).message(1);
     var written = IdentifyWriter.write(small).bytes();

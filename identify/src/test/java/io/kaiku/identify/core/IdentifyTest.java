@@ -35,15 +35,15 @@ class IdentifyTest {
       new PeerLink(Direction.INBOUND, Identify.ID, false, OBSERVED);
 
   private final IdentifyTestPeer self = IdentifyTestPeer.number(1);
-  private final IdentifyTestPeer friend = IdentifyTestPeer.number(2);
+  private final IdentifyTestPeer remote = IdentifyTestPeer.number(2);
   private final IdentifyTestPeer other = IdentifyTestPeer.number(3);
-  private final Identify machine = new Identify(self.own(Identify.ID));
+  private final Identify machine = new Identify(self.localMessage(Identify.ID));
   private long nowMs = Long.MAX_VALUE - 10_000;
 
-  /** Questions and pushes of the machine that nobody has answered yet. */
-  private final Map<PeerId, Long> asked = new HashMap<>();
+  /** The exchange numbers of the machine's requests in flight. */
+  private final Map<PeerId, Long> pendingQueries = new HashMap<>();
 
-  private final Map<PeerId, Long> told = new HashMap<>();
+  private final Map<PeerId, Long> pendingPushes = new HashMap<>();
 
   private List<Out<IdentifyRpc, Timer, IdentifyEvent>> handle(In<Command, IdentifyRpc, Timer> in) {
     var outbox = new Outbox<IdentifyRpc, Timer, IdentifyEvent>();
@@ -52,38 +52,38 @@ class IdentifyTest {
     outbox.drain(effects::add);
     for (var effect : effects) {
       if (effect
-          instanceof Out.Ask<IdentifyRpc, Timer, IdentifyEvent>(var to, long number, var what)) {
-        var open = what instanceof IdentifyRpc.Who ? asked : told;
-        assertThat(open.put(to, number)).as("one at a time").isNull();
+          instanceof Out.Ask<IdentifyRpc, Timer, IdentifyEvent>(var to, long number, var request)) {
+        var open = request instanceof IdentifyRpc.Who ? pendingQueries : pendingPushes;
+        assertThat(open.put(to, number)).as("one request in flight per peer").isNull();
       }
     }
     return effects;
   }
 
-  private void up(IdentifyTestPeer peer) {
+  private void connect(IdentifyTestPeer peer) {
     assertThat(handle(new In.PeerUp<>(peer.id(), LINK))).hasSize(1);
-    assertThat(asked).containsKey(peer.id());
+    assertThat(pendingQueries).containsKey(peer.id());
   }
 
-  /** What a peer pushes. */
+  /** Delivers a push and returns the resulting events. */
   private List<IdentifyEvent> push(IdentifyTestPeer from, IdentifyMessage message) {
-    var effects = handle(new In.Asked<>(from.id(), 1, new IdentifyRpc.Said(7, message, false)));
-    assertThat(effects).contains(new Out.Reply<>(1, new IdentifyRpc.Heard()));
+    var effects = handle(new In.Asked<>(from.id(), 1, new IdentifyRpc.Incoming(7, message, false)));
+    assertThat(effects).contains(new Out.Reply<>(1, new IdentifyRpc.PushAck()));
     return events(effects);
   }
 
-  /** Has a peer answer the question that is open, or one more. */
-  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> answer(
+  /** Delivers a response to the query in flight, starting a query first if there is none. */
+  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> respondAs(
       IdentifyTestPeer from, IdentifyMessage message) {
-    if (!asked.containsKey(from.id())) {
-      handle(new In.Do<>(new Command.Ask(from.id())));
+    if (!pendingQueries.containsKey(from.id())) {
+      handle(new In.Do<>(new Command.Query(from.id())));
     }
-    var said = new IdentifyRpc.Said(7, message, false);
-    return handle(new In.Answered<>(asked.remove(from.id()), said));
+    var incoming = new IdentifyRpc.Incoming(7, message, false);
+    return handle(new In.Answered<>(pendingQueries.remove(from.id()), incoming));
   }
 
-  private List<IdentifyEvent> report(IdentifyMessage message) {
-    return events(answer(friend, message));
+  private List<IdentifyEvent> respond(IdentifyMessage message) {
+    return events(respondAs(remote, message));
   }
 
   private Identified identified(List<IdentifyEvent> events) {
@@ -101,7 +101,7 @@ class IdentifyTest {
         .toList();
   }
 
-  /** Who is told which protocols we speak. */
+  /** Returns the protocols that were pushed to each peer. */
   private static Map<PeerId, List<String>> pushes(
       List<Out<IdentifyRpc, Timer, IdentifyEvent>> effects) throws MalformedException {
     var pushes = new HashMap<PeerId, List<String>>();
@@ -111,7 +111,7 @@ class IdentifyTest {
           Out.Ask<IdentifyRpc, Timer, IdentifyEvent>(
               var to,
               long number,
-              IdentifyRpc.Telling(var message))) {
+              IdentifyRpc.Outgoing(var message))) {
         assertThat(decoded(message).observedAddress()).isNull();
         pushes.put(to, decoded(message).protocols());
       }
@@ -119,8 +119,8 @@ class IdentifyTest {
     return pushes;
   }
 
-  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> heard(IdentifyTestPeer peer) {
-    return handle(new In.Answered<>(told.remove(peer.id()), new IdentifyRpc.Heard()));
+  private List<Out<IdentifyRpc, Timer, IdentifyEvent>> acknowledgePush(IdentifyTestPeer peer) {
+    return handle(new In.Answered<>(pendingPushes.remove(peer.id()), new IdentifyRpc.PushAck()));
   }
 
   private static IdentifyMessage decoded(Bytes message) throws MalformedException {
@@ -130,20 +130,20 @@ class IdentifyTest {
   }
 
   @Test
-  void asksWhoeverComes() {
-    assertThat(handle(new In.PeerUp<>(friend.id(), LINK)))
-        .containsExactly(new Out.Ask<>(friend.id(), 1, new IdentifyRpc.Who(null)));
+  void queriesEveryPeerThatConnects() {
+    assertThat(handle(new In.PeerUp<>(remote.id(), LINK)))
+        .containsExactly(new Out.Ask<>(remote.id(), 1, new IdentifyRpc.Who(null)));
   }
 
   @Test
-  void answersWithEverythingAndWhereItSeesTheOther() throws MalformedException {
-    up(friend);
-    var effects = handle(new In.Asked<>(friend.id(), 4, new IdentifyRpc.Who(OBSERVED)));
+  void respondsWithAllFieldsAndTheObservedAddress() throws MalformedException {
+    connect(remote);
+    var effects = handle(new In.Asked<>(remote.id(), 4, new IdentifyRpc.Who(OBSERVED)));
 
     assertThat(effects).hasSize(1);
     var reply = (Out.Reply<IdentifyRpc, Timer, IdentifyEvent>) effects.getFirst();
     assertThat(reply.exchange()).isEqualTo(4);
-    assertThat(decoded(((IdentifyRpc.Telling) reply.answer()).message()))
+    assertThat(decoded(((IdentifyRpc.Outgoing) reply.answer()).message()))
         .isEqualTo(
             new IdentifyMessage(
                 self.key(),
@@ -156,85 +156,88 @@ class IdentifyTest {
   }
 
   @Test
-  void tellsWhatAPeerSaysOfItself() {
-    up(friend);
-    var message = friend.message(5);
+  void emitsTheIdentityAndObservedAddressFromAResponse() {
+    connect(remote);
+    var message = remote.message(5);
 
-    assertThat(report(message))
+    assertThat(respond(message))
         .containsExactly(
-            new Identified(friend.id(), message, List.of(friend.address()), friend.record(5)),
-            new IdentifyEvent.ObservedAs(friend.id(), 7, Multiaddr.of("/ip4/198.51.100.1/tcp/5")));
+            new Identified(remote.id(), message, List.of(remote.address()), remote.record(5)),
+            new IdentifyEvent.AddressObserved(
+                remote.id(), 7, Multiaddr.of("/ip4/198.51.100.1/tcp/5")));
   }
 
   @Test
-  void tellsThatAPeerDidNotAnswer() {
-    up(friend);
-    var shy = new Reason(ErrorCode.NO_ERROR, "it is shy");
+  void reportsAFailedQuery() {
+    connect(remote);
+    var reason = new Reason(ErrorCode.NO_ERROR, "stream reset");
 
-    assertThat(handle(new In.Failed<>(asked.remove(friend.id()), shy)))
-        .containsExactly(new Out.Emit<>(new IdentifyEvent.Unanswered(friend.id(), "it is shy")));
+    assertThat(handle(new In.Failed<>(pendingQueries.remove(remote.id()), reason)))
+        .containsExactly(new Out.Emit<>(new IdentifyEvent.Failed(remote.id(), "stream reset")));
   }
 
   @Test
-  void aPeerThatGoesBeforeItAnswersHasNotAnswered() {
-    up(friend);
-    assertThat(events(handle(new In.PeerDown<>(friend.id()))))
-        .containsExactly(new IdentifyEvent.Unanswered(friend.id(), "it went before it answered"));
-    asked.clear();
-    up(friend);
-    report(friend.message(1));
-    assertThat(handle(new In.PeerDown<>(friend.id()))).isEmpty();
+  void queryFailsIfThePeerDisconnectsFirst() {
+    connect(remote);
+    assertThat(events(handle(new In.PeerDown<>(remote.id()))))
+        .containsExactly(
+            new IdentifyEvent.Failed(remote.id(), "the peer disconnected before it responded"));
+    pendingQueries.clear();
+    connect(remote);
+    respond(remote.message(1));
+    assertThat(handle(new In.PeerDown<>(remote.id()))).isEmpty();
   }
 
   @Test
-  void asksAgainWhenTold() {
-    assertThat(events(handle(new In.Do<>(new Command.Ask(friend.id())))))
-        .containsExactly(new IdentifyEvent.Unanswered(friend.id(), "there is no connection to it"));
-    up(friend);
-    report(friend.message(1));
+  void queriesAgainOnCommand() {
+    assertThat(events(handle(new In.Do<>(new Command.Query(remote.id())))))
+        .containsExactly(
+            new IdentifyEvent.Failed(remote.id(), "there is no connection to the peer"));
+    connect(remote);
+    respond(remote.message(1));
 
-    assertThat(handle(new In.Do<>(new Command.Ask(friend.id()))))
-        .containsExactly(new Out.Ask<>(friend.id(), 2, new IdentifyRpc.Who(null)));
+    assertThat(handle(new In.Do<>(new Command.Query(remote.id()))))
+        .containsExactly(new Out.Ask<>(remote.id(), 2, new IdentifyRpc.Who(null)));
   }
 
   @Test
-  void asksNotAgainWhileAQuestionIsOpen() {
-    up(friend);
-    assertThat(handle(new In.Do<>(new Command.Ask(friend.id())))).isEmpty();
+  void sendsNoSecondQueryWhileOneIsInFlight() {
+    connect(remote);
+    assertThat(handle(new In.Do<>(new Command.Query(remote.id())))).isEmpty();
   }
 
   @Test
-  void takesTheObservedAddressWithoutThePeer() {
-    up(friend);
+  void stripsThePeerIdFromTheObservedAddress() {
+    connect(remote);
     var js =
         new IdentifyMessage(
             null, List.of(), List.of(), OBSERVED.withPeerId(self.id()), null, null, null);
 
-    assertThat(report(js)).contains(new IdentifyEvent.ObservedAs(friend.id(), 7, OBSERVED));
+    assertThat(respond(js)).contains(new IdentifyEvent.AddressObserved(remote.id(), 7, OBSERVED));
   }
 
   @Test
-  void keepsBareAddressesOfThePeerAndOfNoOther() {
-    up(friend);
+  void stripsPeerIdsAndDropsAddressesOfOtherPeers() {
+    connect(remote);
     var bare = Multiaddr.of("/ip4/192.0.2.9/tcp/1");
     var relayed =
         Multiaddr.of("/ip4/192.0.2.9/tcp/2")
             .withPeerId(other.id())
             .encapsulate(Multiaddr.of("/p2p-circuit"));
     var events =
-        report(
+        respond(
             IdentifyTestPeer.addresses(
                 List.of(
                     bare,
-                    friend.address().withPeerId(friend.id()),
-                    friend.address(),
+                    remote.address().withPeerId(remote.id()),
+                    remote.address(),
                     bare.withPeerId(other.id()),
-                    relayed.withPeerId(friend.id()),
+                    relayed.withPeerId(remote.id()),
                     relayed.withPeerId(other.id()),
-                    Multiaddr.of("/p2p/" + friend.id()))));
+                    Multiaddr.of("/p2p/" + remote.id()))));
 
-    assertThat(identified(events).addresses()).containsExactly(bare, friend.address(), relayed);
-    assertThat(events).contains(new Ignored(friend.id(), Cause.OTHER_PEERS_ADDRESS));
+    assertThat(identified(events).addresses()).containsExactly(bare, remote.address(), relayed);
+    assertThat(events).contains(new Ignored(remote.id(), Cause.OTHER_PEERS_ADDRESS));
   }
 
   static Stream<Bytes> wrongKeys() {
@@ -243,20 +246,20 @@ class IdentifyTest {
 
   @ParameterizedTest
   @MethodSource("wrongKeys")
-  void ignoresAKeyThatTheConnectionDidNotProve(Bytes wrong) {
-    up(friend);
-    var said = friend.message(1).updatedBy(IdentifyTestPeer.key(wrong));
-    var events = report(said);
+  void ignoresAKeyThatDoesNotMatchThePeerId(Bytes wrong) {
+    connect(remote);
+    var incoming = remote.message(1).merge(IdentifyTestPeer.key(wrong));
+    var events = respond(incoming);
 
-    assertThat(events).contains(new Ignored(friend.id(), Cause.WRONG_PUBLIC_KEY));
+    assertThat(events).contains(new Ignored(remote.id(), Cause.WRONG_PUBLIC_KEY));
     assertThat(identified(events).message().publicKey()).isNull();
-    assertThat(identified(events).message().protocols()).isEqualTo(said.protocols());
-    assertThat(identified(events).record()).isEqualTo(friend.record(1));
+    assertThat(identified(events).message().protocols()).isEqualTo(incoming.protocols());
+    assertThat(identified(events).record()).isEqualTo(remote.record(1));
   }
 
   static Stream<Bytes> badRecords() {
     var victim = IdentifyTestPeer.number(2);
-    var liar = IdentifyTestPeer.number(3);
+    var forger = IdentifyTestPeer.number(3);
     var sealed = victim.sealed(1);
     var tampered = sealed.toArray();
     tampered[tampered.length - 1] ^= 1;
@@ -264,9 +267,9 @@ class IdentifyTest {
         Bytes.utf8("garbage"),
         Bytes.EMPTY,
         Bytes.wrap(tampered),
-        liar.sealed(1),
+        forger.sealed(1),
         SignedEnvelope.seal(
-                liar.identity(),
+                forger.identity(),
                 "libp2p-peer-record",
                 Bytes.fromHex("0301"),
                 payloadOf(victim.sealed(1)))
@@ -289,211 +292,212 @@ class IdentifyTest {
 
   @ParameterizedTest
   @MethodSource("badRecords")
-  void aBadRecordIsIgnoredAndTheRestStands(Bytes bad) {
-    up(friend);
-    var events = report(friend.message(1).updatedBy(IdentifyTestPeer.record(bad)));
+  void ignoresAnInvalidRecordAndAcceptsTheRest(Bytes bad) {
+    connect(remote);
+    var events = respond(remote.message(1).merge(IdentifyTestPeer.record(bad)));
 
-    assertThat(events).contains(new Ignored(friend.id(), Cause.BAD_RECORD));
+    assertThat(events).contains(new Ignored(remote.id(), Cause.BAD_RECORD));
     assertThat(identified(events).record()).isNull();
-    assertThat(identified(events).addresses()).containsExactly(friend.address());
-    assertThat(identified(events).message().agentVersion()).isEqualTo("someone/2");
+    assertThat(identified(events).addresses()).containsExactly(remote.address());
+    assertThat(identified(events).message().agentVersion()).isEqualTo("agent/2");
   }
 
   @Test
-  void opensTheRecordOfTheRfcToo() {
-    up(friend);
+  void acceptsARecordInTheRfcFormat() {
+    connect(remote);
     var legacy =
         SignedEnvelope.seal(
-                friend.identity(),
+                remote.identity(),
                 "libp2p-routing-state",
                 Bytes.utf8("/libp2p/routing-state-record"),
-                payloadOf(friend.sealed(9)))
+                payloadOf(remote.sealed(9)))
             .encoded();
 
-    assertThat(identified(report(IdentifyTestPeer.record(legacy))).record())
-        .isEqualTo(friend.record(9));
+    assertThat(identified(respond(IdentifyTestPeer.record(legacy))).record())
+        .isEqualTo(remote.record(9));
   }
 
   @Test
-  void takesARecordOnlyIfItIsNewer() {
-    up(friend);
-    assertThat(identified(report(friend.message(5))).record()).isEqualTo(friend.record(5));
+  void acceptsARecordOnlyIfItIsNewer() {
+    connect(remote);
+    assertThat(identified(respond(remote.message(5))).record()).isEqualTo(remote.record(5));
 
-    var same = report(friend.message(5));
+    var same = respond(remote.message(5));
     assertThat(identified(same).record()).isNull();
     assertThat(same).noneMatch(event -> event instanceof Ignored);
 
-    var older = report(friend.message(4));
+    var older = respond(remote.message(4));
     assertThat(identified(older).record()).isNull();
-    assertThat(older).contains(new Ignored(friend.id(), Cause.OLD_RECORD));
+    assertThat(older).contains(new Ignored(remote.id(), Cause.OLD_RECORD));
 
-    assertThat(identified(report(friend.message(-1))).record())
+    assertThat(identified(respond(remote.message(-1))).record())
         .as("sequence numbers are unsigned")
-        .isEqualTo(friend.record(-1));
+        .isEqualTo(remote.record(-1));
   }
 
   @Test
-  void aPushThatSaysOnlyAPartLeavesTheRest() {
-    up(friend);
-    report(friend.message(1));
-    var after = identified(push(friend, IdentifyTestPeer.protocols("/new/1.0.0")));
+  void partialPushKeepsTheOtherFields() {
+    connect(remote);
+    respond(remote.message(1));
+    var after = identified(push(remote, IdentifyTestPeer.protocols("/new/1.0.0")));
 
     assertThat(after.message().protocols()).containsExactly("/new/1.0.0");
-    assertThat(after.message().agentVersion()).isEqualTo("someone/2");
-    assertThat(after.addresses()).containsExactly(friend.address());
-    assertThat(after.message().publicKey()).as("only as it came").isNull();
+    assertThat(after.message().agentVersion()).isEqualTo("agent/2");
+    assertThat(after.addresses()).containsExactly(remote.address());
+    assertThat(after.message().publicKey()).as("the key is not retained between messages").isNull();
   }
 
   @Test
-  void believesTenPushesAtOnceAndThenOneInFiveSeconds() {
-    up(friend);
-    var news = IdentifyTestPeer.protocols("/p");
-    var tooMany = new Ignored(friend.id(), Cause.PUSH_RATE);
+  void acceptsABurstOfTenPushesAndThenOneEveryFiveSeconds() {
+    connect(remote);
+    var update = IdentifyTestPeer.protocols("/p");
+    var rateLimited = new Ignored(remote.id(), Cause.PUSH_RATE);
 
     for (int i = 0; i < 10; i++) {
-      assertThat(push(friend, news)).hasSize(1).doesNotContain(tooMany);
+      assertThat(push(remote, update)).hasSize(1).doesNotContain(rateLimited);
     }
-    assertThat(push(friend, news)).containsExactly(tooMany);
+    assertThat(push(remote, update)).containsExactly(rateLimited);
     nowMs += 4_999;
-    assertThat(push(friend, news)).containsExactly(tooMany);
+    assertThat(push(remote, update)).containsExactly(rateLimited);
     nowMs += 1;
-    assertThat(push(friend, news)).doesNotContain(tooMany);
-    assertThat(push(friend, news)).containsExactly(tooMany);
+    assertThat(push(remote, update)).doesNotContain(rateLimited);
+    assertThat(push(remote, update)).containsExactly(rateLimited);
   }
 
   @Test
-  void believesABoundedNumberOfPushesOfAllPeersTogether() {
-    var news = IdentifyTestPeer.protocols("/p");
-    int believed = 0;
+  void limitsThePushRateAcrossAllPeers() {
+    var update = IdentifyTestPeer.protocols("/p");
+    int accepted = 0;
     for (int n = 0; n < 201; n++) {
       var peer = IdentifyTestPeer.number(1_000 + n);
-      up(peer);
+      connect(peer);
       for (int i = 0; i < 10; i++) {
-        believed += (int) push(peer, news).stream().filter(Identified.class::isInstance).count();
+        accepted += (int) push(peer, update).stream().filter(Identified.class::isInstance).count();
       }
     }
 
-    assertThat(believed).isEqualTo(2_000);
+    assertThat(accepted).isEqualTo(2_000);
   }
 
   @Test
-  void pushesOnceForManyChangesAndOnlyToThoseThatUnderstand() throws MalformedException {
-    up(friend);
-    up(other);
-    report(friend.message(1));
-    answer(other, IdentifyTestPeer.protocols(Identify.ID));
+  void batchesChangesAndPushesOnlyToPeersThatSupportPush() throws MalformedException {
+    connect(remote);
+    connect(other);
+    respond(remote.message(1));
+    respondAs(other, IdentifyTestPeer.protocols(Identify.ID));
 
-    assertThat(handle(new In.Do<>(new Command.Own(self.own("/one")))))
+    assertThat(handle(new In.Do<>(new Command.SetSelf(self.localMessage("/one")))))
         .containsExactly(new Out.After<>(100, Timer.PUSH_DUE));
-    assertThat(handle(new In.Do<>(new Command.Own(self.own("/two"))))).isEmpty();
+    assertThat(handle(new In.Do<>(new Command.SetSelf(self.localMessage("/two"))))).isEmpty();
 
     assertThat(pushes(handle(new In.Fired<>(Timer.PUSH_DUE))))
-        .isEqualTo(Map.of(friend.id(), List.of("/two")));
+        .isEqualTo(Map.of(remote.id(), List.of("/two")));
   }
 
   @Test
-  void whatChangesDuringAPushIsPushedAfterIt() throws MalformedException {
-    up(friend);
-    report(IdentifyTestPeer.protocols(Identify.PUSH));
-    handle(new In.Do<>(new Command.Own(self.own("/one"))));
+  void changeDuringAPushIsPushedAfterIt() throws MalformedException {
+    connect(remote);
+    respond(IdentifyTestPeer.protocols(Identify.PUSH));
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage("/one"))));
     handle(new In.Fired<>(Timer.PUSH_DUE));
-    handle(new In.Do<>(new Command.Own(self.own("/two"))));
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage("/two"))));
     assertThat(handle(new In.Fired<>(Timer.PUSH_DUE))).isEmpty();
 
-    assertThat(pushes(heard(friend))).isEqualTo(Map.of(friend.id(), List.of("/two")));
-    assertThat(heard(friend)).isEmpty();
+    assertThat(pushes(acknowledgePush(remote))).isEqualTo(Map.of(remote.id(), List.of("/two")));
+    assertThat(acknowledgePush(remote)).isEmpty();
   }
 
   @Test
-  void whatChangesTooOftenForOthersToBelieveIsPushedTogether() throws MalformedException {
-    up(friend);
-    report(IdentifyTestPeer.protocols(Identify.PUSH));
+  void outboundPushesStayBelowTheRemoteRateLimit() throws MalformedException {
+    connect(remote);
+    respond(IdentifyTestPeer.protocols(Identify.PUSH));
     int pushes = 0;
     for (int change = 0; change < 20; change++) {
-      handle(new In.Do<>(new Command.Own(self.own("/change/" + change))));
+      handle(new In.Do<>(new Command.SetSelf(self.localMessage("/change/" + change))));
       nowMs += 100;
       if (!pushes(handle(new In.Fired<>(Timer.PUSH_DUE))).isEmpty()) {
         pushes++;
-        heard(friend);
+        acknowledgePush(remote);
       }
     }
     assertThat(pushes).isEqualTo(8);
 
     nowMs += 5_000;
     assertThat(pushes(handle(new In.Fired<>(Timer.PUSH_DUE))))
-        .isEqualTo(Map.of(friend.id(), List.of("/change/19")));
+        .isEqualTo(Map.of(remote.id(), List.of("/change/19")));
   }
 
   @Test
-  void whatAFormerLifeHasNotToldAnyMoreIsPushed() throws MalformedException {
-    up(friend);
-    handle(new In.Do<>(new Command.Own(self.own(Identify.ID))));
+  void pushesToAlreadyConnectedPeersAfterARestart() throws MalformedException {
+    connect(remote);
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage(Identify.ID))));
 
-    assertThat(pushes(answer(friend, IdentifyTestPeer.protocols(Identify.PUSH))))
-        .isEqualTo(Map.of(friend.id(), List.of(Identify.ID)));
+    assertThat(pushes(respondAs(remote, IdentifyTestPeer.protocols(Identify.PUSH))))
+        .isEqualTo(Map.of(remote.id(), List.of(Identify.ID)));
   }
 
   @Test
   void pushesNothingWhenNothingChanged() {
-    assertThat(handle(new In.Do<>(new Command.Own(self.own(Identify.ID))))).isEmpty();
+    assertThat(handle(new In.Do<>(new Command.SetSelf(self.localMessage(Identify.ID))))).isEmpty();
   }
 
   @Test
-  void asksAgainWhenAPushHasOvertakenTheAnswer() {
-    up(friend);
-    push(friend, friend.own("/old", "/new"));
+  void queriesAgainIfAPushArrivesBeforeTheResponse() {
+    connect(remote);
+    push(remote, remote.localMessage("/old", "/new"));
 
-    assertThat(report(friend.own("/old"))).isEmpty();
-    assertThat(asked).containsKey(friend.id());
-    assertThat(report(friend.own("/old", "/new"))).hasAtLeastOneElementOfType(Identified.class);
+    assertThat(respond(remote.localMessage("/old"))).isEmpty();
+    assertThat(pendingQueries).containsKey(remote.id());
+    assertThat(respond(remote.localMessage("/old", "/new")))
+        .hasAtLeastOneElementOfType(Identified.class);
   }
 
   @Test
-  void pushesNothingToWhoHasAskedSince() {
-    up(friend);
-    report(friend.message(1));
-    handle(new In.Do<>(new Command.Own(self.own("/one"))));
-    handle(new In.Asked<>(friend.id(), 1, new IdentifyRpc.Who(OBSERVED)));
+  void skipsThePushToAPeerThatQueriedAfterTheChange() {
+    connect(remote);
+    respond(remote.message(1));
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage("/one"))));
+    handle(new In.Asked<>(remote.id(), 1, new IdentifyRpc.Who(OBSERVED)));
 
     assertThat(handle(new In.Fired<>(Timer.PUSH_DUE))).isEmpty();
   }
 
   @Test
-  void tellsTheChangeToWhoTurnsOutToUnderstandPushesLater() throws MalformedException {
-    up(friend);
-    handle(new In.Do<>(new Command.Own(self.own("/one"))));
+  void pushesAChangeOnceThePeerIsKnownToSupportPush() throws MalformedException {
+    connect(remote);
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage("/one"))));
     assertThat(handle(new In.Fired<>(Timer.PUSH_DUE))).isEmpty();
 
-    assertThat(pushes(answer(friend, friend.message(1))))
-        .isEqualTo(Map.of(friend.id(), List.of("/one")));
-    heard(friend);
-    assertThat(pushes(answer(friend, friend.message(1)))).isEmpty();
+    assertThat(pushes(respondAs(remote, remote.message(1))))
+        .isEqualTo(Map.of(remote.id(), List.of("/one")));
+    acknowledgePush(remote);
+    assertThat(pushes(respondAs(remote, remote.message(1)))).isEmpty();
   }
 
   @Test
-  void hearsNothingOfPeersThatAreNotThere() {
-    assertThat(push(friend, friend.message(1)))
-        .containsExactly(new Ignored(friend.id(), Cause.PUSH_RATE));
-    up(friend);
-    report(friend.message(5));
-    handle(new In.Do<>(new Command.Ask(friend.id())));
-    handle(new In.PeerDown<>(friend.id()));
-    assertThat(report(friend.message(6))).isEmpty();
+  void ignoresMessagesFromDisconnectedPeers() {
+    assertThat(push(remote, remote.message(1)))
+        .containsExactly(new Ignored(remote.id(), Cause.PUSH_RATE));
+    connect(remote);
+    respond(remote.message(5));
+    handle(new In.Do<>(new Command.Query(remote.id())));
+    handle(new In.PeerDown<>(remote.id()));
+    assertThat(respond(remote.message(6))).isEmpty();
 
-    up(friend);
-    assertThat(identified(report(friend.message(1))).record())
-        .as("another life begins anew")
-        .isEqualTo(friend.record(1));
+    connect(remote);
+    assertThat(identified(respond(remote.message(1))).record())
+        .as("a reconnect resets the sequence number")
+        .isEqualTo(remote.record(1));
   }
 
   @Test
-  void saysHowMuchDidNotFit() {
+  void reportsATruncatedResponse() {
     var many =
         IntStream.range(0, 400).mapToObj(n -> "/protocol/number/" + n).toArray(String[]::new);
-    handle(new In.Do<>(new Command.Own(self.own(many))));
-    up(friend);
-    var effects = handle(new In.Asked<>(friend.id(), 1, new IdentifyRpc.Who(OBSERVED)));
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage(many))));
+    connect(remote);
+    var effects = handle(new In.Asked<>(remote.id(), 1, new IdentifyRpc.Who(OBSERVED)));
 
-    assertThat(events(effects)).hasSize(1).first().isInstanceOf(IdentifyEvent.Trimmed.class);
+    assertThat(events(effects)).hasSize(1).first().isInstanceOf(IdentifyEvent.Truncated.class);
   }
 }

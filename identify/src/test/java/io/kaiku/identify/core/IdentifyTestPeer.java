@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A peer with a key, for tests; equal numbers are equal peers. */
+/** A test peer whose identity is derived from a number. */
 record IdentifyTestPeer(int number, Identity identity) {
   static IdentifyTestPeer number(int number) {
     return new IdentifyTestPeer(
@@ -42,7 +42,7 @@ record IdentifyTestPeer(int number, Identity identity) {
     return new PeerRecord(id(), seq, List.of(address())).seal(identity).encoded();
   }
 
-  /** Everything that identify carries. */
+  /** Returns a message with every field set. */
   IdentifyMessage message(long seq) {
     return new IdentifyMessage(
         key(),
@@ -50,11 +50,11 @@ record IdentifyTestPeer(int number, Identity identity) {
         List.of(Identify.ID, Identify.PUSH),
         Multiaddr.of("/ip4/198.51.100.1/tcp/5"),
         "ipfs/0.1.0",
-        "someone/" + number,
+        "agent/" + number,
         sealed(seq));
   }
 
-  /** A push that only says this. */
+  /** Returns a partial push that contains only protocols. */
   static IdentifyMessage protocols(String... protocols) {
     return new IdentifyMessage(null, List.of(), List.of(protocols), null, null, null, null);
   }
@@ -71,7 +71,7 @@ record IdentifyTestPeer(int number, Identity identity) {
     return new IdentifyMessage(null, addresses, List.of(), null, null, null, null);
   }
 
-  IdentifyMessage own(String... protocols) {
+  IdentifyMessage localMessage(String... protocols) {
     return new IdentifyMessage(
         key(),
         List.of(address()),

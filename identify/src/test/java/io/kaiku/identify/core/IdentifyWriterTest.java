@@ -29,7 +29,7 @@ class IdentifyWriterTest {
     return IntStream.range(0, count).mapToObj(n -> "/some/protocol/1.0." + n).toList();
   }
 
-  private static IdentifyMessage own(Identity identity, int addresses, int protocols) {
+  private static IdentifyMessage localMessage(Identity identity, int addresses, int protocols) {
     return new IdentifyMessage(
         identity.publicKey().encoded(),
         addresses(addresses),
@@ -48,18 +48,21 @@ class IdentifyWriterTest {
   }
 
   @Test
-  void whatIsWrittenIsRead() throws MalformedException {
-    var message = own(IdentifyTestPeer.number(1).identity(), 10, 20).seenAt(OBSERVED);
+  void roundTrips() throws MalformedException {
+    var message =
+        localMessage(IdentifyTestPeer.number(1).identity(), 10, 20).withObservedAddress(OBSERVED);
     var written = IdentifyWriter.write(message);
 
-    assertThat(written.leftOut()).isZero();
+    assertThat(written.omitted()).isZero();
     assertThat(read(written.bytes())).isEqualTo(message);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 20, 40, 41, 42, 43, 44, 60, 100, 128, 1_000})
   void staysBelowFourKibibytesWithAnyNumberOfAddresses(int count) throws MalformedException {
-    var message = own(IdentifyTestPeer.number(1).identity(), count, 12).seenAt(OBSERVED);
+    var message =
+        localMessage(IdentifyTestPeer.number(1).identity(), count, 12)
+            .withObservedAddress(OBSERVED);
     var written = IdentifyWriter.write(message);
     var read = read(written.bytes());
 
@@ -69,13 +72,14 @@ class IdentifyWriterTest {
     assertThat(message.listenAddresses())
         .startsWith(read.listenAddresses().toArray(Multiaddr[]::new));
     int lost = count - read.listenAddresses().size() + (read.signedPeerRecord() == null ? 1 : 0);
-    assertThat(written.leftOut()).isEqualTo(lost);
+    assertThat(written.omitted()).isEqualTo(lost);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 100, 160, 170, 180, 1_024})
   void staysBelowFourKibibytesWithAnyNumberOfProtocols(int count) throws MalformedException {
-    var message = own(IdentifyTestPeer.number(1).identity(), 4, count).seenAt(OBSERVED);
+    var message =
+        localMessage(IdentifyTestPeer.number(1).identity(), 4, count).withObservedAddress(OBSERVED);
     var written = IdentifyWriter.write(message);
     var read = read(written.bytes());
 
@@ -85,8 +89,9 @@ class IdentifyWriterTest {
   }
 
   @Test
-  void usesAllTheRoomThereIs() {
-    var written = IdentifyWriter.write(own(IdentifyTestPeer.number(1).identity(), 4, 1_024));
+  void fillsTheMessageUpToTheLimit() {
+    var written =
+        IdentifyWriter.write(localMessage(IdentifyTestPeer.number(1).identity(), 4, 1_024));
 
     assertThat(written.bytes().size()).isBetween(4096 - 25, 4095);
   }
@@ -95,7 +100,8 @@ class IdentifyWriterTest {
   @ValueSource(strings = {"RSA", "ECDSA", "SECP256K1", "ED25519"})
   void staysBelowFourKibibytesWithAnyKey(KeyType type) throws MalformedException {
     var identity = Identity.generate(type, new SplittableRandom(1));
-    var written = IdentifyWriter.write(own(identity, 60, 30).seenAt(OBSERVED));
+    var written =
+        IdentifyWriter.write(localMessage(identity, 60, 30).withObservedAddress(OBSERVED));
 
     assertThat(written.bytes().size()).isLessThan(4096);
     assertThat(read(written.bytes()).publicKey()).isEqualTo(identity.publicKey().encoded());
@@ -103,8 +109,9 @@ class IdentifyWriterTest {
   }
 
   @Test
-  void leavesARecordOutThatDoesNotFit() throws MalformedException {
-    var message = own(IdentifyTestPeer.number(1).identity(), 128, 60).seenAt(OBSERVED);
+  void omitsARecordThatDoesNotFit() throws MalformedException {
+    var message =
+        localMessage(IdentifyTestPeer.number(1).identity(), 128, 60).withObservedAddress(OBSERVED);
     var written = IdentifyWriter.write(message);
 
     assertThat(read(written.bytes()).signedPeerRecord()).isNull();
@@ -112,7 +119,7 @@ class IdentifyWriterTest {
   }
 
   @Test
-  void refusesVersionsThatOthersWouldCut() {
+  void rejectsVersionsThatRemotePeersWouldAlter() {
     IdentifyReader.requireVersion("agent-version", "x".repeat(128));
     assertThatThrownBy(() -> IdentifyReader.requireVersion("agent-version", "x".repeat(129)))
         .hasMessageContaining("agent-version");
