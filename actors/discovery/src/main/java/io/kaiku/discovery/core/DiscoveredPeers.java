@@ -14,183 +14,185 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /**
- * Peers that were found where anybody may name anybody, and which of them to dial: only a few, for
- * whoever is connected hears of the others by peer exchange. Bounded, whatever is said.
+ * The peers discovered by mDNS or rendezvous, and the policy for dialing them. Only a few are
+ * dialed, because peer exchange finds the rest. The input is untrusted, so the number of peers,
+ * addresses and dials is bounded.
  *
- * <p>When a network that was cut in two is whole again, all have enough connections, each to its
- * own half. So whoever was connected for long is wanted back, and of those who have enough about
- * one dials each peer that is new.
+ * <p>When a partition heals, every peer already has enough connections within its own side. Two
+ * rules rejoin the sides: a peer whose connection was stable is always redialed, and each newly
+ * discovered peer is dialed with a probability that makes about one peer of the network dial it.
  */
 public final class DiscoveredPeers {
-  /** Connections to found peers that are wanted. */
-  static final int WANTED = 8;
+  /** The desired number of connections to discovered peers. */
+  static final int TARGET_CONNECTIONS = 8;
 
-  /** Peers remembered; the one that was named longest ago gives way, unless it is connected. */
+  /** At this limit, the least recently announced peer that is not connected is evicted. */
   static final int MAX_PEERS = 1_024;
 
-  /** Addresses remembered of a peer, those that were named last. */
+  /** The number of most recently announced addresses that are kept per peer. */
   static final int MAX_ADDRESSES = 16;
 
-  /** Before a peer is dialed again, doubled each time. */
-  static final long FIRST_PAUSE_MS = 5_000;
+  /** The back-off after the first dial. It doubles with every further dial. */
+  static final long MIN_BACKOFF_MS = 5_000;
 
-  /** The longest pause: a peer that refuses us is asked no more often. */
-  static final long LONGEST_PAUSE_MS = 3_600_000;
+  /** The longest back-off, which a peer that always rejects the connection reaches. */
+  static final long MAX_BACKOFF_MS = 3_600_000;
 
-  /** Who has stayed for so long is dialed again at once when it goes. */
-  static final long SETTLED_MS = 60_000;
+  /** A peer that was connected for this long is redialed as soon as it disconnects. */
+  static final long STABLE_AFTER_MS = 60_000;
 
-  /** How long a dial counts as under way if nothing is heard of it. */
-  private static final long DIAL_MS = 15_000;
+  /** How long a dial without a reported outcome counts as in progress. */
+  private static final long DIAL_TIMEOUT_MS = 15_000;
 
-  /** Dials at once, and each minute: invented peers must not make us a flood for others. */
+  /**
+   * The burst and rate of dials, so that forged announcements cannot direct a flood at other hosts.
+   */
   private static final int DIALS_PER_MINUTE = 16;
 
-  private static final class Found {
-    final Map<Multiaddr, Long> untilMs = new LinkedHashMap<>();
-    int dials;
+  private static final class Candidate {
+    final Map<Multiaddr, Long> expiresMs = new LinkedHashMap<>();
+    int attempts;
     long dialedMs;
     boolean dialing;
 
-    /** It is dialed even if enough others are connected. */
-    boolean wanted;
+    /** Whether to dial the peer even if the connection target is met. */
+    boolean alwaysDial;
   }
 
   private final RandomGenerator random;
   private final TokenBucket dials = new TokenBucket(DIALS_PER_MINUTE, DIALS_PER_MINUTE / 60.0, 0);
 
-  /** In the order in which they were last named, the longest ago first. */
-  private final Map<PeerId, Found> peers = new LinkedHashMap<>();
+  /** Ordered from the least to the most recently announced. */
+  private final Map<PeerId, Candidate> peers = new LinkedHashMap<>();
 
-  /** Those that gave way to others and are still to be told of by {@link #expire}. */
-  private final Set<PeerId> displaced = new LinkedHashSet<>();
+  /** The evicted peers that {@link #expire} has yet to report. */
+  private final Set<PeerId> evicted = new LinkedHashSet<>();
 
-  /** All connected peers, found or not, and since when. */
-  private final Map<PeerId, Long> connectedMs = new LinkedHashMap<>();
+  /** The connection times of all connected peers, whether or not they were discovered. */
+  private final Map<PeerId, Long> connectedSinceMs = new LinkedHashMap<>();
 
-  /** Nobody is found yet; {@code random} chooses among equal peers. */
+  /** Creates an empty set. {@code random} chooses which peers to dial. */
   public DiscoveredPeers(RandomGenerator random) {
     this.random = random;
   }
 
   /**
-   * Remembers where a peer is said to be.
+   * Records the announced addresses of a peer.
    *
-   * @return whether that is news
+   * @return whether any address is new
    */
-  public boolean put(PeerId peer, Collection<Multiaddr> addresses, long untilMs, long nowMs) {
-    Found known = peers.remove(peer);
+  public boolean put(PeerId peer, Collection<Multiaddr> addresses, long expiresMs, long nowMs) {
+    Candidate known = peers.remove(peer);
     if (addresses.isEmpty() && known == null) {
       return false;
     }
-    Found found = known == null ? new Found() : known;
+    Candidate candidate = known == null ? new Candidate() : known;
     if (known == null && peers.size() >= MAX_PEERS) {
       PeerId victim =
-          peers.keySet().stream().filter(one -> !isConnected(one)).findFirst().orElse(null);
+          peers.keySet().stream().filter(other -> !isConnected(other)).findFirst().orElse(null);
       if (victim == null) {
         return false;
       }
       peers.remove(victim);
-      displaced.add(victim);
+      evicted.add(victim);
     }
     if (known == null && missing(nowMs) <= 0) {
-      found.wanted = random.nextInt(peers.size() + 1) == 0;
+      candidate.alwaysDial = random.nextInt(peers.size() + 1) == 0;
     }
-    peers.put(peer, found);
-    boolean news = false;
+    peers.put(peer, candidate);
+    boolean isNew = false;
     for (Multiaddr address : addresses) {
-      news |= found.untilMs.remove(address) == null;
-      found.untilMs.put(address, untilMs);
-      if (found.untilMs.size() > MAX_ADDRESSES) {
-        found.untilMs.remove(found.untilMs.keySet().iterator().next());
+      isNew |= candidate.expiresMs.remove(address) == null;
+      candidate.expiresMs.put(address, expiresMs);
+      if (candidate.expiresMs.size() > MAX_ADDRESSES) {
+        candidate.expiresMs.remove(candidate.expiresMs.keySet().iterator().next());
       }
     }
-    if (news) {
-      found.dials = 0;
+    if (isNew) {
+      candidate.attempts = 0;
     }
-    return news;
+    return isNew;
   }
 
-  /** Where a peer is said to be; empty if it is not known. */
+  /** Returns the announced addresses of a peer, or an empty list if it is unknown. */
   public List<Multiaddr> addresses(PeerId peer) {
-    Found found = peers.get(peer);
-    return found == null ? List.of() : List.copyOf(found.untilMs.keySet());
+    Candidate candidate = peers.get(peer);
+    return candidate == null ? List.of() : List.copyOf(candidate.expiresMs.keySet());
   }
 
-  /** Forgets a peer that says that it goes; whether it was known. */
+  /** Removes a peer that announced its departure, and returns whether it was known. */
   public boolean remove(PeerId peer) {
     return peers.remove(peer) != null;
   }
 
-  /**
-   * Forgets what nobody has said for too long; the peers of which less is known now, or nothing,
-   * those that gave way to others among them.
-   */
+  /** Removes expired addresses. Returns the peers that lost addresses or were evicted. */
   public List<PeerId> expire(long nowMs) {
-    List<PeerId> changed = new ArrayList<>(displaced);
-    displaced.clear();
+    List<PeerId> changed = new ArrayList<>(evicted);
+    evicted.clear();
     peers.forEach(
-        (peer, found) -> {
-          if (found.untilMs.values().removeIf(until -> nowMs - until >= 0)) {
+        (peer, candidate) -> {
+          if (candidate.expiresMs.values().removeIf(expiry -> nowMs - expiry >= 0)) {
             changed.add(peer);
           }
         });
-    peers.values().removeIf(found -> found.untilMs.isEmpty());
+    peers.values().removeIf(candidate -> candidate.expiresMs.isEmpty());
     return changed;
   }
 
-  /** A peer is connected, whoever has dialed. */
-  public void up(PeerId peer, long nowMs) {
-    connectedMs.put(peer, nowMs);
-    Found found = peers.get(peer);
-    if (found != null) {
-      found.dialing = false;
-      found.wanted = false;
+  /** Records that a peer connected, in either direction. */
+  public void connected(PeerId peer, long nowMs) {
+    connectedSinceMs.put(peer, nowMs);
+    Candidate candidate = peers.get(peer);
+    if (candidate != null) {
+      candidate.dialing = false;
+      candidate.alwaysDial = false;
     }
   }
 
-  /** The last connection to a peer is gone. */
-  public void down(PeerId peer, long nowMs) {
-    Long since = connectedMs.remove(peer);
-    Found found = peers.get(peer);
-    if (found != null && since != null && nowMs - since >= SETTLED_MS) {
-      found.dials = 0;
-      found.wanted = true;
+  /** Records that the last connection to a peer closed. */
+  public void disconnected(PeerId peer, long nowMs) {
+    Long since = connectedSinceMs.remove(peer);
+    Candidate candidate = peers.get(peer);
+    if (candidate != null && since != null && nowMs - since >= STABLE_AFTER_MS) {
+      candidate.attempts = 0;
+      candidate.alwaysDial = true;
     }
   }
 
-  /** A dial has come to nothing. */
-  public void unreachable(PeerId peer) {
-    Found found = peers.get(peer);
-    if (found != null) {
-      found.dialing = false;
+  /** Records that a dial failed. */
+  public void dialFailed(PeerId peer) {
+    Candidate candidate = peers.get(peer);
+    if (candidate != null) {
+      candidate.dialing = false;
     }
   }
 
-  /** The network is another one now: what failed before may work. */
-  public void forgetFailures() {
-    peers.values().forEach(found -> found.dials = 0);
+  /** Clears all back-offs, because connectivity has changed and failed dials may now succeed. */
+  public void resetBackoff() {
+    peers.values().forEach(candidate -> candidate.attempts = 0);
   }
 
-  /** Whom to dial now. */
-  public List<PeerId> toDial(long nowMs) {
+  /** Returns the peers to dial now, and starts their back-off. */
+  public List<PeerId> selectDials(long nowMs) {
     int missing = missing(nowMs);
     List<PeerId> candidates = new ArrayList<>();
     peers.forEach(
-        (peer, found) -> {
-          boolean isDue = found.dials == 0 || nowMs - found.dialedMs >= pauseMs(found.dials);
-          if (isDue && !isConnected(peer) && !isDialing(found, nowMs)) {
+        (peer, candidate) -> {
+          boolean isDue =
+              candidate.attempts == 0
+                  || nowMs - candidate.dialedMs >= backoffMs(candidate.attempts);
+          if (isDue && !isConnected(peer) && !isDialing(candidate, nowMs)) {
             candidates.add(peer);
           }
         });
     Collections.shuffle(candidates, random);
     List<PeerId> chosen = new ArrayList<>();
     for (PeerId peer : candidates) {
-      Found found = peers.get(peer);
-      if (found != null && (found.wanted || missing > 0) && dials.take(nowMs)) {
-        found.dials++;
-        found.dialedMs = nowMs;
-        found.dialing = true;
+      Candidate candidate = peers.get(peer);
+      if (candidate != null && (candidate.alwaysDial || missing > 0) && dials.take(nowMs)) {
+        candidate.attempts++;
+        candidate.dialedMs = nowMs;
+        candidate.dialing = true;
         missing--;
         chosen.add(peer);
       }
@@ -198,24 +200,24 @@ public final class DiscoveredPeers {
     return chosen;
   }
 
-  /** How many more connections are wanted, dials that are under way counted as such. */
+  /** Returns the number of missing connections. Dials in progress count as connections. */
   private int missing(long nowMs) {
-    int there = 0;
-    for (Map.Entry<PeerId, Found> entry : peers.entrySet()) {
-      there += isConnected(entry.getKey()) || isDialing(entry.getValue(), nowMs) ? 1 : 0;
+    int established = 0;
+    for (Map.Entry<PeerId, Candidate> entry : peers.entrySet()) {
+      established += isConnected(entry.getKey()) || isDialing(entry.getValue(), nowMs) ? 1 : 0;
     }
-    return WANTED - there;
+    return TARGET_CONNECTIONS - established;
   }
 
-  private static boolean isDialing(Found found, long nowMs) {
-    return found.dialing && nowMs - found.dialedMs < DIAL_MS;
+  private static boolean isDialing(Candidate candidate, long nowMs) {
+    return candidate.dialing && nowMs - candidate.dialedMs < DIAL_TIMEOUT_MS;
   }
 
   private boolean isConnected(PeerId peer) {
-    return connectedMs.containsKey(peer);
+    return connectedSinceMs.containsKey(peer);
   }
 
-  private static long pauseMs(int dials) {
-    return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS << Math.min(dials - 1, 20));
+  private static long backoffMs(int attempts) {
+    return Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS << Math.min(attempts - 1, 20));
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Peers that were found by other ways than peer exchange, and which of them to dial.
+ * The dial policy that mDNS and rendezvous share.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -24,113 +24,114 @@ class DiscoveredPeersTest {
           .toList();
 
   private static final long HOUR_MS = 3_600_000;
-  private final DiscoveredPeers found = new DiscoveredPeers(new SplittableRandom(1));
+  private final DiscoveredPeers discovered = new DiscoveredPeers(new SplittableRandom(1));
   private long nowMs = Long.MAX_VALUE - 10_000;
 
   private static PeerId peer(int number) {
     return Identity.ed25519(Bytes.wrap(ByteBuffer.allocate(32).putInt(number).array())).peerId();
   }
 
-  private static Multiaddr at(int host) {
+  private static Multiaddr address(int host) {
     return Multiaddr.of("/ip4/10.0.0." + host + "/tcp/1");
   }
 
   private void put(int... numbers) {
     for (int number : numbers) {
-      found.put(PEERS.get(number), List.of(at(number % 256)), nowMs + 100 * HOUR_MS, nowMs);
+      discovered.put(
+          PEERS.get(number), List.of(address(number % 256)), nowMs + 100 * HOUR_MS, nowMs);
     }
   }
 
   @Test
-  void dialsAFewOfMany() {
+  void dialsOnlyUpToTheConnectionTarget() {
     put(IntStream.range(0, 100).toArray());
 
-    var dialed = found.toDial(nowMs);
-    assertThat(dialed).hasSize(DiscoveredPeers.WANTED);
-    assertThat(found.toDial(nowMs)).isEmpty();
+    var dialed = discovered.selectDials(nowMs);
+    assertThat(dialed).hasSize(DiscoveredPeers.TARGET_CONNECTIONS);
+    assertThat(discovered.selectDials(nowMs)).isEmpty();
 
-    found.unreachable(dialed.getFirst());
-    assertThat(found.toDial(nowMs)).hasSize(1).doesNotContain(dialed.getFirst());
-    dialed.forEach(peer -> found.up(peer, nowMs));
+    discovered.dialFailed(dialed.getFirst());
+    assertThat(discovered.selectDials(nowMs)).hasSize(1).doesNotContain(dialed.getFirst());
+    dialed.forEach(peer -> discovered.connected(peer, nowMs));
     nowMs += HOUR_MS;
-    assertThat(found.toDial(nowMs)).isEmpty();
+    assertThat(discovered.selectDials(nowMs)).isEmpty();
   }
 
-  /** Such as one of another network, which is there all the time and never lets us in. */
+  /** A peer of another network keeps announcing itself but rejects every connection. */
   @Test
-  void whoRefusesUsIsDialedLessAndLess() {
+  void backsOffFromAPeerThatAlwaysRejects() {
     var dialsMs = new ArrayList<Long>();
     put(1);
     for (long untilMs = nowMs + 24 * HOUR_MS; untilMs - nowMs > 0; nowMs += 1_000) {
       put(1);
-      if (!found.toDial(nowMs).isEmpty()) {
+      if (!discovered.selectDials(nowMs).isEmpty()) {
         dialsMs.add(nowMs);
-        found.unreachable(PEERS.get(1));
+        discovered.dialFailed(PEERS.get(1));
       }
     }
 
     assertThat(dialsMs).hasSizeLessThan(36);
-    assertThat(dialsMs.get(1) - dialsMs.get(0)).isEqualTo(DiscoveredPeers.FIRST_PAUSE_MS);
+    assertThat(dialsMs.get(1) - dialsMs.get(0)).isEqualTo(DiscoveredPeers.MIN_BACKOFF_MS);
     assertThat(dialsMs.getLast() - dialsMs.get(dialsMs.size() - 2))
-        .isEqualTo(DiscoveredPeers.LONGEST_PAUSE_MS);
+        .isEqualTo(DiscoveredPeers.MAX_BACKOFF_MS);
   }
 
   @Test
-  void whoHasStayedIsDialedAgainAtOnce() {
+  void redialsAStablePeerImmediately() {
     put(1);
     var peer = PEERS.get(1);
     for (int i = 0; i < 5; i++) {
-      assertThat(found.toDial(nowMs)).containsExactly(peer);
-      found.up(peer, nowMs);
-      nowMs += DiscoveredPeers.SETTLED_MS;
-      found.down(peer, nowMs);
+      assertThat(discovered.selectDials(nowMs)).containsExactly(peer);
+      discovered.connected(peer, nowMs);
+      nowMs += DiscoveredPeers.STABLE_AFTER_MS;
+      discovered.disconnected(peer, nowMs);
     }
-    assertThat(found.toDial(nowMs)).containsExactly(peer);
-    found.up(peer, nowMs);
-    found.down(peer, nowMs + 1);
-    assertThat(found.toDial(nowMs + 1)).isEmpty();
+    assertThat(discovered.selectDials(nowMs)).containsExactly(peer);
+    discovered.connected(peer, nowMs);
+    discovered.disconnected(peer, nowMs + 1);
+    assertThat(discovered.selectDials(nowMs + 1)).isEmpty();
   }
 
   @Test
-  void anotherNetworkOrAnotherAddressIsAnotherChance() {
+  void networkChangeOrNewAddressResetsTheBackoff() {
     put(1);
-    assertThat(found.toDial(nowMs)).hasSize(1);
-    found.unreachable(PEERS.get(1));
-    assertThat(found.toDial(nowMs)).isEmpty();
+    assertThat(discovered.selectDials(nowMs)).hasSize(1);
+    discovered.dialFailed(PEERS.get(1));
+    assertThat(discovered.selectDials(nowMs)).isEmpty();
 
-    found.forgetFailures();
-    assertThat(found.toDial(nowMs)).hasSize(1);
-    found.unreachable(PEERS.get(1));
-    assertThat(found.put(PEERS.get(1), List.of(at(9)), nowMs + HOUR_MS, nowMs)).isTrue();
-    assertThat(found.toDial(nowMs)).hasSize(1);
+    discovered.resetBackoff();
+    assertThat(discovered.selectDials(nowMs)).hasSize(1);
+    discovered.dialFailed(PEERS.get(1));
+    assertThat(discovered.put(PEERS.get(1), List.of(address(9)), nowMs + HOUR_MS, nowMs)).isTrue();
+    assertThat(discovered.selectDials(nowMs)).hasSize(1);
   }
 
   @Test
-  void inventedPeersAndAddressesAreBounded() {
-    found.up(PEERS.getFirst(), nowMs);
+  void boundsForgedPeersAddressesAndDials() {
+    discovered.connected(PEERS.getFirst(), nowMs);
     put(IntStream.range(0, PEERS.size()).toArray());
 
-    assertThat(PEERS.stream().filter(peer -> !found.addresses(peer).isEmpty()))
+    assertThat(PEERS.stream().filter(peer -> !discovered.addresses(peer).isEmpty()))
         .hasSize(DiscoveredPeers.MAX_PEERS)
         .contains(PEERS.getFirst(), PEERS.getLast())
         .doesNotContain(PEERS.get(1));
-    assertThat(found.expire(nowMs))
-        .as("who gave way is told of")
+    assertThat(discovered.expire(nowMs))
+        .as("evicted peers are reported")
         .hasSize(50)
         .contains(PEERS.get(1));
-    assertThat(found.expire(nowMs)).isEmpty();
+    assertThat(discovered.expire(nowMs)).isEmpty();
 
     for (int host = 1; host < 100; host++) {
-      found.put(PEERS.getLast(), List.of(at(host)), nowMs + HOUR_MS, nowMs);
+      discovered.put(PEERS.getLast(), List.of(address(host)), nowMs + HOUR_MS, nowMs);
     }
-    assertThat(found.addresses(PEERS.getLast()))
+    assertThat(discovered.addresses(PEERS.getLast()))
         .hasSize(DiscoveredPeers.MAX_ADDRESSES)
-        .contains(at(99));
+        .contains(address(99));
 
     int dials = 0;
     for (long endMs = nowMs + 60_000; nowMs < endMs; nowMs += 100) {
-      for (var peer : found.toDial(nowMs)) {
-        found.unreachable(peer);
+      for (var peer : discovered.selectDials(nowMs)) {
+        discovered.dialFailed(peer);
         dials++;
       }
     }
@@ -138,24 +139,24 @@ class DiscoveredPeersTest {
   }
 
   @Test
-  void forgetsWhatNobodySaysAnyMore() {
+  void expiresAddressesThatAreNoLongerAnnounced() {
     var peer = PEERS.get(1);
-    found.put(peer, List.of(at(1)), nowMs + 10, nowMs);
-    assertThat(found.put(peer, List.of(at(2)), nowMs + 20, nowMs)).isTrue();
-    assertThat(found.put(peer, List.of(at(2)), nowMs + 20, nowMs)).isFalse();
+    discovered.put(peer, List.of(address(1)), nowMs + 10, nowMs);
+    assertThat(discovered.put(peer, List.of(address(2)), nowMs + 20, nowMs)).isTrue();
+    assertThat(discovered.put(peer, List.of(address(2)), nowMs + 20, nowMs)).isFalse();
 
-    assertThat(found.expire(nowMs + 10)).containsExactly(peer);
-    assertThat(found.addresses(peer)).containsExactly(at(2));
-    assertThat(found.expire(nowMs + 19)).isEmpty();
-    assertThat(found.expire(nowMs + 20)).containsExactly(peer);
-    assertThat(found.addresses(peer)).isEmpty();
-    assertThat(found.put(peer, List.of(), nowMs + 20, nowMs)).isFalse();
+    assertThat(discovered.expire(nowMs + 10)).containsExactly(peer);
+    assertThat(discovered.addresses(peer)).containsExactly(address(2));
+    assertThat(discovered.expire(nowMs + 19)).isEmpty();
+    assertThat(discovered.expire(nowMs + 20)).containsExactly(peer);
+    assertThat(discovered.addresses(peer)).isEmpty();
+    assertThat(discovered.put(peer, List.of(), nowMs + 20, nowMs)).isFalse();
   }
 
-  /** Each finds all others that it can reach, and nothing else connects them. */
+  /** Every peer discovers all reachable peers, and no other mechanism connects them. */
   @ParameterizedTest
   @ValueSource(ints = {45, 90, 1_000})
-  void aNetworkThatWasCutInTwoIsOneAgain(int seconds) {
+  void partitionedNetworkRejoins(int seconds) {
     var lan = new Lan(60);
     lan.run(200);
     assertThat(lan.reachable()).hasSize(60);
@@ -168,11 +169,11 @@ class DiscoveredPeersTest {
     assertThat(lan.links.size()).as("links of 60 peers").isLessThan(60 * 14);
   }
 
-  /** Peers on one LAN, or on two. */
+  /** A simulated LAN that can be partitioned. */
   private final class Lan {
     private final List<DiscoveredPeers> all = new ArrayList<>();
 
-    /** Who is connected, the lower number first. */
+    /** The connected pairs, lower index first. */
     private final Set<List<Integer>> links = new LinkedHashSet<>();
 
     private int halves = 1;
@@ -183,41 +184,41 @@ class DiscoveredPeersTest {
       }
     }
 
-    private boolean areNear(int one, int other) {
+    private boolean canReach(int one, int other) {
       return one != other && one % halves == other % halves;
     }
 
     void run(int seconds) {
       for (int second = 0; second < seconds; second++, nowMs += 1_000) {
         for (var link : List.copyOf(links)) {
-          if (!areNear(link.get(0), link.get(1))) {
+          if (!canReach(link.get(0), link.get(1))) {
             links.remove(link);
-            all.get(link.get(0)).down(PEERS.get(link.get(1)), nowMs);
-            all.get(link.get(1)).down(PEERS.get(link.get(0)), nowMs);
+            all.get(link.get(0)).disconnected(PEERS.get(link.get(1)), nowMs);
+            all.get(link.get(1)).disconnected(PEERS.get(link.get(0)), nowMs);
           }
         }
         for (int i = 0; i < all.size(); i++) {
-          each(i, second % 30 == 0);
+          step(i, second % 30 == 0);
         }
       }
     }
 
-    private void each(int i, boolean hears) {
-      var found = all.get(i);
-      for (int other = 0; hears && other < all.size(); other++) {
-        if (areNear(i, other)) {
-          found.put(PEERS.get(other), List.of(at(other)), nowMs + 120_000, nowMs);
+    private void step(int i, boolean receivesAnnouncements) {
+      var discovered = all.get(i);
+      for (int other = 0; receivesAnnouncements && other < all.size(); other++) {
+        if (canReach(i, other)) {
+          discovered.put(PEERS.get(other), List.of(address(other)), nowMs + 120_000, nowMs);
         }
       }
-      found.expire(nowMs);
-      for (var peer : found.toDial(nowMs)) {
+      discovered.expire(nowMs);
+      for (var peer : discovered.selectDials(nowMs)) {
         int other = PEERS.indexOf(peer);
-        if (areNear(i, other)) {
+        if (canReach(i, other)) {
           links.add(List.of(Math.min(i, other), Math.max(i, other)));
-          found.up(peer, nowMs);
-          all.get(other).up(PEERS.get(i), nowMs);
+          discovered.connected(peer, nowMs);
+          all.get(other).connected(PEERS.get(i), nowMs);
         } else {
-          found.unreachable(peer);
+          discovered.dialFailed(peer);
         }
       }
     }

@@ -36,73 +36,76 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The multicast groups of mDNS on all links of a LAN, which come and go: a socket for each link and
- * IP version. It is bound to the group, so that what is sent to another responder on this machine
- * still reaches that one.
+ * The mDNS sockets: one per network interface and IP version, opened and closed as interfaces
+ * appear and disappear. Each is bound to the multicast group, so that unicast packets still reach
+ * other mDNS responders on this host.
  */
 final class MulticastSockets implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MulticastSockets.class);
   private static final int PORT = 5353;
-  private static final int LOOK_SECONDS = 5;
+  private static final int SCAN_INTERVAL_SECONDS = 5;
   private static final int MAX_LINKS = 64;
   private static final List<ProtocolFamily> FAMILIES =
       List.of(StandardProtocolFamily.INET, StandardProtocolFamily.INET6);
 
-  /** What is told and heard must not pass a router (RFC 6762 section 11). */
-  private static final int HOPS = 255;
+  /** The IP TTL by which receivers recognise packets from the local link (RFC 6762, section 11). */
+  private static final int MULTICAST_TTL = 255;
 
   /**
-   * An interface that has an address of a LAN, as it is now; with other addresses it is another
-   * one.
+   * A snapshot of an interface with a LAN address. If its addresses change, it is a new link.
    *
-   * @param own all its addresses
-   * @param networks on which those of the family lie
+   * @param localAddresses all addresses of the interface
+   * @param subnets the subnets of its addresses in this IP version
    */
   private record Link(
       String name,
       int index,
       ProtocolFamily family,
-      Set<InetAddress> own,
-      Set<IpPrefix> networks) {}
+      Set<InetAddress> localAddresses,
+      Set<IpPrefix> subnets) {}
 
   private record Socket(DatagramChannel channel, InetSocketAddress group) {}
 
-  private final Runnable joined;
-  private final Consumer<Bytes> heard;
+  private final Runnable onLinkAdded;
+  private final Consumer<Bytes> onPacket;
   private final Map<Link, Socket> sockets = new HashMap<>();
   private final Set<Link> failed = new HashSet<>();
   private boolean closed;
 
-  /** All but reading is done here, one after the other. */
+  /** Runs everything except reads, and is the only thread that accesses the fields above. */
   private final ScheduledExecutorService worker =
       Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().name("kaiku-mdns").factory());
 
   /**
-   * Begins to look for links.
+   * Starts scanning for interfaces.
    *
-   * @param joined called when there is a new one
-   * @param heard takes each message of others, and may block
+   * @param onLinkAdded called when a socket was opened on a new link
+   * @param onPacket called for every received packet; may block, which pauses that socket
    */
-  MulticastSockets(Runnable joined, Consumer<Bytes> heard) {
-    this.joined = joined;
-    this.heard = heard;
-    var unused = worker.scheduleWithFixedDelay(this::look, 0, LOOK_SECONDS, TimeUnit.SECONDS);
+  MulticastSockets(Runnable onLinkAdded, Consumer<Bytes> onPacket) {
+    this.onLinkAdded = onLinkAdded;
+    this.onPacket = onPacket;
+    var unused =
+        worker.scheduleWithFixedDelay(
+            this::scanInterfaces, 0, SCAN_INTERVAL_SECONDS, TimeUnit.SECONDS);
   }
 
-  /** Sends to all links what is to be told to hosts that see these addresses of ours. */
+  /** Sends on every link the packet, if any, that the function builds from the link's addresses. */
   void send(Function<Set<InetAddress>, Optional<Bytes>> message) {
     try {
       worker.execute(
           () ->
               sockets.forEach(
                   (link, socket) ->
-                      message.apply(link.own()).ifPresent(told -> send(socket, told))));
+                      message
+                          .apply(link.localAddresses())
+                          .ifPresent(bytes -> send(socket, bytes))));
     } catch (RejectedExecutionException closed) {
-      // nobody is to be told anything any more
+      // The sockets are closed, so the packet is dropped.
     }
   }
 
-  /** Sends what was to be sent, and leaves. */
+  /** Sends the queued packets, then closes the sockets. */
   @Override
   public void close() {
     worker.execute(
@@ -117,7 +120,7 @@ final class MulticastSockets implements AutoCloseable {
     try {
       socket.channel().send(message.asByteBuffer(), socket.group());
     } catch (IOException e) {
-      close(socket); // it is opened anew if the link is still there
+      close(socket); // the next scan reopens it if the link still exists
     }
   }
 
@@ -125,11 +128,11 @@ final class MulticastSockets implements AutoCloseable {
     try {
       socket.channel().close();
     } catch (IOException e) {
-      LOG.debug("a socket of mDNS did not close", e);
+      LOG.debug("failed to close an mDNS socket", e);
     }
   }
 
-  private void look() {
+  private void scanInterfaces() {
     if (closed) {
       return;
     }
@@ -144,31 +147,31 @@ final class MulticastSockets implements AutoCloseable {
     }
     failed.retainAll(links.keySet());
     links.forEach(
-        (link, at) -> {
+        (link, networkInterface) -> {
           if (!sockets.containsKey(link) && sockets.size() < MAX_LINKS) {
-            open(link, at);
+            open(link, networkInterface);
           }
         });
     if (!before.containsAll(sockets.keySet())) {
-      joined.run();
+      onLinkAdded.run();
     }
   }
 
-  private void open(Link link, NetworkInterface at) {
+  private void open(Link link, NetworkInterface networkInterface) {
     try {
       boolean ip6 = link.family() == StandardProtocolFamily.INET6;
       DatagramChannel channel = DatagramChannel.open(link.family());
       try {
-        InetAddress group = group(ip6, at);
+        InetAddress group = group(ip6, networkInterface);
         channel.setOption(StandardSocketOptions.SO_REUSEADDR, true);
         if (channel.supportedOptions().contains(StandardSocketOptions.SO_REUSEPORT)) {
           channel.setOption(StandardSocketOptions.SO_REUSEPORT, true);
         }
-        channel.setOption(StandardSocketOptions.IP_MULTICAST_IF, at);
-        channel.setOption(StandardSocketOptions.IP_MULTICAST_TTL, HOPS);
+        channel.setOption(StandardSocketOptions.IP_MULTICAST_IF, networkInterface);
+        channel.setOption(StandardSocketOptions.IP_MULTICAST_TTL, MULTICAST_TTL);
         channel.setOption(StandardSocketOptions.IP_MULTICAST_LOOP, true);
         bind(channel, group);
-        channel.join(group, at);
+        channel.join(group, networkInterface);
         sockets.put(link, new Socket(channel, new InetSocketAddress(group, PORT)));
         failed.remove(link);
       } catch (IOException | RuntimeException e) {
@@ -179,7 +182,8 @@ final class MulticastSockets implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       if (failed.add(link)) {
         LOG.warn(
-            "cannot look for peers at {}: {}; does another program keep port {} for itself?",
+            "mDNS is unavailable on interface {}: {}; check whether another program has bound port"
+                + " {} exclusively",
             link.name(),
             e.toString(),
             PORT);
@@ -187,7 +191,7 @@ final class MulticastSockets implements AutoCloseable {
     }
   }
 
-  /** Windows does not bind to a group. */
+  /** Binds to the group, or to the wildcard address on Windows, which cannot bind to a group. */
   private static void bind(DatagramChannel channel, InetAddress group) throws IOException {
     try {
       channel.bind(new InetSocketAddress(group, PORT));
@@ -196,7 +200,8 @@ final class MulticastSockets implements AutoCloseable {
     }
   }
 
-  private static InetAddress group(boolean ip6, NetworkInterface at) throws UnknownHostException {
+  private static InetAddress group(boolean ip6, NetworkInterface networkInterface)
+      throws UnknownHostException {
     byte[] octets = new byte[ip6 ? 16 : 4];
     if (ip6) {
       octets[0] = (byte) 0xff;
@@ -205,25 +210,30 @@ final class MulticastSockets implements AutoCloseable {
       octets[0] = (byte) 224;
     }
     octets[octets.length - 1] = (byte) 251;
-    return ip6 ? Inet6Address.getByAddress(null, octets, at) : InetAddress.getByAddress(octets);
+    return ip6
+        ? Inet6Address.getByAddress(null, octets, networkInterface)
+        : InetAddress.getByAddress(octets);
   }
 
-  /** Hosts beyond the link are not heard, nor those of others, which a group may bring too. */
+  /**
+   * Reads packets until the socket closes. Packets from outside the link's subnets are dropped,
+   * including those that the group delivers from other links.
+   */
   private void read(DatagramChannel channel, Link link) {
     ByteBuffer buffer = ByteBuffer.allocate(MdnsPacket.MAX_SIZE);
     try {
       while (channel.isOpen()) {
         InetSocketAddress from = (InetSocketAddress) channel.receive(buffer.clear());
         if (from != null
-            && link.networks().stream().anyMatch(near -> near.contains(from.getAddress()))) {
-          heard.accept(Bytes.copyOf(buffer.flip()));
+            && link.subnets().stream().anyMatch(subnet -> subnet.contains(from.getAddress()))) {
+          onPacket.accept(Bytes.copyOf(buffer.flip()));
         }
       }
     } catch (IOException e) {
       try {
         channel.close();
       } catch (IOException closing) {
-        LOG.debug("a socket of mDNS did not close", closing);
+        LOG.debug("failed to close an mDNS socket", closing);
       }
     }
   }
@@ -231,34 +241,44 @@ final class MulticastSockets implements AutoCloseable {
   private static Map<Link, NetworkInterface> links() {
     Map<Link, NetworkInterface> links = new HashMap<>();
     try {
-      NetworkInterface.networkInterfaces().forEach(at -> addLinks(at, links));
+      NetworkInterface.networkInterfaces()
+          .forEach(networkInterface -> addLinks(networkInterface, links));
     } catch (SocketException e) {
-      LOG.debug("the interfaces of this machine are not known", e);
+      LOG.debug("failed to list the network interfaces", e);
     }
     return links;
   }
 
-  private static void addLinks(NetworkInterface at, Map<Link, NetworkInterface> links) {
+  private static void addLinks(
+      NetworkInterface networkInterface, Map<Link, NetworkInterface> links) {
     try {
-      Set<InetAddress> own = Set.copyOf(at.inetAddresses().toList());
-      if (!at.isUp()
-          || !at.supportsMulticast()
-          || own.stream().noneMatch(MulticastSockets::isOnLan)) {
+      Set<InetAddress> localAddresses = Set.copyOf(networkInterface.inetAddresses().toList());
+      if (!networkInterface.isUp()
+          || !networkInterface.supportsMulticast()
+          || localAddresses.stream().noneMatch(MulticastSockets::isOnLan)) {
         return;
       }
       for (ProtocolFamily family : FAMILIES) {
-        Set<IpPrefix> networks = new HashSet<>();
-        for (InterfaceAddress one : at.getInterfaceAddresses()) {
-          if (family.equals(familyOf(one.getAddress())) && one.getNetworkPrefixLength() >= 0) {
-            networks.add(IpPrefix.of(one.getAddress(), one.getNetworkPrefixLength()));
+        Set<IpPrefix> subnets = new HashSet<>();
+        for (InterfaceAddress address : networkInterface.getInterfaceAddresses()) {
+          if (family.equals(familyOf(address.getAddress()))
+              && address.getNetworkPrefixLength() >= 0) {
+            subnets.add(IpPrefix.of(address.getAddress(), address.getNetworkPrefixLength()));
           }
         }
-        if (!networks.isEmpty()) {
-          links.put(new Link(at.getName(), at.getIndex(), family, own, networks), at);
+        if (!subnets.isEmpty()) {
+          links.put(
+              new Link(
+                  networkInterface.getName(),
+                  networkInterface.getIndex(),
+                  family,
+                  localAddresses,
+                  subnets),
+              networkInterface);
         }
       }
     } catch (SocketException e) {
-      LOG.debug("{} is gone", at.getName(), e);
+      LOG.debug("failed to inspect network interface {}", networkInterface.getName(), e);
     }
   }
 

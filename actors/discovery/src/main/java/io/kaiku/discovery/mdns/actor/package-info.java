@@ -1,5 +1,5 @@
 /**
- * Finding peers on the local network.
+ * The module and the multicast sockets that run mDNS discovery in a peer.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

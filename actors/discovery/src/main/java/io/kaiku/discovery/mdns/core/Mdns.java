@@ -10,178 +10,183 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Finds the peers of a LAN, is found by them, and dials a few of them (libp2p specs:
- * discovery/mdns.md). What is said on a LAN is heard by all, so whoever asks, asks for everybody.
+ * Peer discovery by multicast DNS (libp2p specs, discovery/mdns.md). Queries the LAN for peers,
+ * responds to queries, and dials a few of the discovered peers. All responses are multicast, so one
+ * peer's query serves every peer on the link.
  *
- * <p>Departs from the spec: in a private network the service is not named after its key; users name
- * it, as in go-libp2p and js-libp2p.
+ * <p>Departure from the spec: in a private network the service name is not derived from the network
+ * key. It is configured, as in go-libp2p and js-libp2p.
  */
 public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.Event> {
-  /** For how long our answers hold, in seconds. */
+  /** The TTL of the records in the local peer's responses. */
   public static final int TTL_SECONDS = 120;
 
-  /** The first pause between questions, doubled each time. */
-  static final long FIRST_PAUSE_MS = 1_000;
+  /** The interval after the first query. It doubles with every further query. */
+  static final long MIN_QUERY_INTERVAL_MS = 1_000;
 
-  /** The longest, so that an answer may be lost three times before a peer is forgotten. */
-  static final long LONGEST_PAUSE_MS = 1_000L * TTL_SECONDS / 4;
+  /** The longest query interval. Three responses can be lost before a peer expires. */
+  static final long MAX_QUERY_INTERVAL_MS = 1_000L * TTL_SECONDS / 4;
 
-  /** We ask again after so long even if others ask all the time. */
-  static final long OWN_QUESTION_MS = 10 * LONGEST_PAUSE_MS;
+  /** A query is sent after this long even if other peers' queries would suppress it. */
+  static final long MAX_SUPPRESSION_MS = 10 * MAX_QUERY_INTERVAL_MS;
 
-  /** At most one answer in so long, however many ask (RFC 6762 section 6). */
-  static final long ANSWER_MS = 1_000;
+  /** The minimum interval between responses (RFC 6762, section 6). */
+  static final long MIN_RESPONSE_INTERVAL_MS = 1_000;
 
   private static final long TICK_MS = 500;
   private static final long MIN_TTL_SECONDS = 60;
   private static final long MAX_TTL_SECONDS = 3_600;
 
-  /** What the machine is told. */
+  /** An input from the runtime. */
   public sealed interface Command {
-    /** We have joined the LAN, or another one than before. */
-    record Joined() implements Command {}
+    /** A socket was opened on a new link. */
+    record LinkAdded() implements Command {}
 
-    /** We listen elsewhere. */
-    record Moved() implements Command {}
+    /** The local listen addresses have changed. */
+    record AddressesChanged() implements Command {}
 
-    /** Somebody says something on the LAN. */
-    record Heard(MdnsPacket packet) implements Command {}
+    /** A packet was received. */
+    record PacketReceived(MdnsPacket packet) implements Command {}
   }
 
-  /** Timers; each is pending at most once. */
+  /** The timers. Each is pending at most once. */
   public enum Timer {
-    /** Asks, dials and forgets. */
+    /** Expires peers, dials and sends a query if one is due. */
     TICK,
-    /** An answer is due. */
-    ANSWER
+    /** Sends the scheduled response. */
+    RESPOND
   }
 
-  /** What is to be done on the LAN, or was found there. */
+  /** A notification or a task for the runtime. */
   public sealed interface Event {
-    /** Ask who is there. */
-    record Ask(int id) implements Event {}
+    /** The runtime must multicast a query with this DNS message ID. */
+    record SendQuery(int queryId) implements Event {}
 
-    /** Say who we are. */
-    record Answer() implements Event {}
+    /** The runtime must multicast the local peer's addresses. */
+    record SendResponse() implements Event {}
 
-    /** All addresses at which a peer is said to be; none: it is gone. */
-    record Found(PeerId peer, List<Multiaddr> addresses) implements Event {}
+    /** The announced addresses of a peer have changed. An empty list means that it has left. */
+    record PeerUpdated(PeerId peer, List<Multiaddr> addresses) implements Event {}
   }
 
   private final PeerId self;
   private final RandomGenerator random;
-  private final DiscoveredPeers found;
+  private final DiscoveredPeers discovered;
 
-  /** Numbers our questions, which we hear ourselves. */
-  private final int id;
+  /** The DNS message ID by which the local peer recognises its own looped-back queries. */
+  private final int queryId;
 
   private boolean ticking;
-  private boolean answering;
-  private long pauseMs = FIRST_PAUSE_MS;
-  private long nextMs;
-  private long askedMs;
-  private long askedByOthersMs;
-  private long answeredMs;
+  private boolean responsePending;
+  private long queryIntervalMs = MIN_QUERY_INTERVAL_MS;
+  private long nextQueryMs;
+  private long lastQueryMs;
+  private long lastRemoteQueryMs;
+  private long lastResponseMs;
 
-  /** Nobody is found yet; {@code random} spreads questions, answers and dials. */
+  /** Creates the machine. {@code random} adds jitter and chooses which peers to dial. */
   public Mdns(PeerId self, RandomGenerator random, long nowMs) {
     this.self = self;
     this.random = random;
-    this.found = new DiscoveredPeers(random);
-    this.id = 1 + random.nextInt(0xffff);
-    this.answeredMs = nowMs - ANSWER_MS;
-    this.askedMs = nowMs - OWN_QUESTION_MS;
-    this.askedByOthersMs = nowMs - OWN_QUESTION_MS;
+    this.discovered = new DiscoveredPeers(random);
+    this.queryId = 1 + random.nextInt(0xffff);
+    this.lastResponseMs = nowMs - MIN_RESPONSE_INTERVAL_MS;
+    this.lastQueryMs = nowMs - MAX_SUPPRESSION_MS;
+    this.lastRemoteQueryMs = nowMs - MAX_SUPPRESSION_MS;
   }
 
   @Override
   public void handle(In<Command, Void, Timer> in, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, Void, Timer>(Command command) -> told(command, nowMs, out);
-      case In.Fired<Command, Void, Timer>(Timer timer) -> fired(timer, nowMs, out);
-      case In.PeerUp<Command, Void, Timer>(var peer, var link) -> found.up(peer, nowMs);
-      case In.PeerDown<Command, Void, Timer>(var peer) -> found.down(peer, nowMs);
-      case In.Unreachable<Command, Void, Timer>(var peer, var why) -> found.unreachable(peer);
+      case In.Do<Command, Void, Timer>(Command command) -> onCommand(command, nowMs, out);
+      case In.Fired<Command, Void, Timer>(Timer timer) -> onTimer(timer, nowMs, out);
+      case In.PeerUp<Command, Void, Timer>(var peer, var link) -> discovered.connected(peer, nowMs);
+      case In.PeerDown<Command, Void, Timer>(var peer) -> discovered.disconnected(peer, nowMs);
+      case In.Unreachable<Command, Void, Timer>(var peer, var reason) ->
+          discovered.dialFailed(peer);
       default -> throw in.unexpected();
     }
   }
 
-  private void told(Command command, long nowMs, Outbox<Void, Timer, Event> out) {
+  private void onCommand(Command command, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (command) {
-      case Command.Joined() -> {
-        found.forgetFailures();
-        pauseMs = FIRST_PAUSE_MS;
-        nextMs = nowMs;
-        askedMs = nowMs - OWN_QUESTION_MS;
+      case Command.LinkAdded() -> {
+        discovered.resetBackoff();
+        queryIntervalMs = MIN_QUERY_INTERVAL_MS;
+        nextQueryMs = nowMs;
+        lastQueryMs = nowMs - MAX_SUPPRESSION_MS;
         if (!ticking) {
           ticking = true;
           out.after(random.nextLong(TICK_MS / 4), Timer.TICK);
         }
       }
-      case Command.Moved() -> answerSoon(nowMs, out);
-      case Command.Heard(MdnsPacket packet) -> {
-        if (packet.asks()) {
-          askedByOthersMs = packet.id() == id ? askedByOthersMs : nowMs;
-          answerSoon(nowMs, out);
+      case Command.AddressesChanged() -> scheduleResponse(nowMs, out);
+      case Command.PacketReceived(MdnsPacket packet) -> {
+        if (packet.isQuery()) {
+          lastRemoteQueryMs = packet.id() == queryId ? lastRemoteQueryMs : nowMs;
+          scheduleResponse(nowMs, out);
         }
-        packet.sightings().forEach(sighting -> seen(sighting, nowMs, out));
+        packet.announcements().forEach(announcement -> onAnnouncement(announcement, nowMs, out));
       }
     }
   }
 
-  private void fired(Timer timer, long nowMs, Outbox<Void, Timer, Event> out) {
+  private void onTimer(Timer timer, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (timer) {
       case TICK -> {
-        found.expire(nowMs).forEach(peer -> out.emit(new Event.Found(peer, found.addresses(peer))));
-        found.toDial(nowMs).forEach(out::dial);
-        if (nowMs - nextMs >= 0) {
-          ask(nowMs, out);
+        discovered
+            .expire(nowMs)
+            .forEach(peer -> out.emit(new Event.PeerUpdated(peer, discovered.addresses(peer))));
+        discovered.selectDials(nowMs).forEach(out::dial);
+        if (nowMs - nextQueryMs >= 0) {
+          query(nowMs, out);
         }
         out.after(TICK_MS + random.nextLong(TICK_MS), Timer.TICK);
       }
-      case ANSWER -> {
-        answering = false;
-        answeredMs = nowMs;
-        out.emit(new Event.Answer());
+      case RESPOND -> {
+        responsePending = false;
+        lastResponseMs = nowMs;
+        out.emit(new Event.SendResponse());
       }
     }
   }
 
-  /** What others have asked a moment ago need not be asked again (RFC 6762 section 7.3). */
-  private void ask(long nowMs, Outbox<Void, Timer, Event> out) {
-    boolean isAnswered = nowMs - askedByOthersMs < pauseMs;
-    if (!isAnswered || nowMs - askedMs >= OWN_QUESTION_MS) {
-      askedMs = nowMs;
-      out.emit(new Event.Ask(id));
-      answerSoon(nowMs, out);
+  /** Sends a query unless another peer sent one recently (RFC 6762, section 7.3). */
+  private void query(long nowMs, Outbox<Void, Timer, Event> out) {
+    boolean isSuppressed = nowMs - lastRemoteQueryMs < queryIntervalMs;
+    if (!isSuppressed || nowMs - lastQueryMs >= MAX_SUPPRESSION_MS) {
+      lastQueryMs = nowMs;
+      out.emit(new Event.SendQuery(queryId));
+      scheduleResponse(nowMs, out);
     }
-    nextMs = nowMs + pauseMs + random.nextLong(pauseMs / 4);
-    pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+    nextQueryMs = nowMs + queryIntervalMs + random.nextLong(queryIntervalMs / 4);
+    queryIntervalMs = Math.min(2 * queryIntervalMs, MAX_QUERY_INTERVAL_MS);
   }
 
-  /** All answer at the same time, so each waits for a moment of its own (RFC 6762 section 6). */
-  private void answerSoon(long nowMs, Outbox<Void, Timer, Event> out) {
-    if (!answering) {
-      answering = true;
-      long earliestMs = Math.max(0, answeredMs + ANSWER_MS - nowMs);
-      out.after(earliestMs + 20 + random.nextLong(100), Timer.ANSWER);
+  /** Schedules a response after a random delay, to avoid collisions (RFC 6762, section 6). */
+  private void scheduleResponse(long nowMs, Outbox<Void, Timer, Event> out) {
+    if (!responsePending) {
+      responsePending = true;
+      long earliestMs = Math.max(0, lastResponseMs + MIN_RESPONSE_INTERVAL_MS - nowMs);
+      out.after(earliestMs + 20 + random.nextLong(100), Timer.RESPOND);
     }
   }
 
-  private void seen(MdnsAnnouncement sighting, long nowMs, Outbox<Void, Timer, Event> out) {
-    PeerId peer = sighting.peer();
+  private void onAnnouncement(
+      MdnsAnnouncement announcement, long nowMs, Outbox<Void, Timer, Event> out) {
+    PeerId peer = announcement.peer();
     if (peer.equals(self)) {
       return;
     }
-    if (sighting.ttlSeconds() == 0) {
-      if (found.remove(peer)) {
-        out.emit(new Event.Found(peer, List.of()));
+    if (announcement.ttlSeconds() == 0) {
+      if (discovered.remove(peer)) {
+        out.emit(new Event.PeerUpdated(peer, List.of()));
       }
       return;
     }
-    long ttlSeconds = Math.clamp(sighting.ttlSeconds(), MIN_TTL_SECONDS, MAX_TTL_SECONDS);
-    if (found.put(peer, sighting.addresses(), nowMs + 1_000 * ttlSeconds, nowMs)) {
-      out.emit(new Event.Found(peer, found.addresses(peer)));
+    long ttlSeconds = Math.clamp(announcement.ttlSeconds(), MIN_TTL_SECONDS, MAX_TTL_SECONDS);
+    if (discovered.put(peer, announcement.addresses(), nowMs + 1_000 * ttlSeconds, nowMs)) {
+      out.emit(new Event.PeerUpdated(peer, discovered.addresses(peer)));
     }
   }
 }

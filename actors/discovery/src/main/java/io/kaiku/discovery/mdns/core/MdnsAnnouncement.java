@@ -7,15 +7,15 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * What somebody on the LAN says of a peer. Nothing proves it but a connection.
+ * A peer's addresses as announced by mDNS. They are unauthenticated until a connection succeeds.
  *
- * @param addresses on the LAN, without the peer at their end
- * @param ttlSeconds for how long it holds; 0: the peer goes
+ * @param addresses the LAN addresses, without a trailing {@code /p2p} component
+ * @param ttlSeconds how long the announcement is valid; 0 means that the peer is leaving
  */
 public record MdnsAnnouncement(PeerId peer, List<Multiaddr> addresses, long ttlSeconds) {
 
-  /** Transports for browsers, which hear no mDNS (as go-libp2p since 0.46). */
-  private static final List<Protocol> OF_BROWSERS =
+  /** Browsers cannot receive mDNS, so their transports are not announced (as in go-libp2p 0.46). */
+  private static final List<Protocol> BROWSER_TRANSPORTS =
       List.of(
           Protocol.WS,
           Protocol.WSS,
@@ -25,9 +25,8 @@ public record MdnsAnnouncement(PeerId peer, List<Multiaddr> addresses, long ttlS
           Protocol.P2P_WEBRTC_DIRECT);
 
   /**
-   * Whether an address can be one of a LAN: a private or link-local IP address. Names are not, for
-   * they would have to be looked up; nor are link-local ones of IPv6, which mean nothing without a
-   * zone.
+   * Returns whether an address is a private IP address or an IPv4 link-local one. DNS names are
+   * excluded because they need a lookup, and IPv6 link-local addresses because they need a zone.
    */
   public static boolean isOnLan(Multiaddr address) {
     AddressScope scope = address.scope();
@@ -36,8 +35,8 @@ public record MdnsAnnouncement(PeerId peer, List<Multiaddr> addresses, long ttlS
             || (scope == AddressScope.LINK_LOCAL && address.has(Protocol.IP4)));
   }
 
-  /** Whether an address of ours is worth telling on a LAN. */
-  public static boolean isTold(Multiaddr address) {
-    return isOnLan(address) && OF_BROWSERS.stream().noneMatch(address::has);
+  /** Returns whether a local listen address should be announced by mDNS. */
+  public static boolean isAdvertisable(Multiaddr address) {
+    return isOnLan(address) && BROWSER_TRANSPORTS.stream().noneMatch(address::has);
   }
 }

@@ -14,26 +14,29 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.random.RandomGenerator;
 
 /**
- * What a DNS message on a LAN says of libp2p peers (RFC 1035, RFC 6762, libp2p specs:
- * discovery/mdns.md); the rest of it is passed over.
+ * The libp2p content of an mDNS message, and its codec (RFC 1035, RFC 6762; libp2p specs,
+ * discovery/mdns.md). Other content is skipped.
  *
- * @param id as the sender numbered it
- * @param asks whether it asks for all peers
- * @param sightings of peers
+ * @param id the DNS message ID
+ * @param isQuery whether the message queries for the peers of the service
+ * @param announcements the peers that the message announces
  */
-public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings) {
-  /** The largest message that is read, in bytes (RFC 6762 section 17). */
+public record MdnsPacket(int id, boolean isQuery, List<MdnsAnnouncement> announcements) {
+  /** The maximum size of an inbound message in bytes (RFC 6762, section 17). */
   public static final int MAX_SIZE = 9_000;
 
-  /** What all TXT strings of an answer may take, so that it fits into every packet of IPv6. */
-  static final int MAX_TOLD = 850;
+  /**
+   * The maximum total size of the TXT strings in a response, so that it fits the minimum IPv6 MTU.
+   */
+  static final int MAX_TXT_BYTES = 850;
 
   /** The longest string in a TXT record (RFC 1035 section 3.3). */
   static final int MAX_STRING = 255;
 
-  /** Records that are read; what stands behind them is not. */
+  /** Records beyond this number are ignored. */
   static final int MAX_RECORDS = 256;
 
   private static final int MAX_NAME = 255;
@@ -50,11 +53,20 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
   private static final String DNSADDR = "dnsaddr=";
 
   public MdnsPacket {
-    sightings = List.copyOf(sightings);
+    announcements = List.copyOf(announcements);
   }
 
-  /** The question for all peers of a service such as {@code _p2p._udp.local}. */
-  public static Bytes question(int id, String service) {
+  /** Returns a random instance name, which the spec recommends to have at least 32 characters. */
+  public static String randomInstanceName(RandomGenerator random) {
+    StringBuilder name = new StringBuilder();
+    while (name.length() < 32) {
+      name.append(Character.forDigit(random.nextInt(36), 36));
+    }
+    return name.toString();
+  }
+
+  /** Encodes a query for all peers of a service such as {@code _p2p._udp.local}. */
+  public static Bytes query(int id, String service) {
     Writer out = new Writer();
     out.header(id, 0, 1, 0, 0);
     out.name(service);
@@ -64,35 +76,38 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
   }
 
   /**
-   * What we say of ourselves. Deployed peers read the TXT record in the additional section, and
-   * only if it is one; go-libp2p also wants a host with an address, which nobody uses.
+   * Encodes a response that announces the local peer. All addresses go into a single TXT record in
+   * the additional section, because rust-libp2p reads only that section and go-libp2p only the last
+   * TXT record. go-libp2p also requires an SRV record and an address record, although it does not
+   * use them.
    *
-   * @param name ours on the LAN, a single label
-   * @param addresses where we listen; what need not be told, or does not fit, is left out
-   * @param ttlSeconds for how long it holds; 0 says that we go
-   * @return empty if there is nothing to tell
+   * @param name the instance name, a single DNS label
+   * @param addresses the listen addresses; those that are useless on a LAN or do not fit are
+   *     omitted
+   * @param ttlSeconds the TTL of the records; 0 announces the peer's departure
+   * @return empty if no address remains
    */
-  public static Optional<Bytes> answer(
+  public static Optional<Bytes> response(
       String service, String name, PeerId self, List<Multiaddr> addresses, int ttlSeconds) {
-    List<Multiaddr> told = new ArrayList<>();
+    List<Multiaddr> advertised = new ArrayList<>();
     List<Bytes> strings = new ArrayList<>();
     int size = 0;
     for (Multiaddr address : addresses) {
       Bytes string = Bytes.utf8(DNSADDR + address.withPeerId(self));
-      if (MdnsAnnouncement.isTold(address)
+      if (MdnsAnnouncement.isAdvertisable(address)
           && string.size() <= MAX_STRING
-          && size + 1 + string.size() <= MAX_TOLD) {
+          && size + 1 + string.size() <= MAX_TXT_BYTES) {
         size += 1 + string.size();
-        told.add(address);
+        advertised.add(address);
         strings.add(string);
       }
     }
-    if (told.isEmpty()) {
+    if (advertised.isEmpty()) {
       return Optional.empty();
     }
     String instance = name + "." + service;
     String host = name + ".local";
-    Component ip = told.getFirst().components().getFirst();
+    Component ip = advertised.getFirst().components().getFirst();
     Writer out = new Writer();
     out.header(0, RESPONSE | AUTHORITATIVE, 0, 1, 3);
     out.record(service, PTR, ttlSeconds, () -> out.name(instance));
@@ -113,7 +128,7 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
         () -> {
           out.u16(0);
           out.u16(0);
-          out.u16(told.getFirst().port(Protocol.TCP).orElse(0));
+          out.u16(advertised.getFirst().port(Protocol.TCP).orElse(0));
           out.name(host);
         });
     int type = ip.protocol() == Protocol.IP4 ? A : AAAA;
@@ -122,9 +137,9 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
   }
 
   /**
-   * Reads a message.
+   * Decodes a message.
    *
-   * @throws MalformedException if it is none
+   * @throws MalformedException if it is too long or not valid DNS
    */
   public static MdnsPacket read(Bytes message, String service) throws MalformedException {
     if (message.size() > MAX_SIZE) {
@@ -133,10 +148,13 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
     return new Reader(message).packet(service.toLowerCase(Locale.ROOT));
   }
 
-  /** Reads from the beginning on. Work is linear in the message: a name is at most 255 bytes. */
+  /**
+   * A sequential decoder. Its work is linear in the message size, because a name has at most 255
+   * bytes.
+   */
   private static final class Reader {
     private final Bytes message;
-    private int at;
+    private int position;
 
     Reader(Bytes message) {
       this.message = message;
@@ -144,59 +162,63 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
 
     MdnsPacket packet(String service) throws MalformedException {
       int id = u16();
-      boolean response = (u16() & RESPONSE) != 0;
+      boolean isResponse = (u16() & RESPONSE) != 0;
       int questions = u16();
       int records = u16() + u16() + u16();
-      boolean asks = false;
+      boolean isQuery = false;
       for (int i = 0; i < Math.min(questions, MAX_RECORDS); i++) {
         String name = name();
         int type = u16();
         u16();
-        asks |= !response && name.equals(service) && (type == PTR || type == ANY);
+        isQuery |= !isResponse && name.equals(service) && (type == PTR || type == ANY);
       }
-      boolean isOver = !response || questions > MAX_RECORDS;
-      return new MdnsPacket(id, asks, isOver ? List.of() : sightings(service, records));
+      boolean skipRecords = !isResponse || questions > MAX_RECORDS;
+      return new MdnsPacket(id, isQuery, skipRecords ? List.of() : announcements(service, records));
     }
 
-    /** The names of peers stand in PTR records of the service, their addresses in TXT records. */
-    private List<MdnsAnnouncement> sightings(String service, int records)
+    /** Joins the instance names in the service's PTR records with the addresses in TXT records. */
+    private List<MdnsAnnouncement> announcements(String service, int records)
         throws MalformedException {
       Map<String, Long> ttls = new LinkedHashMap<>();
-      Map<String, List<Multiaddr>> told = new LinkedHashMap<>();
+      Map<String, List<Multiaddr>> advertised = new LinkedHashMap<>();
       for (int i = 0; i < Math.min(records, MAX_RECORDS); i++) {
         String name = name();
         int type = u16();
         u16();
         long ttlSeconds = (long) u16() << Short.SIZE | u16();
         int size = u16();
-        int end = at + size;
+        int end = position + size;
         if (type == PTR && name.equals(service) && ttls.size() < MAX_PEERS) {
           ttls.put(name(), ttlSeconds);
         } else if (type == TXT) {
-          addresses(end, told.computeIfAbsent(name, any -> new ArrayList<>()));
+          addresses(end, advertised.computeIfAbsent(name, absent -> new ArrayList<>()));
         }
-        if (at > end || end > message.size()) {
-          throw new MalformedException("a DNS record is longer than it says");
+        if (position > end || end > message.size()) {
+          throw new MalformedException("a DNS record exceeds its declared length or the message");
         }
-        at = end;
+        position = end;
       }
-      List<MdnsAnnouncement> sightings = new ArrayList<>();
+      List<MdnsAnnouncement> announcements = new ArrayList<>();
       ttls.forEach(
           (name, ttl) ->
-              sighting(told.getOrDefault(name, List.of()), ttl).ifPresent(sightings::add));
-      return sightings;
+              announcement(advertised.getOrDefault(name, List.of()), ttl)
+                  .ifPresent(announcements::add));
+      return announcements;
     }
 
-    /** One name stands for one peer, the first that it names. */
-    private static Optional<MdnsAnnouncement> sighting(List<Multiaddr> told, long ttlSeconds) {
-      return told.stream()
+    /**
+     * Returns the announcement of the first peer in the list. Addresses of other peers are dropped.
+     */
+    private static Optional<MdnsAnnouncement> announcement(
+        List<Multiaddr> advertised, long ttlSeconds) {
+      return advertised.stream()
           .findFirst()
           .flatMap(Multiaddr::peerId)
           .map(
               peer ->
                   new MdnsAnnouncement(
                       peer,
-                      told.stream()
+                      advertised.stream()
                           .filter(address -> address.peerId().equals(Optional.of(peer)))
                           .map(Multiaddr::withoutPeerId)
                           .filter(MdnsAnnouncement::isOnLan)
@@ -205,28 +227,28 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
                       ttlSeconds));
     }
 
-    /** The addresses among the strings of a TXT record; what is none is passed over. */
+    /** Collects the valid {@code dnsaddr} strings of a TXT record. */
     private void addresses(int end, List<Multiaddr> into) throws MalformedException {
-      while (at < end) {
+      while (position < end) {
         int size = u8();
         Bytes string = bytes(size);
         if (string.startsWith(Bytes.utf8(DNSADDR))) {
           try {
             into.add(Multiaddr.parse(string.slice(DNSADDR.length()).utf8()));
           } catch (MalformedException e) {
-            // an address of a kind that we do not know says nothing about the others
+            // Skip the address: it may use an unknown protocol.
           }
         }
       }
     }
 
     /**
-     * A name in lower case. A pointer only leads back, to before where it was met last, so that it
-     * ends (RFC 1035 section 4.1.4).
+     * Reads a name and returns it in lower case. Each compression pointer must point before the
+     * previous one, which rules out loops (RFC 1035, section 4.1.4).
      */
     private String name() throws MalformedException {
       StringBuilder name = new StringBuilder();
-      int limit = at;
+      int limit = position;
       int after = -1;
       for (int size = u8(); size != 0; size = u8()) {
         if (size >= 0xc0) {
@@ -234,9 +256,9 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
           if (target >= limit) {
             throw new MalformedException("a DNS name points forward");
           }
-          after = after < 0 ? at : after;
+          after = after < 0 ? position : after;
           limit = target;
-          at = target;
+          position = target;
         } else if (size >= 0x40 || name.length() + size >= MAX_NAME) {
           throw new MalformedException("a DNS name is too long");
         } else {
@@ -244,7 +266,7 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
           name.append(new String(bytes(size).toArray(), StandardCharsets.ISO_8859_1));
         }
       }
-      at = after < 0 ? at : after;
+      position = after < 0 ? position : after;
       return name.toString().toLowerCase(Locale.ROOT);
     }
 
@@ -257,15 +279,15 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
     }
 
     private Bytes bytes(int size) throws MalformedException {
-      if (size > message.size() - at) {
-        throw new MalformedException("a DNS message ends early");
+      if (size > message.size() - position) {
+        throw new MalformedException("the DNS message is truncated");
       }
-      at += size;
-      return message.slice(at - size, at);
+      position += size;
+      return message.slice(position - size, position);
     }
   }
 
-  /** Writes a message; a name that stands there already is pointed to. */
+  /** An encoder with name compression. */
   private static final class Writer {
     private static final int POINTER = 0xc000;
 
@@ -328,9 +350,9 @@ public record MdnsPacket(int id, boolean asks, List<MdnsAnnouncement> sightings)
     Bytes message() {
       byte[] message = out.toByteArray();
       lengths.forEach(
-          (at, length) -> {
-            message[at] = (byte) (length >>> Byte.SIZE);
-            message[at + 1] = (byte) (int) length;
+          (position, length) -> {
+            message[position] = (byte) (length >>> Byte.SIZE);
+            message[position + 1] = (byte) (int) length;
           });
       return Bytes.wrap(message);
     }

@@ -1,5 +1,5 @@
 /**
- * Finding peers on the local network (libp2p specs: discovery/mdns.md).
+ * The state machine and codec of mDNS discovery (libp2p specs, discovery/mdns.md).
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

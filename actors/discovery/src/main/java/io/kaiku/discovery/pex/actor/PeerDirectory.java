@@ -13,8 +13,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
 /**
- * The peers of our network as they are known now, for those outside of the actor and for its next
- * incarnation. Bounded, thread-safe.
+ * A bounded, thread-safe copy of the peers that peer exchange knows. It serves readers outside the
+ * actor, and restores the actor's state after a restart.
  */
 public final class PeerDirectory {
 
@@ -26,63 +26,60 @@ public final class PeerDirectory {
     this.maxKnown = maxKnown;
   }
 
-  /** What a peer says of its place. */
+  /** Returns the metadata of a peer, if it is known. */
   public synchronized Optional<PeerMetadata> metadata(PeerId peer) {
-    return Optional.ofNullable(peers.get(peer)).map(KnownPeer::card);
+    return Optional.ofNullable(peers.get(peer)).map(KnownPeer::metadata);
   }
 
-  /** The data centre of a peer; empty if it is not known or has none. */
+  /** Returns the data centre label of a peer, or an empty string if it is unknown or has none. */
   public String dataCentre(PeerId peer) {
     return metadata(peer).map(PeerMetadata::dataCentre).orElse("");
   }
 
-  /** The cards of all known peers. */
+  /** Returns the metadata of all known peers. */
   public synchronized List<PeerMetadata> allMetadata() {
-    return peers.values().stream().map(KnownPeer::card).toList();
+    return peers.values().stream().map(KnownPeer::metadata).toList();
   }
 
-  /** How many are known, ourselves not counted. */
+  /** Returns the number of known peers, excluding the local peer. */
   public synchronized int size() {
     return peers.size();
   }
 
-  /**
-   * All known peers, the one that changed last at the end: what a new incarnation of the actor need
-   * not learn again.
-   */
-  synchronized List<KnownPeer> known() {
+  /** Returns all known peers, from the least to the most recently updated. */
+  synchronized List<KnownPeer> snapshot() {
     return List.copyOf(peers.values());
   }
 
   /**
-   * Subscribes to {@link PeerExchange.Event.Known} and {@link PeerExchange.Event.Forgotten}, called
-   * in the actor: it must not block.
+   * Subscribes to {@link PeerExchange.Event.PeerUpdated} and {@link
+   * PeerExchange.Event.PeerRemoved}. The listener runs in the actor and must not block.
    */
   public Registration onChange(Consumer<PeerExchange.Event> listener) {
     listeners.add(listener);
     return () -> listeners.remove(listener);
   }
 
-  void known(KnownPeer peer) {
+  void put(KnownPeer peer) {
     synchronized (this) {
-      PeerId id = peer.card().peerId();
+      PeerId id = peer.metadata().peerId();
       peers.remove(id);
       peers.put(id, peer);
       if (peers.size() > maxKnown) {
         peers.remove(peers.keySet().iterator().next());
       }
     }
-    tell(new PeerExchange.Event.Known(peer));
+    notifyListeners(new PeerExchange.Event.PeerUpdated(peer));
   }
 
-  void forgotten(PeerId peer) {
+  void remove(PeerId peer) {
     synchronized (this) {
       peers.remove(peer);
     }
-    tell(new PeerExchange.Event.Forgotten(peer));
+    notifyListeners(new PeerExchange.Event.PeerRemoved(peer));
   }
 
-  private void tell(PeerExchange.Event event) {
+  private void notifyListeners(PeerExchange.Event event) {
     listeners.forEach(listener -> listener.accept(event));
   }
 }

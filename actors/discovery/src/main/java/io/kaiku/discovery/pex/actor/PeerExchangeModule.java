@@ -8,131 +8,139 @@ import io.kaiku.discovery.pex.core.PexMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.net.Connection;
-import io.kaiku.node.carrier.Requests;
-import io.kaiku.node.carrier.Requests.Frames;
+import io.kaiku.node.carrier.UnaryProtocol;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
+import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.swarm.peers.PeerLabels;
 import io.kaiku.swarm.peers.RecordSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.NoSuchElementException;
 import java.util.SplittableRandom;
 
-/**
- * Peer exchange for a peer (docs/protocol.md): knowing one peer of a network is enough, and keeps
- * enough connections to others. Its actor is told nothing: it looks after itself. One instance
- * serves one peer.
- */
+/** Runs the {@link PeerExchange} machine in a peer. One instance serves one peer. */
 public final class PeerExchangeModule
-    extends MachineModule<PeerExchange.Own, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
+    extends MachineModule<
+        PeerExchange.SetSelf, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
   private final PeerExchangeSettings settings;
   private final PeerDirectory directory;
-  private Bytes card = Bytes.EMPTY;
-  private long cardSeq;
 
-  /** A module with these settings. */
+  /**
+   * Signed only when necessary, because the whole network verifies and forwards each new version.
+   */
+  private Bytes signedMetadata = Bytes.EMPTY;
+
+  private long metadataSeq;
+
+  /** Creates the module. */
   public PeerExchangeModule(PeerExchangeSettings settings) {
-    super("peers", PeerExchange.Own.class, List.of(PeerExchange.PROTOCOL));
+    super("peers", PeerExchange.SetSelf.class, List.of(PeerExchange.PROTOCOL));
     this.settings = settings;
     this.directory = new PeerDirectory(settings.exchange().maxKnown());
   }
 
-  /** The peers of our network. */
+  /** Returns the known peers of the network. */
   public PeerDirectory directory() {
     return directory;
   }
 
-  /** Our own data centre, empty if it has no name. */
+  /** Returns the local data centre label, which may be empty. */
   public String dataCentre() {
     return settings.dataCentre();
   }
 
   @Override
   protected PeerExchange machine(ProtocolContext context) {
-    var self = context.self();
-    PeerMetadata own = issueCard(context, context.tools().clock().nowMs());
-    var random = new SplittableRandom(context.tools().random().nextLong());
+    PeerMetadata metadata = issueMetadata(context.self(), context.tools().clock().nowMs());
     if (directory.size() == 0) {
-      recall(context);
+      load(context);
     }
+    var random = new SplittableRandom(context.tools().random().nextLong());
     return new PeerExchange(
         settings.exchange(),
-        own,
-        new PexEntry(self.signedRecord(), card),
-        directory.known(),
+        metadata,
+        whenSelfChanges(context).entry(),
+        directory.snapshot(),
         random);
-  }
-
-  /** Signs a card whose sequence number is at least {@code minSeq}, and above all earlier ones. */
-  private PeerMetadata issueCard(ProtocolContext context, long minSeq) {
-    var self = context.self();
-    cardSeq = Math.max(cardSeq + 1, minSeq);
-    PeerMetadata own = new PeerMetadata(self.id(), cardSeq, self.network(), settings.dataCentre());
-    card = own.seal(self.identity());
-    return own;
-  }
-
-  /** Takes over whom a former life of the peer has known. */
-  private void recall(ProtocolContext context) {
-    List<Bytes> broken = new ArrayList<>();
-    context
-        .tools()
-        .notes()
-        .forEach(
-            (id, note) -> {
-              try {
-                known(KnownPeer.verified(PexMessage.decode(note).entries().getFirst()), context);
-              } catch (MalformedException | NoSuchElementException e) {
-                broken.add(id);
-              }
-            });
-    broken.forEach(context.tools().notes()::remove);
   }
 
   @Override
   protected Carrier<PexMessage> carrier() {
-    return new Requests<>(settings.requests(), List.of(new OnTheWire()));
+    return UnaryProtocol.of(
+            PeerExchange.PROTOCOL,
+            PexMessage.MAX_BYTES,
+            PexMessage::encoded,
+            (connection, bytes) -> PexMessage.decode(bytes))
+        .emptyResponse(PexMessage.ACK, request -> true)
+        .carrier(settings.requests());
   }
 
-  /** Others would verify and pass on whatever differs, so it differs only when it says more. */
   @Override
-  protected PeerExchange.Own whenSelfChanges(ProtocolContext context) {
-    return new PeerExchange.Own(new PexEntry(context.self().signedRecord(), card));
+  protected PeerExchange.SetSelf whenSelfChanges(ProtocolContext context) {
+    return new PeerExchange.SetSelf(new PexEntry(context.self().signedRecord(), signedMetadata));
   }
 
   @Override
-  protected void happened(PeerExchange.Event event, Life<PeerExchange.Own, PexMessage> life) {
-    ProtocolContext context = life.context();
+  protected void happened(
+      PeerExchange.Event event, Life<PeerExchange.SetSelf, PexMessage> incarnation) {
+    ProtocolContext context = incarnation.context();
     switch (event) {
-      case PeerExchange.Event.Known(KnownPeer peer) -> {
-        known(peer, context);
-        PexMessage note = new PexMessage(List.of(peer.entry()));
-        context.tools().notes().put(peer.record().peer().bytes(), note.encoded());
+      case PeerExchange.Event.PeerUpdated(KnownPeer peer) -> {
+        publish(peer, context);
+        context.tools().notes().put(peer.record().peer().bytes(), peer.encoded());
       }
-      case PeerExchange.Event.Forgotten(PeerId peer) -> {
-        directory.forgotten(peer);
+      case PeerExchange.Event.PeerRemoved(PeerId peer) -> {
+        directory.remove(peer);
         context.tools().notes().remove(peer.bytes());
       }
       case PeerExchange.Event.Outranked(long seq) -> {
         context.tools().counters().count("peers.renumbered");
-        issueCard(context, seq + 1);
+        issueMetadata(context.self(), seq + 1);
         context.self().renumberAbove(seq);
       }
       case PeerExchange.Event.Ignored(PeerId from, var cause, int entries) -> {
         String name = "peers.ignored." + cause.name().toLowerCase(Locale.ROOT);
         context.tools().counters().count(name, entries);
-        context.tools().log().note(name, from, () -> entries + " entries were not believed");
+        context
+            .tools()
+            .log()
+            .note(name, from, () -> "ignored " + entries + " peer exchange entries: " + cause);
       }
     }
   }
 
-  private void known(KnownPeer peer, ProtocolContext context) {
+  /**
+   * Signs metadata whose sequence number is at least {@code minSeq}, and above all earlier ones.
+   */
+  private PeerMetadata issueMetadata(LocalPeer self, long minSeq) {
+    metadataSeq = Math.max(metadataSeq + 1, minSeq);
+    var metadata = new PeerMetadata(self.id(), metadataSeq, self.network(), settings.dataCentre());
+    signedMetadata = metadata.seal(self.identity());
+    return metadata;
+  }
+
+  /** Loads the peers of an earlier run from the datastore, and deletes corrupt entries. */
+  private void load(ProtocolContext context) {
+    Notes datastore = context.tools().notes();
+    List<Bytes> corrupt = new ArrayList<>();
+    datastore.forEach(
+        (key, value) -> {
+          try {
+            publish(KnownPeer.decode(value), context);
+          } catch (MalformedException e) {
+            corrupt.add(key);
+          }
+        });
+    corrupt.forEach(datastore::remove);
+  }
+
+  /** Adds a peer to the peerstore and the directory. */
+  private void publish(KnownPeer peer, ProtocolContext context) {
     PeerId id = peer.record().peer();
-    String dataCentre = PeerLabels.clean(peer.card().dataCentre());
+    String dataCentre = PeerLabels.clean(peer.metadata().dataCentre());
     context
         .peerstore()
         .update(
@@ -140,42 +148,6 @@ public final class PeerExchangeModule
               peerstore.accept(peer.signed(), new RecordSource.Requested(id), nowMs);
               peerstore.label(id, labels -> labels.withDataCentre(dataCentre), nowMs);
             });
-    directory.known(peer);
-  }
-
-  /** One message each way is asked, and the end of the substream says that it was heard. */
-  private static final class OnTheWire implements Requests.Protocol<PexMessage> {
-    @Override
-    public String id() {
-      return PeerExchange.PROTOCOL;
-    }
-
-    @Override
-    public Frames question() {
-      return Frames.one(PexMessage.MAX_BYTES);
-    }
-
-    @Override
-    public Frames answer(PexMessage question) {
-      return Frames.NONE;
-    }
-
-    @Override
-    public List<Bytes> encode(PexMessage exchange) {
-      return exchange.equals(PexMessage.HEARD) ? List.of() : List.of(exchange.encoded());
-    }
-
-    @Override
-    public PexMessage readQuestion(Connection way, List<Bytes> frames) throws MalformedException {
-      if (frames.isEmpty()) {
-        throw new MalformedException("the substream ended before the exchange");
-      }
-      return PexMessage.decode(frames.getFirst());
-    }
-
-    @Override
-    public PexMessage readAnswer(Connection way, List<Bytes> frames) {
-      return PexMessage.HEARD;
-    }
+    directory.put(peer);
   }
 }

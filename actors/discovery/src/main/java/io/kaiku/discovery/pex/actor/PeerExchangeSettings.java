@@ -6,26 +6,24 @@ import io.kaiku.discovery.pex.core.PeerMetadata;
 import io.kaiku.node.carrier.Requests;
 
 /**
- * How peer exchange behaves; every value is explained in {@code reference.conf} under {@code
- * kaiku.peers}.
+ * The settings under {@code kaiku.peers}, which {@code reference.conf} documents.
  *
- * @param exchange how many peers to know and to keep
- * @param dataCentre our own label
- * @param requests how exchanges are bounded
+ * @param exchange the connection target and the limit on known peers
+ * @param dataCentre the local data centre label
+ * @param requests the timeout and concurrency limits of exchanges
  */
 public record PeerExchangeSettings(
     PeerExchangeConfig exchange, String dataCentre, Requests.Bounds requests) {
 
-  /** Checks the label. */
   public PeerExchangeSettings {
     PeerMetadata.requireLabel("kaiku.peers.data-centre", dataCentre);
   }
 
   /**
-   * Reads the settings below {@code kaiku.peers}.
+   * Parses the {@code kaiku.peers} section.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static PeerExchangeSettings parse(Config peers) {
     return new PeerExchangeSettings(
@@ -34,7 +32,7 @@ public record PeerExchangeSettings(
         Requests.Bounds.parse(peers, "kaiku.peers"));
   }
 
-  /** The same in this data centre. */
+  /** Returns a copy with another data centre label. */
   public PeerExchangeSettings withDataCentre(String label) {
     return new PeerExchangeSettings(exchange, label, requests);
   }

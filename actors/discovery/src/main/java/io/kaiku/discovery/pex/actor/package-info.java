@@ -1,5 +1,5 @@
 /**
- * Peer exchange: /kaiku/peers/1.0.0.
+ * The module that runs peer exchange in a peer, and the directory of the peers that it has learned.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

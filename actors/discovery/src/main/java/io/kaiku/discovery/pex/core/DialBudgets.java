@@ -5,37 +5,38 @@ import io.kaiku.kernel.limit.TokenBucket;
 import java.util.Map;
 
 /**
- * How many dials others may cause. A connected peer has a budget of its own; those that are gone
- * share one, so that leaving gains nothing; and those that we dial because we were connected to
- * them share another, so that names alone never keep us from coming back. A dial costs the more,
- * the more addresses it may try.
+ * Rate-limits the dials that remote peers can cause by advertising entries.
+ *
+ * <p>Each connected source has its own budget. Disconnected sources share one, so a source gains
+ * nothing by reconnecting. Redials of previously connected peers have a separate budget, so
+ * advertised entries cannot prevent them. A dial costs more if the peer has many addresses.
  */
 final class DialBudgets {
   private final Map<PeerId, PeerExchange.Neighbour> neighbours;
-  private final TokenBucket departed = bucket(PeerExchangeConfig.DIALS_OF_DEPARTED);
-  private final TokenBucket returning = bucket(PeerExchangeConfig.DIALS_OF_DEPARTED);
+  private final TokenBucket disconnectedSources = bucket(PeerExchangeConfig.SHARED_DIALS);
+  private final TokenBucket redials = bucket(PeerExchangeConfig.SHARED_DIALS);
 
   DialBudgets(Map<PeerId, PeerExchange.Neighbour> neighbours) {
     this.neighbours = neighbours;
   }
 
-  /** Full, whatever the time is. */
+  /** Returns a bucket that starts full. */
   static TokenBucket bucket(int perMinute) {
     return new TokenBucket(perMinute, perMinute / 60.0, 0);
   }
 
-  /** Whether a peer that was connected to us may be dialed, at so many addresses. */
-  boolean mayReturn(int addresses, long nowMs) {
-    return returning.take(cost(addresses), nowMs);
+  /** Charges a dial of a previously connected peer, and returns whether it is allowed. */
+  boolean tryRedial(int addresses, long nowMs) {
+    return redials.take(cost(addresses), nowMs);
   }
 
-  /** Whether a peer that we know only from {@code source} may be dialed, at so many addresses. */
-  boolean mayDialFor(PeerId source, int addresses, long nowMs) {
+  /** Charges a dial of a peer that {@code source} advertised, and returns whether it is allowed. */
+  boolean tryDial(PeerId source, int addresses, long nowMs) {
     var neighbour = neighbours.get(source);
-    return (neighbour == null ? departed : neighbour.dials).take(cost(addresses), nowMs);
+    return (neighbour == null ? disconnectedSources : neighbour.dials).take(cost(addresses), nowMs);
   }
 
-  /** No more than a full budget, so that nobody is out of reach for having many addresses. */
+  /** Returns the cost of a dial. It never exceeds a full budget, so every peer can be dialed. */
   private static int cost(int addresses) {
     int cost = Math.ceilDiv(addresses, PeerExchangeConfig.ADDRESSES_PER_DIAL);
     return Math.clamp(cost, 1, PeerExchangeConfig.DIALS_PER_SOURCE);

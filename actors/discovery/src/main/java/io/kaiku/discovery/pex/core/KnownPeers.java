@@ -15,243 +15,253 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The peers of our network that were named to us: at most {@link PeerExchangeConfig#maxKnown},
- * those that are not connected only for a while.
+ * The peers learned by peer exchange, and the policy for dialing and evicting them. It holds at
+ * most {@link PeerExchangeConfig#maxKnown} peers, and disconnected ones expire.
  */
 final class KnownPeers {
   private final PeerExchangeConfig config;
 
-  /** In the order in which they were last named, the longest ago first. */
-  private final Map<PeerId, Slot> slots = new LinkedHashMap<>();
+  /** Ordered from the least to the most recently seen or advertised. */
+  private final Map<PeerId, State> states = new LinkedHashMap<>();
 
-  private final Map<Bytes, PeerId> byCard = new LinkedHashMap<>();
+  private final Map<Bytes, PeerId> byMetadata = new LinkedHashMap<>();
 
   KnownPeers(PeerExchangeConfig config) {
     this.config = config;
   }
 
   Optional<KnownPeer> get(PeerId id) {
-    return Optional.ofNullable(slots.get(id)).map(slot -> slot.peer);
+    return Optional.ofNullable(states.get(id)).map(state -> state.peer);
   }
 
-  /** Whether exactly this entry is known already; if so, it counts as named again. */
+  /** Returns whether exactly this entry is already stored, and if so refreshes its expiry. */
   boolean isCurrent(PexEntry entry, PeerId from, long nowMs) {
-    var id = byCard.get(entry.card());
+    var id = byMetadata.get(entry.metadata());
     if (id == null) {
       return false;
     }
-    var slot = slots.get(id);
-    if (slot == null || !slot.peer.entry().equals(entry)) {
+    var state = states.get(id);
+    if (state == null || !state.peer.entry().equals(entry)) {
       return false;
     }
-    slot.firstHand |= id.equals(from);
-    slot.lost = false;
-    named(slot, nowMs);
+    state.firstHand |= id.equals(from);
+    state.missing = false;
+    touch(state, nowMs);
     return true;
   }
 
   /**
-   * Takes a verified peer if it says something newer, or is not known and there is room for it.
-   * While a peer is connected, the entry that it sent itself wins, whatever its sequence numbers.
+   * Stores a peer if its entry is newer, or if it is unknown and room can be made. While a peer is
+   * connected, the entry that it sent itself wins, whatever its sequence numbers.
    *
-   * @param evicted told who is forgotten for it
+   * @param evicted called with the peer that is evicted to make room
+   * @return whether the peer was stored
    */
   boolean put(
       KnownPeer peer, PeerId from, boolean connected, long nowMs, Consumer<PeerId> evicted) {
-    var id = peer.card().peerId();
+    var id = peer.metadata().peerId();
     boolean firstHand = connected && id.equals(from);
-    var slot = slots.get(id);
-    if (slot == null) {
-      if (slots.size() >= config.maxKnown()) {
-        var victim = victim();
+    var state = states.get(id);
+    if (state == null) {
+      if (states.size() >= config.maxKnown()) {
+        var victim = selectVictim();
         if (victim == null) {
           return false;
         }
         remove(victim.id());
         evicted.accept(victim.id());
       }
-      slot = new Slot(peer, from, connected, nowMs);
-      slots.put(id, slot);
+      state = new State(peer, from, connected, nowMs);
+      states.put(id, state);
     } else {
-      if (!firstHand && (slot.firstHand || !peer.supersedes(slot.peer))) {
+      if (!firstHand && (state.firstHand || !peer.supersedes(state.peer))) {
         return false;
       }
-      byCard.remove(slot.peer.entry().card());
-      slot.peer = peer;
-      slot.lost = false;
-      slot.failures = 0;
-      slot.nextDialMs = nowMs;
-      named(slot, nowMs);
+      byMetadata.remove(state.peer.entry().metadata());
+      state.peer = peer;
+      state.missing = false;
+      state.failures = 0;
+      state.nextDialMs = nowMs;
+      touch(state, nowMs);
     }
-    slot.firstHand = firstHand;
-    byCard.put(peer.entry().card(), id);
+    state.firstHand = firstHand;
+    byMetadata.put(peer.entry().metadata(), id);
     return true;
   }
 
   void connected(PeerId id, long nowMs) {
-    var slot = slots.get(id);
-    if (slot != null) {
-      slot.connected = true;
-      slot.met = true;
-      slot.lost = false;
-      slot.failures = 0;
-      named(slot, nowMs);
+    var state = states.get(id);
+    if (state != null) {
+      state.connected = true;
+      state.everConnected = true;
+      state.missing = false;
+      state.failures = 0;
+      touch(state, nowMs);
     }
   }
 
   void disconnected(PeerId id, long nowMs) {
-    var slot = slots.get(id);
-    if (slot != null) {
-      slot.connected = false;
-      slot.firstHand = false;
-      slot.lost = true;
-      slot.nextDialMs = nowMs;
-      named(slot, nowMs);
+    var state = states.get(id);
+    if (state != null) {
+      state.connected = false;
+      state.firstHand = false;
+      state.missing = true;
+      state.nextDialMs = nowMs;
+      touch(state, nowMs);
     }
   }
 
-  /** Removes and returns those that are not connected and were not named for long. */
-  List<PeerId> forgetOld(long nowMs) {
-    var old = new ArrayList<PeerId>();
-    for (var slot : slots.values()) {
-      if (nowMs - slot.namedMs < PeerExchangeConfig.FORGET_MS) {
+  /** Removes and returns the disconnected peers that have not been advertised within the TTL. */
+  List<PeerId> expire(long nowMs) {
+    var expired = new ArrayList<PeerId>();
+    for (var state : states.values()) {
+      if (nowMs - state.lastSeenMs < PeerExchangeConfig.PEER_TTL_MS) {
         break;
       }
-      if (!slot.connected) {
-        old.add(slot.id());
+      if (!state.connected) {
+        expired.add(state.id());
       }
     }
-    old.forEach(this::remove);
-    return old;
+    expired.forEach(this::remove);
+    return expired;
   }
 
   /**
-   * Peers to dial now, those of the data centres with the fewest connections first; each that is
-   * returned has its back-off begun. Whoever was connected and is not named by anybody since then
-   * is dialed even if nobody is wanted: the network may be in two parts, each of which has enough
-   * peers.
+   * Returns the peers to dial now and starts their back-off. Data centres with the fewest
+   * connections come first.
    *
-   * @param least the connections that a data centre should have, whatever is wanted in all
+   * <p>A peer that disconnected and has not been advertised since is dialed even if no connection
+   * is needed, because the network may have split into parts that each meet the target.
+   *
+   * @param minConnections the minimum number of connections to a data centre, regardless of {@code
+   *     wanted}
    */
-  List<PeerId> toDial(
+  List<PeerId> selectDials(
       int wanted,
       Map<String, Integer> connections,
-      ToIntFunction<String> least,
+      ToIntFunction<String> minConnections,
       DialBudgets budgets,
       long nowMs,
       RandomGenerator random) {
-    var candidates = new ArrayList<Slot>();
-    for (var slot : slots.values()) {
-      if (!slot.connected && nowMs - slot.nextDialMs >= 0) {
-        candidates.add(slot);
+    var candidates = new ArrayList<State>();
+    for (var state : states.values()) {
+      if (!state.connected && nowMs - state.nextDialMs >= 0) {
+        candidates.add(state);
       }
     }
     Collections.shuffle(candidates, random);
     candidates.sort(
-        Comparator.comparingInt(slot -> connections.getOrDefault(slot.dataCentre(), 0)));
+        Comparator.comparingInt(state -> connections.getOrDefault(state.dataCentre(), 0)));
     var chosen = new ArrayList<PeerId>();
-    for (var slot : candidates) {
-      boolean lacks =
-          connections.getOrDefault(slot.dataCentre(), 0) < least.applyAsInt(slot.dataCentre());
+    for (var state : candidates) {
+      boolean isBelowMinimum =
+          connections.getOrDefault(state.dataCentre(), 0)
+              < minConnections.applyAsInt(state.dataCentre());
       boolean isWanted =
           chosen.size() < wanted
-              || ((slot.lost || lacks) && chosen.size() < PeerExchangeConfig.DIALS_PER_TICK);
-      if (isWanted && slot.mayBeDialed(budgets, nowMs)) {
-        chosen.add(slot.id());
-        connections.merge(slot.dataCentre(), 1, Integer::sum);
-        slot.nextDialMs = nowMs + slot.backoffMs();
-        slot.failures++;
+              || ((state.missing || isBelowMinimum)
+                  && chosen.size() < PeerExchangeConfig.DIALS_PER_TICK);
+      if (isWanted && state.tryDial(budgets, nowMs)) {
+        chosen.add(state.id());
+        connections.merge(state.dataCentre(), 1, Integer::sum);
+        state.nextDialMs = nowMs + state.backoffMs();
+        state.failures++;
       }
     }
     return chosen;
   }
 
-  private void named(Slot slot, long nowMs) {
-    slot.namedMs = nowMs;
-    slots.remove(slot.id());
-    slots.put(slot.id(), slot);
+  private void touch(State state, long nowMs) {
+    state.lastSeenMs = nowMs;
+    states.remove(state.id());
+    states.put(state.id(), state);
   }
 
   /**
-   * Who is forgotten first: of those that were never connected, the oldest of the source that has
-   * named most of them, so that naming many displaces nobody that others have named; then the
-   * oldest that is not connected.
+   * Returns the peer to evict, or null if all are connected. It is the oldest never-connected peer
+   * of the source that advertised the most of them, so a flooding source evicts only its own
+   * entries. If there is none, it is the oldest disconnected peer.
    */
-  private @Nullable Slot victim() {
+  private @Nullable State selectVictim() {
     var bySource = new LinkedHashMap<PeerId, Integer>();
-    for (var slot : slots.values()) {
-      if (!slot.met) {
-        bySource.merge(slot.source, 1, Integer::sum);
+    for (var state : states.values()) {
+      if (!state.everConnected) {
+        bySource.merge(state.source, 1, Integer::sum);
       }
     }
-    Slot victim = null;
-    for (var slot : slots.values()) {
-      if (!slot.connected && (victim == null || slot.weight(bySource) > victim.weight(bySource))) {
-        victim = slot;
+    State victim = null;
+    for (var state : states.values()) {
+      if (!state.connected
+          && (victim == null
+              || state.evictionPriority(bySource) > victim.evictionPriority(bySource))) {
+        victim = state;
       }
     }
     return victim;
   }
 
   private void remove(PeerId id) {
-    var slot = slots.remove(id);
-    if (slot != null) {
-      byCard.remove(slot.peer.entry().card());
+    var state = states.remove(id);
+    if (state != null) {
+      byMetadata.remove(state.peer.entry().metadata());
     }
   }
 
-  private static final class Slot {
+  private static final class State {
     KnownPeer peer;
 
-    /** Who named it first: whoever repeats it must not decide whether it is dialed. */
+    /**
+     * The first peer that advertised it. Repeating an entry must not move it to another dial
+     * budget.
+     */
     final PeerId source;
 
     boolean connected;
-    boolean met;
+    boolean everConnected;
 
     /** Whether the peer has sent this entry itself and is still connected. */
     boolean firstHand;
 
-    /** Whether it was connected, and nobody has named it since then. */
-    boolean lost;
+    /** Whether the peer disconnected and has not been advertised since. */
+    boolean missing;
 
-    long namedMs;
+    long lastSeenMs;
     long nextDialMs;
     int failures;
 
-    Slot(KnownPeer peer, PeerId source, boolean connected, long nowMs) {
+    State(KnownPeer peer, PeerId source, boolean connected, long nowMs) {
       this.peer = peer;
       this.source = source;
       this.connected = connected;
-      this.met = connected;
-      this.namedMs = nowMs;
+      this.everConnected = connected;
+      this.lastSeenMs = nowMs;
       this.nextDialMs = nowMs;
     }
 
     PeerId id() {
-      return peer.card().peerId();
+      return peer.metadata().peerId();
     }
 
     String dataCentre() {
-      return peer.card().dataCentre();
+      return peer.metadata().dataCentre();
     }
 
-    /** How many its source has named; 0 if it was connected itself. */
-    int weight(Map<PeerId, Integer> bySource) {
-      return met ? 0 : bySource.getOrDefault(source, 0);
+    /** Returns the number of never-connected peers from its source; 0 if it was ever connected. */
+    int evictionPriority(Map<PeerId, Integer> bySource) {
+      return everConnected ? 0 : bySource.getOrDefault(source, 0);
     }
 
-    boolean mayBeDialed(DialBudgets budgets, long nowMs) {
+    boolean tryDial(DialBudgets budgets, long nowMs) {
       int addresses = peer.record().addresses().size();
-      return met
-          ? budgets.mayReturn(addresses, nowMs)
-          : budgets.mayDialFor(source, addresses, nowMs);
+      return everConnected
+          ? budgets.tryRedial(addresses, nowMs)
+          : budgets.tryDial(source, addresses, nowMs);
     }
 
     long backoffMs() {
       return Math.min(
           PeerExchangeConfig.MAX_BACKOFF_MS,
-          PeerExchangeConfig.FIRST_BACKOFF_MS << Math.min(failures, 20));
+          PeerExchangeConfig.MIN_BACKOFF_MS << Math.min(failures, 20));
     }
   }
 }

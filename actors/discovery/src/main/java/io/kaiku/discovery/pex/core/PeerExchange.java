@@ -17,32 +17,33 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /**
- * Peers of one network tell one another whom they are connected to, and each keeps enough
- * connections, so that one seed is enough and may go (docs/protocol.md).
+ * Kaiku's peer exchange protocol. Each peer sends its neighbours the signed entries of the peers
+ * that it is connected to, and dials known peers until it reaches its connection target. One seed
+ * is therefore enough to join a network, and the network survives the loss of the seed.
  */
 public final class PeerExchange
-    implements Machine<PeerExchange.Own, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
-  /** The protocol id. */
+    implements Machine<PeerExchange.SetSelf, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
+  /** The protocol ID. */
   public static final String PROTOCOL = "/kaiku/peers/1.0.0";
 
-  /** Begins; {@code entry} is what to say of ourselves. A later one replaces it. */
-  public record Own(PexEntry entry) {}
+  /** The only command: sets the local peer's entry. The first one also starts the periodic tick. */
+  public record SetSelf(PexEntry entry) {}
 
-  /** Timers; each is pending at most once. */
+  /** The timers. Each is pending at most once. */
   public enum Timer {
-    /** Looks after connections and forgets old peers. */
+    /** Expires peers, sends the periodic announcements and dials. */
     TICK,
-    /** What is gathered since the last change is announced now. */
+    /** Announces the accumulated changes to all neighbours. */
     ANNOUNCE
   }
 
-  /** What the local peer is told. */
+  /** A notification or a task for the runtime. */
   public sealed interface Event {
-    /** A peer of our network is known, newly or with a newer record or card. */
-    record Known(KnownPeer peer) implements Event {}
+    /** A peer of the local network name is new, or has a newer record or metadata. */
+    record PeerUpdated(KnownPeer peer) implements Event {}
 
-    /** A peer is not connected, and was not named for long or had to make room. */
-    record Forgotten(PeerId peer) implements Event {}
+    /** A disconnected peer expired or was evicted. */
+    record PeerRemoved(PeerId peer) implements Event {}
 
     /**
      * Another peer holds an entry of the local peer with a sequence number up to {@code seq}, for
@@ -50,57 +51,74 @@ public final class PeerExchange
      */
     record Outranked(long seq) implements Event {}
 
-    /** Entries of an exchange were not believed. */
+    /** Entries of a message were ignored. */
     record Ignored(PeerId from, Cause cause, int entries) implements Event {}
   }
 
-  /** Why entries were not believed; the names of counters. */
+  /** The reason for ignoring entries. The constant names are part of metric names. */
   public enum Cause {
-    /** A signature is wrong, or something is malformed. */
+    /** A signature is wrong, or the entry is malformed. */
     FORGED,
-    /** Of another network. */
+    /** The entry has another network name. */
     OTHER_NETWORK,
-    /** More new entries than may be verified for one sender. */
+    /** The sender exceeded its rate limit for signature checks. */
     RATE
+  }
+
+  /** Checks the signatures of an entry. Simulations share the results between their peers. */
+  interface Verifier {
+    KnownPeer verify(PexEntry entry) throws MalformedException;
   }
 
   private final PeerExchangeConfig config;
   private final PeerMetadata self;
   private final RandomGenerator random;
+  private final Verifier verifier;
   private final KnownPeers known;
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private final DialBudgets budgets = new DialBudgets(neighbours);
 
-  /** Those who are being told, by the number of the announcement. */
-  private final Map<Long, PeerId> telling = new LinkedHashMap<>();
+  /** The destinations of the announcements in flight, by exchange number. */
+  private final Map<Long, PeerId> inFlight = new LinkedHashMap<>();
 
   private final TokenBucket renumberings =
       new TokenBucket(
-          PeerExchangeConfig.RENUMBER_BURST, 1_000.0 / PeerExchangeConfig.ANNOUNCE_MS, 0);
+          PeerExchangeConfig.RENUMBER_BURST, 1_000.0 / PeerExchangeConfig.ANNOUNCE_INTERVAL_MS, 0);
 
-  private long announcements;
-  private PexEntry own;
+  private long lastExchange;
+  private PexEntry selfEntry;
   private List<KnownPeer> remembered;
   private boolean ticking;
-  private boolean announcing;
+  private boolean announcePending;
 
   /**
-   * The exchange of one peer.
+   * Creates the machine.
    *
-   * @param self who we are, and of which network
-   * @param own what to say of ourselves
-   * @param remembered peers that a former life of this machine has verified
-   * @param random spreads announcements in time and chooses among equal peers
+   * @param self the local peer's ID, network name and data centre
+   * @param selfEntry the local peer's signed entry
+   * @param remembered the verified peers of an earlier run or actor incarnation
+   * @param random adds jitter and chooses among equivalent peers
    */
   public PeerExchange(
       PeerExchangeConfig config,
       PeerMetadata self,
-      PexEntry own,
+      PexEntry selfEntry,
       List<KnownPeer> remembered,
       RandomGenerator random) {
+    this(config, self, selfEntry, remembered, random, KnownPeer::verify);
+  }
+
+  PeerExchange(
+      PeerExchangeConfig config,
+      PeerMetadata self,
+      PexEntry selfEntry,
+      List<KnownPeer> remembered,
+      RandomGenerator random,
+      Verifier verifier) {
+    this.verifier = verifier;
     this.config = config;
     this.self = self;
-    this.own = own;
+    this.selfEntry = selfEntry;
     this.remembered = remembered;
     this.random = random;
     this.known = new KnownPeers(config);
@@ -108,107 +126,114 @@ public final class PeerExchange
 
   @Override
   public void handle(
-      In<Own, PexMessage, Timer> in, long nowMs, Outbox<PexMessage, Timer, Event> out) {
+      In<SetSelf, PexMessage, Timer> in, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     for (var peer : remembered) {
-      var id = peer.card().peerId();
-      if (peer.card().sharesNetwork(self) && !id.equals(self.peerId())) { // we may be others now
-        known.put(peer, id, false, nowMs, gone -> forgotten(gone, out));
+      var id = peer.metadata().peerId();
+      if (peer.metadata().sharesNetwork(self)
+          && !id.equals(
+              self.peerId())) { // The local identity or network name may have changed since the
+        // peer was stored.
+        known.put(peer, id, false, nowMs, evicted -> emitRemoved(evicted, out));
       }
     }
     remembered = List.of();
     switch (in) {
-      case In.Do<Own, PexMessage, Timer>(Own(var changed)) -> {
-        if (!changed.equals(own)) {
-          own = changed;
-          announceSoon(out);
+      case In.Do<SetSelf, PexMessage, Timer>(SetSelf(var changed)) -> {
+        if (!changed.equals(selfEntry)) {
+          selfEntry = changed;
+          scheduleAnnouncement(out);
         }
-        tickLater(out);
+        scheduleTick(out);
       }
-      case In.Asked<Own, PexMessage, Timer>(var from, long number, var exchange) -> {
-        received(from, exchange, nowMs, out);
-        out.reply(number, PexMessage.HEARD);
+      case In.Asked<SetSelf, PexMessage, Timer>(var from, long exchange, var message) -> {
+        onMessage(from, message, nowMs, out);
+        out.reply(exchange, PexMessage.ACK);
       }
-      case In.Answered<Own, PexMessage, Timer>(long number, var heard) -> told(number, nowMs, out);
-      case In.Failed<Own, PexMessage, Timer>(long number, var why) -> told(number, nowMs, out);
-      case In.Unreachable<Own, PexMessage, Timer> dialed -> dial(nowMs, out);
-      case In.Fired<Own, PexMessage, Timer>(Timer timer) -> fired(timer, nowMs, out);
-      case In.PeerUp<Own, PexMessage, Timer>(var peer, var link) -> {
+      case In.Answered<SetSelf, PexMessage, Timer>(long exchange, var ack) ->
+          onAnnounced(exchange, nowMs, out);
+      case In.Failed<SetSelf, PexMessage, Timer>(long exchange, var reason) ->
+          onAnnounced(exchange, nowMs, out);
+      case In.Unreachable<SetSelf, PexMessage, Timer> dialed -> dial(nowMs, out);
+      case In.Fired<SetSelf, PexMessage, Timer>(Timer timer) -> onTimer(timer, nowMs, out);
+      case In.PeerUp<SetSelf, PexMessage, Timer>(var peer, var link) -> {
         var neighbour = new Neighbour(nowMs);
         neighbours.put(peer, neighbour);
         known.connected(peer, nowMs);
         announce(peer, neighbour, nowMs, out);
-        announceSoon(out);
-        tickLater(out);
+        scheduleAnnouncement(out);
+        scheduleTick(out);
       }
-      case In.PeerDown<Own, PexMessage, Timer>(var peer) -> {
+      case In.PeerDown<SetSelf, PexMessage, Timer>(var peer) -> {
         neighbours.remove(peer);
         known.disconnected(peer, nowMs);
-        announceSoon(out);
+        scheduleAnnouncement(out);
       }
       default -> throw in.unexpected();
     }
   }
 
-  private void fired(Timer timer, long nowMs, Outbox<PexMessage, Timer, Event> out) {
+  private void onTimer(Timer timer, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     switch (timer) {
       case TICK -> {
         ticking = false;
-        known.forgetOld(nowMs).forEach(peer -> forgotten(peer, out));
+        known.expire(nowMs).forEach(peer -> emitRemoved(peer, out));
         neighbours.forEach(
             (peer, neighbour) -> {
-              if (nowMs - neighbour.announcedMs >= PeerExchangeConfig.ANNOUNCE_MS) {
+              if (nowMs - neighbour.announcedMs >= PeerExchangeConfig.ANNOUNCE_INTERVAL_MS) {
                 announce(peer, neighbour, nowMs, out);
               }
             });
         dial(nowMs, out);
-        tickLater(out);
+        scheduleTick(out);
       }
       case ANNOUNCE -> {
-        announcing = false;
+        announcePending = false;
         neighbours.forEach((peer, neighbour) -> announce(peer, neighbour, nowMs, out));
       }
     }
   }
 
-  /** One at a time: who is slow to hear is told the latest when he has heard the last. */
+  /**
+   * Sends an announcement. If one is in flight, a single up-to-date one follows when it completes.
+   */
   private void announce(
       PeerId peer, Neighbour neighbour, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     neighbour.announcedMs = nowMs;
-    neighbour.behind = neighbour.told != 0;
-    if (!neighbour.behind) {
-      neighbour.told = ++announcements;
-      telling.put(announcements, peer);
-      out.ask(peer, announcements, exchangeFor(peer, neighbour));
+    neighbour.needsUpdate = neighbour.pendingExchange != 0;
+    if (!neighbour.needsUpdate) {
+      neighbour.pendingExchange = ++lastExchange;
+      inFlight.put(lastExchange, peer);
+      out.ask(peer, lastExchange, messageFor(peer, neighbour));
     }
   }
 
-  private void told(long number, long nowMs, Outbox<PexMessage, Timer, Event> out) {
-    PeerId peer = telling.remove(number);
+  private void onAnnounced(long exchange, long nowMs, Outbox<PexMessage, Timer, Event> out) {
+    PeerId peer = inFlight.remove(exchange);
     Neighbour neighbour = peer == null ? null : neighbours.get(peer);
-    if (peer != null && neighbour != null && neighbour.told == number) {
-      neighbour.told = 0;
-      if (neighbour.behind) {
+    if (peer != null && neighbour != null && neighbour.pendingExchange == exchange) {
+      neighbour.pendingExchange = 0;
+      if (neighbour.needsUpdate) {
         announce(peer, neighbour, nowMs, out);
       }
     }
   }
 
   /** Returns the local entry, then pending conflicts, then a random sample of connected peers. */
-  private PexMessage exchangeFor(PeerId receiver, Neighbour neighbour) {
-    var others = new ArrayList<PexEntry>();
+  private PexMessage messageFor(PeerId receiver, Neighbour neighbour) {
+    var sample = new ArrayList<PexEntry>();
     for (var peer : neighbours.keySet()) {
       if (!peer.equals(receiver)) {
-        known.get(peer).ifPresent(found -> others.add(found.entry()));
+        known.get(peer).ifPresent(other -> sample.add(other.entry()));
       }
     }
-    others.removeAll(neighbour.conflicts);
-    Collections.shuffle(others, random);
-    others.addAll(0, neighbour.conflicts);
+    sample.removeAll(neighbour.conflicts);
+    Collections.shuffle(sample, random);
+    sample.addAll(0, neighbour.conflicts);
     neighbour.conflicts.clear();
     var entries = new ArrayList<PexEntry>();
-    entries.add(own);
-    int bytes = own.size();
-    for (var entry : others) {
+    entries.add(selfEntry);
+    int bytes = selfEntry.size();
+    for (var entry : sample) {
       bytes += entry.size() + PexMessage.ENTRY_OVERHEAD;
       if (entries.size() == PexMessage.MAX_ENTRIES || bytes > PexMessage.MAX_ENTRY_BYTES) {
         break;
@@ -218,15 +243,15 @@ public final class PeerExchange
     return new PexMessage(entries);
   }
 
-  private void received(
-      PeerId from, PexMessage exchange, long nowMs, Outbox<PexMessage, Timer, Event> out) {
+  private void onMessage(
+      PeerId from, PexMessage message, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     var neighbour = neighbours.get(from);
     if (neighbour == null) {
       return;
     }
     var ignored = new EnumMap<Cause, Integer>(Cause.class);
-    for (var entry : exchange.entries()) {
-      if (entry.equals(own) || known.isCurrent(entry, from, nowMs)) {
+    for (var entry : message.entries()) {
+      if (entry.equals(selfEntry) || known.isCurrent(entry, from, nowMs)) {
         continue;
       }
       if (!neighbour.verifications.take(nowMs)) {
@@ -234,7 +259,7 @@ public final class PeerExchange
         continue;
       }
       try {
-        learn(from, KnownPeer.verified(entry), nowMs, out, ignored);
+        learn(from, verifier.verify(entry), nowMs, out, ignored);
       } catch (MalformedException e) {
         ignored.merge(Cause.FORGED, 1, Integer::sum);
       }
@@ -249,24 +274,24 @@ public final class PeerExchange
       Outbox<PexMessage, Timer, Event> out,
       Map<Cause, Integer> ignored)
       throws MalformedException {
-    var id = peer.card().peerId();
-    if (!peer.card().sharesNetwork(self)) {
+    var id = peer.metadata().peerId();
+    if (!peer.metadata().sharesNetwork(self)) {
       ignored.merge(Cause.OTHER_NETWORK, 1, Integer::sum);
       return;
     }
     if (id.equals(self.peerId())) {
-      if (peer.outranks(KnownPeer.verified(own)) && renumberings.take(nowMs)) {
-        out.emit(new Event.Outranked(Math.max(peer.card().seq(), peer.record().seq())));
+      if (peer.outranks(verifier.verify(selfEntry)) && renumberings.take(nowMs)) {
+        out.emit(new Event.Outranked(Math.max(peer.metadata().seq(), peer.record().seq())));
       }
       return;
     }
     var before = known.get(id);
     boolean connected = neighbours.containsKey(id);
-    if (known.put(peer, from, connected, nowMs, gone -> forgotten(gone, out))) {
-      out.emit(new Event.Known(peer));
+    if (known.put(peer, from, connected, nowMs, evicted -> emitRemoved(evicted, out))) {
+      out.emit(new Event.PeerUpdated(peer));
       before.ifPresent(replaced -> reportConflict(id, replaced, peer));
       if (connected) {
-        announceSoon(out);
+        scheduleAnnouncement(out);
       }
     } else if (before.isPresent() && connected) {
       reportConflict(id, peer, before.get());
@@ -289,20 +314,24 @@ public final class PeerExchange
     }
   }
 
-  private static void forgotten(PeerId peer, Outbox<PexMessage, Timer, Event> out) {
-    out.emit(new Event.Forgotten(peer));
+  private static void emitRemoved(PeerId peer, Outbox<PexMessage, Timer, Event> out) {
+    out.emit(new Event.PeerRemoved(peer));
   }
 
   private void dial(long nowMs, Outbox<PexMessage, Timer, Event> out) {
     int wanted =
-        Math.min(config.targetDegree() - members(nowMs), PeerExchangeConfig.DIALS_PER_TICK);
+        Math.min(config.targetDegree() - countMembers(nowMs), PeerExchangeConfig.DIALS_PER_TICK);
     known
-        .toDial(wanted, connectionsByDataCentre(), this::least, budgets, nowMs, random)
+        .selectDials(
+            wanted, connectionsByDataCentre(), this::minConnections, budgets, nowMs, random)
         .forEach(out::dial);
   }
 
-  /** Events spread within a data centre, and enter each other by one connection. */
-  private int least(String dataCentre) {
+  /**
+   * Returns the minimum number of connections to a data centre. Events are gossiped within the
+   * local one, and need one connection to enter each of the others.
+   */
+  private int minConnections(String dataCentre) {
     int half = config.targetDegree() / 2;
     if (self.dataCentre().isEmpty()
         || dataCentre.isEmpty()
@@ -314,14 +343,15 @@ public final class PeerExchange
   }
 
   /**
-   * Connected peers of our network. Those that have not said yet to which they belong count for a
-   * while; those of other networks do not, however many they are.
+   * Counts the connected peers of the same network. A peer whose metadata is still unknown counts
+   * during a grace period.
    */
-  private int members(long nowMs) {
+  private int countMembers(long nowMs) {
     int members = 0;
     for (var neighbour : neighbours.entrySet()) {
-      boolean fresh = nowMs - neighbour.getValue().upMs < PeerExchangeConfig.INTRODUCTION_MS;
-      if (fresh || known.get(neighbour.getKey()).isPresent()) {
+      boolean isInGrace =
+          nowMs - neighbour.getValue().connectedMs < PeerExchangeConfig.METADATA_GRACE_MS;
+      if (isInGrace || known.get(neighbour.getKey()).isPresent()) {
         members++;
       }
     }
@@ -333,27 +363,27 @@ public final class PeerExchange
     for (var peer : neighbours.keySet()) {
       known
           .get(peer)
-          .ifPresent(found -> connections.merge(found.card().dataCentre(), 1, Integer::sum));
+          .ifPresent(other -> connections.merge(other.metadata().dataCentre(), 1, Integer::sum));
     }
     return connections;
   }
 
   /**
-   * Everybody is told of a change, so many changes are gathered for longer the more there are to be
-   * told: a peer to which hundreds come and go must not do nothing but announce.
+   * Schedules an announcement to all neighbours. The delay grows with their number, so that a seed
+   * with hundreds of them is not overloaded by its own announcements.
    */
-  private void announceSoon(Outbox<PexMessage, Timer, Event> out) {
-    if (!announcing && !neighbours.isEmpty()) {
-      announcing = true;
-      long gatherMs =
+  private void scheduleAnnouncement(Outbox<PexMessage, Timer, Event> out) {
+    if (!announcePending && !neighbours.isEmpty()) {
+      announcePending = true;
+      long delayMs =
           Math.max(
-              PeerExchangeConfig.GATHER_MS,
-              PeerExchangeConfig.GATHER_MS_PER_NEIGHBOUR * neighbours.size());
-      out.after(gatherMs + random.nextLong(gatherMs), Timer.ANNOUNCE);
+              PeerExchangeConfig.BATCH_DELAY_MS,
+              PeerExchangeConfig.BATCH_DELAY_PER_NEIGHBOUR_MS * neighbours.size());
+      out.after(delayMs + random.nextLong(delayMs), Timer.ANNOUNCE);
     }
   }
 
-  private void tickLater(Outbox<PexMessage, Timer, Event> out) {
+  private void scheduleTick(Outbox<PexMessage, Timer, Event> out) {
     if (!ticking) {
       ticking = true;
       out.after(
@@ -361,24 +391,24 @@ public final class PeerExchange
     }
   }
 
-  /** A connected peer that speaks the protocol. */
+  /** A connected peer that supports the protocol. */
   static final class Neighbour {
     final TokenBucket verifications;
     final TokenBucket dials;
     final Set<PexEntry> conflicts = new LinkedHashSet<>();
-    final long upMs;
+    final long connectedMs;
     long announcedMs;
-    boolean behind;
+    boolean needsUpdate;
 
-    /** The announcement that is on its way to it; 0: none. */
-    long told;
+    /** The exchange number of the announcement in flight, or 0. */
+    long pendingExchange;
 
     Neighbour(long nowMs) {
       verifications =
           new TokenBucket(
               PeerExchangeConfig.VERIFY_BURST, PeerExchangeConfig.VERIFY_PER_SECOND, nowMs);
       dials = DialBudgets.bucket(PeerExchangeConfig.DIALS_PER_SOURCE);
-      upMs = nowMs;
+      connectedMs = nowMs;
       announcedMs = nowMs;
     }
   }

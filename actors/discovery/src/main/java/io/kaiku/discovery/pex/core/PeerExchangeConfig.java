@@ -1,55 +1,52 @@
 package io.kaiku.discovery.pex.core;
 
 /**
- * How many peers to know and to keep.
+ * The parameters of {@link PeerExchange}.
  *
- * @param targetDegree connections to peers of the network that are wanted
- * @param maxKnown peers remembered at most
+ * @param targetDegree the desired number of connections to peers of the network
+ * @param maxKnown the maximum number of remembered peers
  */
 public record PeerExchangeConfig(int targetDegree, int maxKnown) {
-  /** How often each connected peer is told whom we are connected to, in milliseconds. */
-  static final long ANNOUNCE_MS = 30_000;
+  /** The interval of the periodic announcement to each neighbour. */
+  static final long ANNOUNCE_INTERVAL_MS = 30_000;
 
-  /** How long a peer is remembered that nobody names and that is not connected, in milliseconds. */
-  static final long FORGET_MS = 3_600_000;
+  /** How long a disconnected peer is remembered after it was last advertised. */
+  static final long PEER_TTL_MS = 3_600_000;
 
-  /** How often connections are looked after, in milliseconds. */
+  /** The mean interval of connection maintenance. */
   static final long TICK_MS = 1_000;
 
-  /** How long changes are gathered before they are announced, in milliseconds. */
-  static final long GATHER_MS = 200;
+  /** The minimum time for which changes are batched before they are announced. */
+  static final long BATCH_DELAY_MS = 200;
 
-  /** The same for each connected peer: about 100 exchanges a second say what has changed. */
-  static final long GATHER_MS_PER_NEIGHBOUR = 10;
+  /** The batching delay per neighbour, which limits announcements to about 100 per second. */
+  static final long BATCH_DELAY_PER_NEIGHBOUR_MS = 10;
 
-  /** How long a connected peer may take to say to which network it belongs, in milliseconds. */
-  static final long INTRODUCTION_MS = 5_000;
+  /** How long a new neighbour counts towards the target before its metadata is known. */
+  static final long METADATA_GRACE_MS = 5_000;
 
-  /** The first wait after a dial that led to no connection, in milliseconds; doubles each time. */
-  static final long FIRST_BACKOFF_MS = 2_000;
+  /** The back-off after the first failed dial. It doubles with every further failure. */
+  static final long MIN_BACKOFF_MS = 2_000;
 
-  /** The longest wait between dials of one peer, in milliseconds. */
+  /** The longest back-off between dials of one peer. */
   static final long MAX_BACKOFF_MS = 300_000;
 
-  /** Dials begun in one tick. */
+  /** The maximum number of dials per tick. */
   static final int DIALS_PER_TICK = 4;
 
-  /** Dials that one sender may cause at once, and each minute. */
+  /** The burst, and the rate per minute, of the dials that one source may cause. */
   static final int DIALS_PER_SOURCE = 8;
 
-  /** Addresses that one dial may try; a peer with more of them counts for several dials. */
+  /** A dial is charged once for every this many addresses of the peer. */
   static final int ADDRESSES_PER_DIAL = 8;
 
-  /**
-   * Dials that all senders that are gone may cause at once, and each minute; and as many to peers
-   * that were connected.
-   */
-  static final int DIALS_OF_DEPARTED = 32;
+  /** The burst, and the rate per minute, of each shared budget in {@link DialBudgets}. */
+  static final int SHARED_DIALS = 32;
 
-  /** Entries that are verified for one sender at once. */
+  /** The burst of entries that are verified for one sender. */
   static final int VERIFY_BURST = 64;
 
-  /** Entries that are verified for one sender each second. */
+  /** The sustained rate of entries that are verified for one sender. */
   static final double VERIFY_PER_SECOND = 16;
 
   /** Conflicting entries that wait to be sent to one neighbour; further ones are dropped. */

@@ -12,17 +12,16 @@ import io.kaiku.kernel.record.SignedEnvelope;
 import java.nio.charset.StandardCharsets;
 
 /**
- * What a peer says of its place: the network it belongs to and its data centre, signed
- * (docs/protocol.md, "Entry").
+ * A peer's network name and data centre label. The peer signs it into an envelope (libp2p RFC
+ * 0002), and the wire format calls it a card.
  *
- * @param seq the greater one stands, compared as unsigned
- * @param network the name of the network, at most {@value #MAX_LABEL_BYTES} bytes of UTF-8, or
+ * @param seq the sequence number, compared as unsigned; the greater one wins
+ * @param network the network name, at most {@value #MAX_LABEL_BYTES} bytes of UTF-8; may be empty
+ * @param dataCentre the data centre label, at most {@value #MAX_LABEL_BYTES} bytes of UTF-8; may be
  *     empty
- * @param dataCentre the label of the data centre, at most {@value #MAX_LABEL_BYTES} bytes of UTF-8,
- *     or empty
  */
 public record PeerMetadata(PeerId peerId, long seq, String network, String dataCentre) {
-  /** Bytes of a label in UTF-8. */
+  /** The maximum size of a label in UTF-8. */
   public static final int MAX_LABEL_BYTES = 64;
 
   private static final String DOMAIN = "kaiku-peer-card";
@@ -42,12 +41,12 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
     requireLabel("data centre", dataCentre);
   }
 
-  /** Whether both are of one network; who names none is of every network. */
+  /** Returns whether the network names are equal. An empty name matches every network. */
   public boolean sharesNetwork(PeerMetadata other) {
     return network.isEmpty() || other.network.isEmpty() || network.equals(other.network);
   }
 
-  /** The encoded envelope. */
+  /** Signs the metadata and returns the encoded envelope. */
   public Bytes seal(Identity identity) {
     var payload =
         Card.newBuilder()
@@ -61,33 +60,33 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
   }
 
   /**
-   * Opens an encoded envelope.
+   * Verifies and decodes an envelope.
    *
-   * @throws MalformedException if it is not an envelope of a card, the signature is wrong, a label
-   *     is too long, or the signer is not the peer that the card names
+   * @throws MalformedException if the envelope has another type or a wrong signature, a label is
+   *     invalid, or the signer is not the peer that the metadata describes
    */
   public static PeerMetadata open(Bytes envelope) throws MalformedException {
     var opened = SignedEnvelope.open(envelope, DOMAIN);
     if (!opened.payloadType().equals(PAYLOAD_TYPE)) {
-      throw new MalformedException("the envelope holds no peer card");
+      throw new MalformedException("the envelope does not contain peer metadata");
     }
-    var card = LIMITS.parse(opened.payload(), Card.parser());
-    var peerId = PeerId.fromBytes(ProtoBytes.fromByteString(card.getPeerId()));
+    var metadata = LIMITS.parse(opened.payload(), Card.parser());
+    var peerId = PeerId.fromBytes(ProtoBytes.fromByteString(metadata.getPeerId()));
     if (!peerId.matches(opened.signerKey())) {
-      throw new MalformedException("the card of " + peerId + " is signed by another key");
+      throw new MalformedException("the metadata of " + peerId + " is signed by another key");
     }
     return new PeerMetadata(
         peerId,
-        card.getSeq(),
-        label("network", card.getNetwork()),
-        label("data centre", card.getDataCentre()));
+        metadata.getSeq(),
+        label("network", metadata.getNetwork()),
+        label("data centre", metadata.getDataCentre()));
   }
 
   /**
-   * Checks a label of our own.
+   * Validates a configured label.
    *
-   * @param setting its name, for the message
-   * @throws IllegalArgumentException if it is too long or has control characters
+   * @param setting the setting's key, for the error message
+   * @throws IllegalArgumentException if the label is too long or has control characters
    */
   public static void requireLabel(String setting, String label) {
     if (!isLabel(label)) {
@@ -95,16 +94,16 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
           setting
               + " must have at most "
               + MAX_LABEL_BYTES
-              + " bytes of UTF-8 and no control characters; choose another one");
+              + " bytes of UTF-8 and no control characters");
     }
   }
 
-  private static String label(String what, ByteString encoded) throws MalformedException {
+  private static String label(String field, ByteString encoded) throws MalformedException {
     if (!encoded.isValidUtf8() || !isLabel(encoded.toStringUtf8())) {
       throw new MalformedException(
           "the "
-              + what
-              + " of a card must be at most "
+              + field
+              + " in peer metadata must be at most "
               + MAX_LABEL_BYTES
               + " bytes of UTF-8 without control characters");
     }
@@ -116,7 +115,7 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
         && text.codePoints().noneMatch(PeerMetadata::isControl);
   }
 
-  /** What would change how the text around it is shown. */
+  /** Returns whether a character could change how the surrounding text is displayed. */
   private static boolean isControl(int codePoint) {
     return switch (Character.getType(codePoint)) {
       case Character.CONTROL,

@@ -3,15 +3,14 @@ package io.kaiku.discovery.pex.core;
 import io.kaiku.kernel.bytes.Bytes;
 
 /**
- * A peer as one tells another of it: its signed record and its signed card, both encoded and not
- * yet believed.
+ * One peer in a {@link PexMessage}, still encoded and unverified.
  *
- * @param record the encoded envelope of a peer record
- * @param card the encoded envelope of a {@link PeerMetadata}
+ * @param record the signed envelope of its peer record
+ * @param metadata the signed envelope of its {@link PeerMetadata}
  */
-public record PexEntry(Bytes record, Bytes card) {
-  /** Bytes of both envelopes. */
+public record PexEntry(Bytes record, Bytes metadata) {
+  /** Returns the size of both envelopes in bytes. */
   int size() {
-    return record.size() + card.size();
+    return record.size() + metadata.size();
   }
 }

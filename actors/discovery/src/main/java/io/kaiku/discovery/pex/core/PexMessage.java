@@ -1,5 +1,7 @@
 package io.kaiku.discovery.pex.core;
 
+import io.kaiku.discovery.pex.proto.Entry;
+import io.kaiku.discovery.pex.proto.Exchange;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
@@ -8,23 +10,23 @@ import io.kaiku.kernel.record.SignedEnvelope;
 import java.util.List;
 
 /**
- * The message of {@code /kaiku/peers/1.0.0}: the sender itself first, then peers that it is
- * connected to.
+ * The message of {@code /kaiku/peers/1.0.0}: the sender's own entry, followed by entries of peers
+ * that it is connected to.
  */
 public record PexMessage(List<PexEntry> entries) {
-  /** Says that the other one was heard; nothing of it is on the wire. */
-  public static final PexMessage HEARD = new PexMessage(List.of());
+  /** The response to a message. On the wire it is only the end of the stream. */
+  public static final PexMessage ACK = new PexMessage(List.of());
 
-  /** Entries of one exchange. */
+  /** The maximum number of entries in a message. */
   public static final int MAX_ENTRIES = 32;
 
-  /** Bytes of one exchange on the wire, without the length prefix. */
+  /** The maximum size of a message, without the length prefix. */
   public static final int MAX_BYTES = 64 * 1024;
 
-  /** Bytes that an entry costs beside its two envelopes: three tags and lengths. */
+  /** The size of an entry's three protobuf tags and lengths. */
   static final int ENTRY_OVERHEAD = 12;
 
-  /** Bytes of envelopes that fit one exchange. */
+  /** The maximum total size of the envelopes in a message. */
   static final int MAX_ENTRY_BYTES = MAX_BYTES - MAX_ENTRIES * ENTRY_OVERHEAD;
 
   private static final ProtoLimits LIMITS =
@@ -44,21 +46,21 @@ public record PexMessage(List<PexEntry> entries) {
     entries = List.copyOf(entries);
   }
 
-  /** The message on the wire. */
+  /** Encodes the message. */
   public Bytes encoded() {
-    var message = io.kaiku.discovery.pex.proto.Exchange.newBuilder();
+    var message = Exchange.newBuilder();
     for (var entry : entries) {
       message.addEntries(
-          io.kaiku.discovery.pex.proto.Entry.newBuilder()
+          Entry.newBuilder()
               .setRecord(ProtoBytes.toByteString(entry.record()))
-              .setCard(ProtoBytes.toByteString(entry.card())));
+              .setCard(ProtoBytes.toByteString(entry.metadata())));
     }
     return ProtoBytes.encode(message.build());
   }
 
-  /** Decodes a message; nothing in it is verified yet. */
+  /** Decodes a message without verifying its signatures. */
   public static PexMessage decode(Bytes bytes) throws MalformedException {
-    var message = LIMITS.parse(bytes, io.kaiku.discovery.pex.proto.Exchange.parser());
+    var message = LIMITS.parse(bytes, Exchange.parser());
     return new PexMessage(
         message.getEntriesList().stream()
             .map(

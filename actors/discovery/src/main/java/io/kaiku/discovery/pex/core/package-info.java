@@ -1,5 +1,5 @@
 /**
- * Peer exchange: /kaiku/peers/1.0.0.
+ * The state machine and codec of Kaiku's peer exchange protocol, {@code /kaiku/peers/1.0.0}.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

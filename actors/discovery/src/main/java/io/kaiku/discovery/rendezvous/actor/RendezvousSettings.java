@@ -11,34 +11,32 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * How strangers meet; every value is explained in {@code reference.conf} under {@code
- * kaiku.rendezvous}.
+ * The settings under {@code kaiku.rendezvous}, which {@code reference.conf} documents.
  *
- * @param points where we are listed and look for others; each ends in {@code /p2p/…}
- * @param namespace where we are listed; empty: that of our network
- * @param serves whether we are such a point
- * @param bounds of what we keep as one
- * @param requests how questions are bounded
+ * @param points the addresses of the rendezvous points, each ending in {@code /p2p/…}
+ * @param namespace the namespace to register in; if empty, the network name is used
+ * @param isServer whether the local peer is a rendezvous point
+ * @param bounds the limits on the registrations that it stores as a point
+ * @param requests the timeout and concurrency limits of requests
  */
 public record RendezvousSettings(
     List<Multiaddr> points,
     String namespace,
-    boolean serves,
+    boolean isServer,
     Rendezvous.Bounds bounds,
     Requests.Bounds requests) {
 
-  /** Checks the values. */
   public RendezvousSettings {
     points = List.copyOf(points);
     for (Multiaddr point : points) {
       if (point.peerId().isEmpty()) {
         throw new IllegalArgumentException(
-            "kaiku.rendezvous.points must end in /p2p/ and a PeerId, not as " + point);
+            "kaiku.rendezvous.points must end in /p2p/ and a peer ID, but one is " + point);
       }
     }
     if (Bytes.utf8(namespace).size() > RendezvousRpc.MAX_NAMESPACE) {
       throw new IllegalArgumentException(
-          "kaiku.rendezvous.namespace may have " + RendezvousRpc.MAX_NAMESPACE + " bytes");
+          "kaiku.rendezvous.namespace may have at most " + RendezvousRpc.MAX_NAMESPACE + " bytes");
     }
     if (bounds.perPeer() < 1 || bounds.total() < bounds.perPeer() || bounds.ttlSeconds() < 60) {
       throw new IllegalArgumentException(
@@ -48,10 +46,10 @@ public record RendezvousSettings(
   }
 
   /**
-   * Reads the settings below {@code kaiku.rendezvous}.
+   * Parses the {@code kaiku.rendezvous} section.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static RendezvousSettings parse(Config rendezvous) {
     List<Multiaddr> points = new ArrayList<>();
@@ -75,8 +73,17 @@ public record RendezvousSettings(
         Requests.Bounds.parse(rendezvous, "kaiku.rendezvous"));
   }
 
-  /** Whether there is anything to do. */
+  /** Returns whether the local peer is a rendezvous client or server. */
   public boolean isEnabled() {
-    return serves || !points.isEmpty();
+    return isServer || !points.isEmpty();
+  }
+
+  /** Returns the machine's configuration for a peer with this network name, which may be empty. */
+  Rendezvous.Config config(String network) {
+    String defaultNamespace = network.isEmpty() ? "kaiku" : network;
+    return new Rendezvous.Config(
+        namespace.isEmpty() ? defaultNamespace : namespace,
+        points.stream().flatMap(point -> point.peerId().stream()).distinct().toList(),
+        bounds);
   }
 }

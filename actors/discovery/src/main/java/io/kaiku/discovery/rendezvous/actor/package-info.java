@@ -1,5 +1,5 @@
 /**
- * Meeting strangers at a peer that both know.
+ * The module that runs the rendezvous client and server in a peer.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

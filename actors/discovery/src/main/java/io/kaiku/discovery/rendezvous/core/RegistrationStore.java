@@ -1,8 +1,8 @@
 package io.kaiku.discovery.rendezvous.core;
 
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discovered;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.DiscoverResponse;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Register;
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Registered;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.RegisterResponse;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Status;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -20,26 +20,25 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who is listed at a rendezvous point. Each registration has a greater number than all before it,
- * and a cookie is the number of the last one that was told, so that nothing is kept of those who
- * ask.
+ * The registrations of a rendezvous point. Each has an increasing sequence number, and a cookie is
+ * the last number that was returned, so the point keeps no state for clients that only discover.
  */
 final class RegistrationStore {
-  /** What is granted if nothing else is asked for. */
+  /** The TTL for a request that specifies none. */
   static final long DEFAULT_TTL_SECONDS = 7_200;
 
-  /** More is refused (the spec's recommendation). */
+  /** A request for a longer TTL is rejected, as the spec recommends. */
   static final long MAX_TTL_SECONDS = 72 * 3_600;
 
-  /** What a registration takes beside its record and its namespace, about. */
+  /** The approximate memory overhead of one registration, in bytes. */
   private static final int OVERHEAD = 512;
 
-  /** What all registrations of one answer may take. */
-  private static final int MAX_ANSWERED = RendezvousRpc.MAX_ANSWER / 2;
+  /** The maximum total size of the registrations in one response. */
+  private static final int MAX_PAGE_BYTES = RendezvousRpc.MAX_RESPONSE_BYTES / 2;
 
   private record Key(PeerId peer, String namespace) {}
 
-  private record Entry(Key key, long number, Bytes record, long untilMs) {
+  private record Entry(Key key, long seq, Bytes record, long expiresMs) {
     int size() {
       return OVERHEAD + record.size() + 2 * key.namespace().length();
     }
@@ -47,124 +46,126 @@ final class RegistrationStore {
 
   private final Rendezvous.Bounds bounds;
 
-  /** The one that was renewed longest ago first. */
+  /** Ordered from the least to the most recently renewed. */
   private final Map<Key, Entry> entries = new LinkedHashMap<>();
 
   private final Map<PeerId, Integer> perPeer = new LinkedHashMap<>();
   private final NavigableMap<Long, Entry> all = new TreeMap<>();
   private final Map<String, NavigableMap<Long, Entry>> byNamespace = new TreeMap<>();
   private long bytes;
-  private long last;
+  private long lastSeq;
 
   /**
-   * Nobody is listed.
+   * Creates an empty store.
    *
-   * @param last greater than every number of a former life
+   * @param lastSeq a number above all sequence numbers of earlier runs
    */
-  RegistrationStore(Rendezvous.Bounds bounds, long last) {
+  RegistrationStore(Rendezvous.Bounds bounds, long lastSeq) {
     this.bounds = bounds;
-    this.last = last;
+    this.lastSeq = lastSeq;
   }
 
-  /** Lists a peer, or lists it anew. */
-  Registered register(PeerId from, Register wanted, Predicate<PeerId> isConnected, long nowMs) {
-    Optional<PeerId> signer = wanted.opened().map(SignedRecord::peer);
-    long ttlSeconds = wanted.ttlSeconds() == 0 ? DEFAULT_TTL_SECONDS : wanted.ttlSeconds();
-    Status refusal = null;
-    if (wanted.namespace().isEmpty()) {
-      refusal = Status.INVALID_NAMESPACE;
+  /** Adds or renews a registration. */
+  RegisterResponse register(
+      PeerId from, Register request, Predicate<PeerId> isConnected, long nowMs) {
+    Optional<PeerId> signer = request.verified().map(SignedRecord::peer);
+    long ttlSeconds = request.ttlSeconds() == 0 ? DEFAULT_TTL_SECONDS : request.ttlSeconds();
+    Status error = null;
+    if (request.namespace().isEmpty()) {
+      error = Status.INVALID_NAMESPACE;
     } else if (signer.isEmpty()) {
-      refusal = Status.INVALID_SIGNED_PEER_RECORD;
+      error = Status.INVALID_SIGNED_PEER_RECORD;
     } else if (!signer.get().equals(from)) {
-      refusal = Status.NOT_AUTHORIZED;
+      error = Status.NOT_AUTHORIZED;
     } else if (ttlSeconds < 0 || ttlSeconds > MAX_TTL_SECONDS) {
-      refusal = Status.INVALID_TTL;
+      error = Status.INVALID_TTL;
     }
     long granted = Math.min(ttlSeconds, bounds.ttlSeconds());
-    Key key = new Key(from, wanted.namespace());
-    Entry entry = new Entry(key, last + 1, wanted.record(), nowMs + 1_000 * granted);
-    if (refusal == null && !makeRoomFor(entry, isConnected)) {
-      refusal = Status.UNAVAILABLE;
+    Key key = new Key(from, request.namespace());
+    Entry entry = new Entry(key, lastSeq + 1, request.record(), nowMs + 1_000 * granted);
+    if (error == null && !makeRoomFor(entry, isConnected)) {
+      error = Status.UNAVAILABLE;
     }
-    if (refusal != null) {
-      return new Registered(refusal, 0);
+    if (error != null) {
+      return new RegisterResponse(error, 0);
     }
-    last++;
+    lastSeq++;
     entries.put(key, entry);
     perPeer.merge(from, 1, Integer::sum);
-    all.put(entry.number(), entry);
-    byNamespace
-        .computeIfAbsent(key.namespace(), first -> new TreeMap<>())
-        .put(entry.number(), entry);
+    all.put(entry.seq(), entry);
+    byNamespace.computeIfAbsent(key.namespace(), absent -> new TreeMap<>()).put(entry.seq(), entry);
     bytes += entry.size();
-    return new Registered(Status.OK, granted);
+    return new RegisterResponse(Status.OK, granted);
   }
 
-  /** Ends a registration, if there is one. */
+  /** Removes a registration, if it exists. */
   void unregister(PeerId from, String namespace) {
     remove(entries.get(new Key(from, namespace)));
   }
 
-  /** Ends those whose time is over; to be called about once a minute. */
+  /** Removes the expired registrations. Should be called about once a minute. */
   void expire(long nowMs) {
     entries.values().stream()
-        .filter(entry -> nowMs - entry.untilMs() >= 0)
+        .filter(entry -> nowMs - entry.expiresMs() >= 0)
         .toList()
         .forEach(this::remove);
   }
 
-  /** Those that were listed after the cookie was given, the longest ago first. */
-  Discovered discover(RendezvousRpc.Discover question, long nowMs) {
-    String namespace = question.namespace();
-    Optional<Long> after = numberOf(question.cookie(), namespace);
+  /** Returns the registrations added or renewed since the cookie was issued, oldest first. */
+  DiscoverResponse discover(RendezvousRpc.Discover request, long nowMs) {
+    String namespace = request.namespace();
+    Optional<Long> after = decodeCookie(request.cookie(), namespace);
     if (after.isEmpty()) {
-      return new Discovered(Status.INVALID_COOKIE, List.of(), Bytes.EMPTY);
+      return new DiscoverResponse(Status.INVALID_COOKIE, List.of(), Bytes.EMPTY);
     }
-    NavigableMap<Long, Entry> listed =
+    NavigableMap<Long, Entry> registrations =
         namespace.isEmpty() ? all : byNamespace.getOrDefault(namespace, new TreeMap<>());
-    SortedMap<Long, Entry> news = listed.tailMap(after.get(), false);
-    long limit = question.limit();
-    long most =
+    SortedMap<Long, Entry> newer = registrations.tailMap(after.get(), false);
+    long limit = request.limit();
+    long pageSize =
         limit > 0
             ? Math.min(limit, RendezvousRpc.MAX_REGISTRATIONS)
             : RendezvousRpc.MAX_REGISTRATIONS;
-    List<Register> told = new ArrayList<>();
-    long reached = after.get();
+    List<Register> page = new ArrayList<>();
+    long cookieSeq = after.get();
     int size = 0;
-    for (Entry entry : news.values()) {
+    for (Entry entry : newer.values()) {
       size += entry.size();
-      if (told.size() >= most || size > MAX_ANSWERED) {
+      if (page.size() >= pageSize || size > MAX_PAGE_BYTES) {
         break;
       }
-      reached = entry.number();
-      long leftSeconds = (entry.untilMs() - nowMs) / 1_000;
-      if (leftSeconds > 0) {
-        String where = entry.key().namespace();
-        told.add(new Register(where, entry.record(), Optional.empty(), leftSeconds));
+      cookieSeq = entry.seq();
+      long remainingSeconds = (entry.expiresMs() - nowMs) / 1_000;
+      if (remainingSeconds > 0) {
+        String entryNamespace = entry.key().namespace();
+        page.add(new Register(entryNamespace, entry.record(), Optional.empty(), remainingSeconds));
       }
     }
-    return new Discovered(Status.OK, told, cookie(reached, namespace));
+    return new DiscoverResponse(Status.OK, page, cookie(cookieSeq, namespace));
   }
 
-  /** The number of registrations. */
+  /** Returns the number of registrations. */
   int size() {
     return entries.size();
   }
 
   /**
-   * A registration of the same peer in the same namespace gives way; if all places are taken, also
-   * those of peers that are not connected any more, for many names must not keep others out.
+   * Removes the registration that the new one replaces. If the store is full, also evicts
+   * registrations of disconnected peers, so that throwaway identities cannot fill it. Returns
+   * whether the new one fits.
    */
   private boolean makeRoomFor(Entry entry, Predicate<PeerId> isConnected) {
     PeerId peer = entry.key().peer();
-    Entry former = entries.get(entry.key());
-    if (former == null && perPeer.getOrDefault(peer, 0) >= bounds.perPeer()) {
+    Entry previous = entries.get(entry.key());
+    if (previous == null && perPeer.getOrDefault(peer, 0) >= bounds.perPeer()) {
       return false;
     }
-    remove(former);
+    remove(previous);
     while (entries.size() >= bounds.total() || bytes + entry.size() > bounds.totalBytes()) {
       Optional<Entry> victim =
-          entries.values().stream().filter(one -> !isConnected.test(one.key().peer())).findFirst();
+          entries.values().stream()
+              .filter(other -> !isConnected.test(other.key().peer()))
+              .findFirst();
       if (victim.isEmpty()) {
         return false;
       }
@@ -180,31 +181,35 @@ final class RegistrationStore {
     Key key = entry.key();
     entries.remove(key);
     perPeer.computeIfPresent(key.peer(), (peer, count) -> count == 1 ? null : count - 1);
-    all.remove(entry.number());
+    all.remove(entry.seq());
     byNamespace.computeIfPresent(
         key.namespace(),
-        (namespace, listed) -> {
-          listed.remove(entry.number());
-          return listed.isEmpty() ? null : listed;
+        (namespace, registrations) -> {
+          registrations.remove(entry.seq());
+          return registrations.isEmpty() ? null : registrations;
         });
     bytes -= entry.size();
   }
 
-  /** As rust-libp2p has it, which reads cookies: eight bytes, and the namespace they are for. */
-  private static Bytes cookie(long number, String namespace) {
-    return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(number).array())
+  /** Encodes a cookie as eight bytes and the namespace, because rust-libp2p parses cookies. */
+  private static Bytes cookie(long seq, String namespace) {
+    return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(seq).array())
         .concat(Bytes.utf8(namespace));
   }
 
-  /** What a cookie says was told already; empty if it is not valid here. */
-  private Optional<Long> numberOf(Bytes cookie, String namespace) {
+  /** Returns the sequence number in a cookie, or empty if it is invalid for the namespace. */
+  private Optional<Long> decodeCookie(Bytes cookie, String namespace) {
     if (cookie.isEmpty()) {
       return Optional.of(0L);
     }
     if (cookie.size() < Long.BYTES || !cookie.slice(Long.BYTES).equals(Bytes.utf8(namespace))) {
       return Optional.empty();
     }
-    long number = cookie.beLong(0);
-    return Optional.of(number > last ? 0 : number); // of a former life, when the clock was ahead
+    long seq = cookie.beLong(0);
+    return Optional.of(
+        seq > lastSeq
+            ? 0
+            : seq); // A higher number is from an earlier run whose clock was ahead: start from the
+    // beginning.
   }
 }

@@ -2,10 +2,10 @@ package io.kaiku.discovery.rendezvous.core;
 
 import io.kaiku.discovery.core.DiscoveredPeers;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discover;
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discovered;
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Heard;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.DiscoverResponse;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.NoResponse;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Register;
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Registered;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.RegisterResponse;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Status;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Unregister;
 import io.kaiku.kernel.bytes.Bytes;
@@ -25,87 +25,96 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists a peer at rendezvous points, finds those who are listed there, and dials a few of them; and
- * is such a point itself, if it is to be (libp2p specs: rendezvous/README.md).
+ * The rendezvous protocol (libp2p specs, rendezvous/README.md). As a client, it registers the local
+ * peer at the configured points, discovers the peers registered there and dials a few of them. As a
+ * server, it answers requests from a {@link RegistrationStore}.
  */
 public final class Rendezvous
     implements Machine<Rendezvous.Command, RendezvousRpc, Rendezvous.Timer, Rendezvous.Event> {
-  /** The protocol id. */
+  /** The protocol ID. */
   public static final String PROTOCOL = "/rendezvous/1.0.0";
 
-  /** Registrations that we ask for at a time. */
-  public static final int PAGE = 100;
-
-  /** The first pause before a point is asked again, doubled each time nothing has changed. */
-  static final long FIRST_PAUSE_MS = 5_000;
-
-  /** The longest: who comes later finds us, so little is missed. */
-  static final long LONGEST_PAUSE_MS = 60_000;
-
-  private static final long TICK_MS = 1_000;
-  private static final long EXPIRE_MS = 60_000;
+  /** The number of registrations that the client requests at a time. */
+  public static final int PAGE_SIZE = 100;
 
   /**
-   * What a peer does.
+   * The initial interval between requests to a point. It doubles while they fail or find no new
+   * peer.
+   */
+  static final long MIN_BACKOFF_MS = 5_000;
+
+  /**
+   * The longest interval. Little is missed, because a new peer discovers the existing ones itself.
+   */
+  static final long MAX_BACKOFF_MS = 60_000;
+
+  private static final long TICK_MS = 1_000;
+  private static final long EXPIRY_INTERVAL_MS = 60_000;
+
+  /**
+   * The configuration of the machine.
    *
-   * @param namespace where it is listed
-   * @param points where it asks
-   * @param bounds of what it keeps, if it is a point
+   * @param namespace the namespace in which the client registers and discovers
+   * @param points the rendezvous points that the client uses
+   * @param bounds the limits of the server
    */
   public record Config(String namespace, List<PeerId> points, Bounds bounds) {}
 
   /**
-   * What a point keeps.
+   * The limits of a rendezvous point.
    *
-   * @param perPeer registrations of one peer
-   * @param total of all
-   * @param totalBytes of all
-   * @param ttlSeconds the longest that is granted, whatever is asked for
+   * @param perPeer the maximum number of registrations of one peer
+   * @param total the maximum number of registrations
+   * @param totalBytes the maximum size of all registrations
+   * @param ttlSeconds the longest TTL that is granted
    */
   public record Bounds(int perPeer, int total, long totalBytes, long ttlSeconds) {}
 
-  /** What the machine is told. */
+  /** A command from the local peer. */
   public sealed interface Command {
     /**
-     * What to say of ourselves; empty if nobody can dial us.
+     * Sets the signed peer record to register. Both forms are empty if the peer has no address.
      *
-     * @param record our signed peer record as the RFC has it, which rust-libp2p wants
-     * @param deployed the same as other implementations have it
+     * @param rfcRecord the format of RFC 0003, which rust-libp2p requires and which is tried first
+     * @param commonRecord the format of the other implementations
      */
-    record Own(Bytes record, Bytes deployed) implements Command {}
+    record SetSelf(Bytes rfcRecord, Bytes commonRecord) implements Command {}
 
-    /** We end: nobody is to look for us any more. */
-    record Leave() implements Command {}
+    /** Unregisters from all connected points and stops discovering. */
+    record Shutdown() implements Command {}
   }
 
-  /** Pending at most once. */
+  /** The only timer, which is pending at most once. */
   public enum Timer {
-    /** Asks, dials and forgets. */
+    /** Expires registrations, dials and sends the requests that are due. */
     TICK
   }
 
-  /** What the local peer is told. */
+  /** A notification for the runtime. */
   public sealed interface Event {
-    /** Somebody is listed at a point, with these addresses. */
-    record Found(PeerId point, SignedRecord record) implements Event {}
+    /** A point returned a peer record with new addresses. */
+    record PeerDiscovered(PeerId point, SignedRecord record) implements Event {}
 
-    /** A point does not do what we want. */
-    record Refused(PeerId point, String why) implements Event {}
+    /** A request to a point failed. Reported once, until a request succeeds again. */
+    record RequestFailed(PeerId point, String reason) implements Event {}
 
-    /** No point lists us any more. */
-    record Left() implements Event {}
+    /** {@link Command.Shutdown} has completed. */
+    record Unregistered() implements Event {}
   }
 
-  /** A point that we ask, one question at a time. */
+  /** The client's state for one point, which has at most one request in flight. */
   private static final class Point {
     final PeerId peer;
     long exchange;
-    boolean listed;
-    boolean deployed;
-    boolean complained;
+    boolean registered;
+
+    /** Whether the point has rejected the record format of RFC 0003. */
+    boolean usesCommonFormat;
+
+    boolean failing;
     long renewMs;
     long discoverMs;
-    long pauseMs = FIRST_PAUSE_MS;
+    long backoffMs = MIN_BACKOFF_MS;
     Bytes cookie = Bytes.EMPTY;
 
     Point(PeerId peer, long nowMs) {
@@ -118,29 +127,29 @@ public final class Rendezvous
   private final PeerId self;
   private final Config config;
   private final RandomGenerator random;
-  private final DiscoveredPeers found;
+  private final DiscoveredPeers discovered;
   private final RegistrationStore registrations;
   private final Set<PeerId> connected = new LinkedHashSet<>();
   private final List<Point> points = new ArrayList<>();
-  private final Map<Long, Point> asked = new LinkedHashMap<>();
-  private Command.Own own = new Command.Own(Bytes.EMPTY, Bytes.EMPTY);
-  private long exchanges;
+  private final Map<Long, Point> inFlight = new LinkedHashMap<>();
+  private Command.SetSelf selfRecords = new Command.SetSelf(Bytes.EMPTY, Bytes.EMPTY);
+  private long lastExchange;
   private long expiredMs;
   private boolean ticking;
-  private boolean leaving;
+  private boolean shuttingDown;
 
   /**
-   * Nobody is listed, and we are listed nowhere.
+   * Creates the machine.
    *
-   * @param former greater than every number that a former life has given to a registration
-   * @param random spreads questions and chooses whom to dial
+   * @param lastSeq a number above all registration sequence numbers of earlier runs
+   * @param random adds jitter and chooses which peers to dial
    */
-  public Rendezvous(PeerId self, Config config, long former, RandomGenerator random, long nowMs) {
+  public Rendezvous(PeerId self, Config config, long lastSeq, RandomGenerator random, long nowMs) {
     this.self = self;
     this.config = config;
     this.random = random;
-    this.found = new DiscoveredPeers(random);
-    this.registrations = new RegistrationStore(config.bounds(), former);
+    this.discovered = new DiscoveredPeers(random);
+    this.registrations = new RegistrationStore(config.bounds(), lastSeq);
     this.expiredMs = nowMs;
     config.points().stream()
         .filter(point -> !point.equals(self))
@@ -151,54 +160,53 @@ public final class Rendezvous
   public void handle(
       In<Command, RendezvousRpc, Timer> in, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, RendezvousRpc, Timer>(Command command) -> told(command, nowMs, out);
+      case In.Do<Command, RendezvousRpc, Timer>(Command command) -> onCommand(command, nowMs, out);
       case In.Asked<Command, RendezvousRpc, Timer>(
               PeerId from,
               long exchange,
-              RendezvousRpc question) ->
-          out.reply(exchange, answer(from, question, nowMs));
-      case In.Answered<Command, RendezvousRpc, Timer>(long exchange, RendezvousRpc answer) ->
-          answered(exchange, answer, nowMs, out);
-      case In.Failed<Command, RendezvousRpc, Timer>(long exchange, var why) ->
-          failed(asked.remove(exchange), why.detail(), nowMs, out);
+              RendezvousRpc request) ->
+          out.reply(exchange, serve(from, request, nowMs));
+      case In.Answered<Command, RendezvousRpc, Timer>(long exchange, RendezvousRpc response) ->
+          onResponse(exchange, response, nowMs, out);
+      case In.Failed<Command, RendezvousRpc, Timer>(long exchange, var reason) ->
+          onFailure(inFlight.remove(exchange), reason.detail(), nowMs, out);
       case In.Fired<Command, RendezvousRpc, Timer>(Timer tick) -> tick(nowMs, out);
       case In.PeerUp<Command, RendezvousRpc, Timer>(PeerId peer, var link) -> {
         connected.add(peer);
-        found.up(peer, nowMs);
+        discovered.connected(peer, nowMs);
         points.stream()
             .filter(point -> point.peer.equals(peer))
-            .forEach(point -> point.renewMs = nowMs); // it may have begun anew, and know nobody
+            .forEach(point -> point.renewMs = nowMs); // it may have restarted
       }
       case In.PeerDown<Command, RendezvousRpc, Timer>(PeerId peer) -> {
         connected.remove(peer);
-        found.down(peer, nowMs);
+        discovered.disconnected(peer, nowMs);
       }
-      case In.Unreachable<Command, RendezvousRpc, Timer>(PeerId peer, var why) ->
-          found.unreachable(peer);
+      case In.Unreachable<Command, RendezvousRpc, Timer>(PeerId peer, var reason) ->
+          discovered.dialFailed(peer);
       default -> throw in.unexpected();
     }
   }
 
-  /** As a point. */
-  private RendezvousRpc answer(PeerId from, RendezvousRpc question, long nowMs) {
-    return switch (question) {
+  private RendezvousRpc serve(PeerId from, RendezvousRpc request, long nowMs) {
+    return switch (request) {
       case Register register -> registrations.register(from, register, connected::contains, nowMs);
       case Discover discover -> registrations.discover(discover, nowMs);
       case Unregister(String namespace) -> {
         registrations.unregister(from, namespace);
-        yield new Heard();
+        yield new NoResponse();
       }
-      case Registered answer -> new Heard();
-      case Discovered answer -> new Heard();
-      case Heard heard -> heard;
+      case RegisterResponse response -> new NoResponse();
+      case DiscoverResponse response -> new NoResponse();
+      case NoResponse none -> none;
     };
   }
 
-  private void told(Command command, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
+  private void onCommand(Command command, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
     switch (command) {
-      case Command.Own changed -> {
-        if (!changed.deployed().equals(own.deployed())) {
-          own = changed;
+      case Command.SetSelf changed -> {
+        if (!changed.commonRecord().equals(selfRecords.commonRecord())) {
+          selfRecords = changed;
           points.forEach(point -> point.renewMs = nowMs);
         }
         if (!ticking) {
@@ -206,139 +214,144 @@ public final class Rendezvous
           out.after(random.nextLong(TICK_MS / 4), Timer.TICK);
         }
       }
-      case Command.Leave() -> {
-        leaving = true;
-        asked.clear();
+      case Command.Shutdown() -> {
+        shuttingDown = true;
+        inFlight.clear();
         for (Point point : points) {
-          if (point.listed && connected.contains(point.peer)) {
-            ask(point, new Unregister(config.namespace()), out);
+          if (point.registered && connected.contains(point.peer)) {
+            send(point, new Unregister(config.namespace()), out);
           }
         }
-        leaveIfOver(out);
+        finishShutdownIfIdle(out);
       }
     }
   }
 
   private void tick(long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
-    if (nowMs - expiredMs >= EXPIRE_MS) {
+    if (nowMs - expiredMs >= EXPIRY_INTERVAL_MS) {
       expiredMs = nowMs;
       registrations.expire(nowMs);
-      found.expire(nowMs);
+      discovered.expire(nowMs);
     }
-    if (!leaving) {
-      found.toDial(nowMs).forEach(out::dial);
+    if (!shuttingDown) {
+      discovered.selectDials(nowMs).forEach(out::dial);
       points.stream()
           .filter(point -> point.exchange == 0)
-          .forEach(point -> next(point, nowMs, out));
+          .forEach(point -> sendIfDue(point, nowMs, out));
       out.after(TICK_MS + random.nextLong(TICK_MS / 4), Timer.TICK);
     }
   }
 
-  private void next(Point point, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
-    Bytes record = point.deployed ? own.deployed() : own.record();
+  private void sendIfDue(Point point, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
+    Bytes record = point.usesCommonFormat ? selfRecords.commonRecord() : selfRecords.rfcRecord();
     if (!record.isEmpty() && nowMs - point.renewMs >= 0) {
       long ttlSeconds = RegistrationStore.DEFAULT_TTL_SECONDS;
-      ask(point, new Register(config.namespace(), record, Optional.empty(), ttlSeconds), out);
+      send(point, new Register(config.namespace(), record, Optional.empty(), ttlSeconds), out);
     } else if (nowMs - point.discoverMs >= 0) {
-      ask(point, new Discover(config.namespace(), PAGE, point.cookie), out);
+      send(point, new Discover(config.namespace(), PAGE_SIZE, point.cookie), out);
     }
   }
 
-  private void ask(Point point, RendezvousRpc question, Outbox<RendezvousRpc, Timer, Event> out) {
-    point.exchange = ++exchanges;
-    asked.put(point.exchange, point);
-    out.ask(point.peer, point.exchange, question);
+  private void send(Point point, RendezvousRpc request, Outbox<RendezvousRpc, Timer, Event> out) {
+    point.exchange = ++lastExchange;
+    inFlight.put(point.exchange, point);
+    out.ask(point.peer, point.exchange, request);
   }
 
-  private void answered(
-      long exchange, RendezvousRpc answer, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
-    Point point = asked.remove(exchange);
+  private void onResponse(
+      long exchange, RendezvousRpc response, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
+    Point point = inFlight.remove(exchange);
     if (point == null) {
       return;
     }
-    switch (answer) {
-      case Registered(Status status, long ttlSeconds) when status == Status.OK -> {
-        settled(point);
-        point.listed = true;
+    switch (response) {
+      case RegisterResponse(Status status, long ttlSeconds) when status == Status.OK -> {
+        onSuccess(point);
+        point.registered = true;
         point.renewMs = nowMs + 500 * Math.clamp(ttlSeconds, 10, RegistrationStore.MAX_TTL_SECONDS);
       }
-      case Registered(Status status, long ttlSeconds)
-          when status == Status.INVALID_SIGNED_PEER_RECORD && !point.deployed -> {
+      case RegisterResponse(Status status, long ttlSeconds)
+          when status == Status.INVALID_SIGNED_PEER_RECORD && !point.usesCommonFormat -> {
         point.exchange = 0;
-        point.deployed = true;
+        point.usesCommonFormat = true;
       }
-      case Discovered(Status status, var listed, Bytes cookie) when status == Status.OK -> {
-        settled(point);
+      case DiscoverResponse(Status status, var page, Bytes cookie) when status == Status.OK -> {
+        onSuccess(point);
         point.cookie = cookie;
-        boolean news = false;
-        for (Register one : listed) {
-          news |= found(point, one, nowMs, out);
+        boolean isNew = false;
+        for (Register registration : page) {
+          isNew |= onRegistration(point, registration, nowMs, out);
         }
-        point.pauseMs = news ? FIRST_PAUSE_MS : Math.min(2 * point.pauseMs, LONGEST_PAUSE_MS);
-        point.discoverMs = listed.size() >= PAGE ? nowMs : nowMs + point.pauseMs;
+        point.backoffMs = isNew ? MIN_BACKOFF_MS : Math.min(2 * point.backoffMs, MAX_BACKOFF_MS);
+        point.discoverMs = page.size() >= PAGE_SIZE ? nowMs : nowMs + point.backoffMs;
       }
-      case Discovered(Status status, var listed, Bytes cookie)
+      case DiscoverResponse(Status status, var page, Bytes cookie)
           when status == Status.INVALID_COOKIE && !point.cookie.isEmpty() -> {
         point.exchange = 0;
         point.cookie = Bytes.EMPTY;
       }
-      case Registered(Status status, long ttl) -> failed(point, "it answers " + status, nowMs, out);
-      case Discovered(Status status, var listed, Bytes cookie) ->
-          failed(point, "it answers " + status, nowMs, out);
-      case Heard heard -> leaveIfOver(out);
-      case Register register -> failed(point, "it asks back", nowMs, out);
-      case Unregister unregister -> failed(point, "it asks back", nowMs, out);
-      case Discover discover -> failed(point, "it asks back", nowMs, out);
+      case RegisterResponse(Status status, long ttl) ->
+          onFailure(point, "it responded with " + status, nowMs, out);
+      case DiscoverResponse(Status status, var page, Bytes cookie) ->
+          onFailure(point, "it responded with " + status, nowMs, out);
+      case NoResponse none -> finishShutdownIfIdle(out);
+      case Register register -> onFailure(point, "it responded with a request", nowMs, out);
+      case Unregister unregister -> onFailure(point, "it responded with a request", nowMs, out);
+      case Discover discover -> onFailure(point, "it responded with a request", nowMs, out);
     }
   }
 
-  /** If a point answers again, others may be reached again, too. */
-  private void settled(Point point) {
+  /** Ends a request. If the point has recovered, unreachable peers may have recovered too. */
+  private void onSuccess(Point point) {
     point.exchange = 0;
-    if (point.complained) {
-      point.complained = false;
-      found.forgetFailures();
+    if (point.failing) {
+      point.failing = false;
+      discovered.resetBackoff();
     }
   }
 
-  /** Listed peers are as many as a point says, so only their signatures are believed. */
-  private boolean found(
-      Point point, Register listed, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
-    SignedRecord record = listed.opened().orElse(null);
+  /**
+   * Records a discovered peer and returns whether it has new addresses. A point is untrusted, so
+   * only validly signed records are accepted.
+   */
+  private boolean onRegistration(
+      Point point, Register registration, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
+    SignedRecord record = registration.verified().orElse(null);
     if (record == null
         || record.peer().equals(self)
-        || !listed.namespace().equals(config.namespace())) {
+        || !registration.namespace().equals(config.namespace())) {
       return false;
     }
-    long ttlSeconds = Math.clamp(listed.ttlSeconds(), 1, RegistrationStore.MAX_TTL_SECONDS);
-    boolean news =
-        found.put(record.peer(), record.record().addresses(), nowMs + 1_000 * ttlSeconds, nowMs);
-    if (news) {
-      out.emit(new Event.Found(point.peer, record));
+    long ttlSeconds = Math.clamp(registration.ttlSeconds(), 1, RegistrationStore.MAX_TTL_SECONDS);
+    boolean isNew =
+        discovered.put(
+            record.peer(), record.record().addresses(), nowMs + 1_000 * ttlSeconds, nowMs);
+    if (isNew) {
+      out.emit(new Event.PeerDiscovered(point.peer, record));
     }
-    return news;
+    return isNew;
   }
 
-  /** It is asked again later, first for what it has refused. */
-  private void failed(
-      @Nullable Point point, String why, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
-    if (leaving) {
-      leaveIfOver(out);
+  /** Backs off from a point. A registration that is due is retried before discovery. */
+  private void onFailure(
+      @Nullable Point point, String reason, long nowMs, Outbox<RendezvousRpc, Timer, Event> out) {
+    if (shuttingDown) {
+      finishShutdownIfIdle(out);
     } else if (point != null) {
       point.exchange = 0;
-      point.pauseMs = Math.min(2 * point.pauseMs, LONGEST_PAUSE_MS);
-      point.renewMs = point.renewMs - nowMs > 0 ? point.renewMs : nowMs + point.pauseMs;
-      point.discoverMs = nowMs + point.pauseMs;
-      if (!point.complained) {
-        point.complained = true;
-        out.emit(new Event.Refused(point.peer, why));
+      point.backoffMs = Math.min(2 * point.backoffMs, MAX_BACKOFF_MS);
+      point.renewMs = point.renewMs - nowMs > 0 ? point.renewMs : nowMs + point.backoffMs;
+      point.discoverMs = nowMs + point.backoffMs;
+      if (!point.failing) {
+        point.failing = true;
+        out.emit(new Event.RequestFailed(point.peer, reason));
       }
     }
   }
 
-  private void leaveIfOver(Outbox<RendezvousRpc, Timer, Event> out) {
-    if (leaving && asked.isEmpty()) {
-      out.emit(new Event.Left());
+  private void finishShutdownIfIdle(Outbox<RendezvousRpc, Timer, Event> out) {
+    if (shuttingDown && inFlight.isEmpty()) {
+      out.emit(new Event.Unregistered());
     }
   }
 }

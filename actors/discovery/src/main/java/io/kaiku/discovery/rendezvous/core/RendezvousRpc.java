@@ -11,56 +11,59 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The messages of {@code /rendezvous/1.0.0} (libp2p specs: rendezvous/README.md). */
+/**
+ * The messages of {@code /rendezvous/1.0.0} and their codec (libp2p specs, rendezvous/README.md).
+ */
 public sealed interface RendezvousRpc {
-  /** The longest namespace, in bytes. */
+  /** The maximum size of a namespace in bytes. */
   int MAX_NAMESPACE = 255;
 
-  /** The longest cookie that is read: a number and a namespace, as rust-libp2p has it too. */
+  /** The maximum size of a cookie: a sequence number and a namespace, as in rust-libp2p. */
   int MAX_COOKIE = Long.BYTES + MAX_NAMESPACE;
 
-  /** The largest question. */
-  int MAX_QUESTION = SignedEnvelope.MAX_SIZE + 1_024;
+  /** The maximum size of a request. */
+  int MAX_REQUEST_BYTES = SignedEnvelope.MAX_SIZE + 1_024;
 
-  /** The largest answer, as in rust-libp2p. */
-  int MAX_ANSWER = 1 << 20;
+  /** The maximum size of a response, as in rust-libp2p. */
+  int MAX_RESPONSE_BYTES = 1 << 20;
 
-  /** The most registrations in one answer. */
+  /** The maximum number of registrations in one response. */
   int MAX_REGISTRATIONS = 1_000;
 
   /**
-   * Asks to be listed; in an answer: somebody who is.
+   * A request to register, or one registration in a {@link DiscoverResponse}.
    *
-   * @param record the signed peer record as it travels
-   * @param opened the same, if it is valid
-   * @param ttlSeconds for how long; 0 leaves it to the other side
+   * @param record the encoded signed peer record
+   * @param verified the decoded record, if the message was received and its signature is valid
+   * @param ttlSeconds the requested or remaining TTL; 0 requests the server's default
    */
-  record Register(String namespace, Bytes record, Optional<SignedRecord> opened, long ttlSeconds)
+  record Register(String namespace, Bytes record, Optional<SignedRecord> verified, long ttlSeconds)
       implements RendezvousRpc {}
 
-  /** The answer: for how long, or why not. */
-  record Registered(Status status, long ttlSeconds) implements RendezvousRpc {}
+  /** The status of a registration and, on success, the granted TTL. */
+  record RegisterResponse(Status status, long ttlSeconds) implements RendezvousRpc {}
 
-  /** Ends a registration; there is no answer. */
+  /** A request to remove a registration. It has no response. */
   record Unregister(String namespace) implements RendezvousRpc {}
 
   /**
-   * Asks who is listed.
+   * A request for registrations.
    *
-   * @param namespace where; empty: anywhere
-   * @param limit how many at most; 0 leaves it to the other side
-   * @param cookie of the last answer, to hear only what is new; may be empty
+   * @param namespace the namespace to list, or empty for all
+   * @param limit the maximum number of registrations; 0 leaves it to the server
+   * @param cookie the cookie of the previous response, to receive only newer registrations; may be
+   *     empty
    */
   record Discover(String namespace, long limit, Bytes cookie) implements RendezvousRpc {}
 
-  /** The answer. */
-  record Discovered(Status status, List<Register> registrations, Bytes cookie)
+  /** One page of registrations, and the cookie for the next request. */
+  record DiscoverResponse(Status status, List<Register> registrations, Bytes cookie)
       implements RendezvousRpc {}
 
-  /** Says that a message was heard; nothing of it is on the wire. */
-  record Heard() implements RendezvousRpc {}
+  /** The absence of a response: the stream is closed without a message. */
+  record NoResponse() implements RendezvousRpc {}
 
-  /** How a question was taken. */
+  /** The status code of a response. */
   enum Status {
     OK(0),
     INVALID_NAMESPACE(100),
@@ -77,7 +80,7 @@ public sealed interface RendezvousRpc {
       this.code = code;
     }
 
-    /** What we do not know is an error. */
+    /** Returns the status with this code, or INTERNAL_ERROR if the code is unknown. */
     private static Status of(int code) {
       for (Status status : values()) {
         if (status.code == code) {
@@ -88,12 +91,12 @@ public sealed interface RendezvousRpc {
     }
   }
 
-  /** The message on the wire. */
+  /** Encodes the message. */
   default Bytes encoded() {
     RendezvousMessage.Builder message = RendezvousMessage.newBuilder();
     switch (this) {
-      case Register register -> message.setType(0).setRegister(protoOf(register));
-      case Registered(Status status, long ttlSeconds) ->
+      case Register register -> message.setType(0).setRegister(toProto(register));
+      case RegisterResponse(Status status, long ttlSeconds) ->
           message
               .setType(1)
               .setRegisterResponse(
@@ -117,7 +120,7 @@ public sealed interface RendezvousRpc {
         }
         message.setType(3).setDiscover(discover);
       }
-      case Discovered(Status status, var registrations, Bytes cookie) ->
+      case DiscoverResponse(Status status, var registrations, Bytes cookie) ->
           message
               .setType(4)
               .setDiscoverResponse(
@@ -125,13 +128,13 @@ public sealed interface RendezvousRpc {
                       .setStatus(status.code)
                       .setCookie(ProtoBytes.toByteString(cookie))
                       .addAllRegistrations(
-                          registrations.stream().map(RendezvousRpc::protoOf).toList()));
-      case Heard() -> throw new IllegalStateException("nothing of it is on the wire");
+                          registrations.stream().map(RendezvousRpc::toProto).toList()));
+      case NoResponse() -> throw new IllegalStateException("NoResponse has no wire format");
     }
     return ProtoBytes.encode(message.build());
   }
 
-  private static RendezvousMessage.Register protoOf(Register register) {
+  private static RendezvousMessage.Register toProto(Register register) {
     RendezvousMessage.Register.Builder message =
         RendezvousMessage.Register.newBuilder()
             .setNs(register.namespace())
@@ -142,18 +145,19 @@ public sealed interface RendezvousRpc {
   }
 
   /**
-   * Reads a message, and verifies the records in it: each costs a signature.
+   * Decodes a message and verifies the signature of each record in it.
    *
-   * @param maxRecords of an answer, further ones are left out
+   * @param maxRecords the number of registrations to keep from a response, which bounds the
+   *     signature checks
    */
   static RendezvousRpc decode(Bytes bytes, int maxRecords) throws MalformedException {
     RendezvousMessage message = Limits.MESSAGE.parse(bytes, RendezvousMessage.parser());
     int type = message.hasType() ? message.getType() : -1;
     return switch (type) {
-      case 0 -> registerOf(message.getRegister());
+      case 0 -> fromProto(message.getRegister());
       case 1 -> {
         var response = message.getRegisterResponse();
-        yield new Registered(Status.of(response.getStatus()), response.getTtl());
+        yield new RegisterResponse(Status.of(response.getStatus()), response.getTtl());
       }
       case 2 -> new Unregister(message.getUnregister().getNs());
       case 3 -> {
@@ -166,32 +170,32 @@ public sealed interface RendezvousRpc {
         List<Register> registrations = new ArrayList<>();
         for (var registration : response.getRegistrationsList()) {
           if (registrations.size() < maxRecords) {
-            registrations.add(registerOf(registration));
+            registrations.add(fromProto(registration));
           }
         }
         Bytes cookie = ProtoBytes.fromByteString(response.getCookie());
-        yield new Discovered(Status.of(response.getStatus()), registrations, cookie);
+        yield new DiscoverResponse(Status.of(response.getStatus()), registrations, cookie);
       }
-      default -> throw new MalformedException("a rendezvous message of type " + type);
+      default -> throw new MalformedException("unknown rendezvous message type " + type);
     };
   }
 
-  private static Register registerOf(RendezvousMessage.Register register) {
+  private static Register fromProto(RendezvousMessage.Register register) {
     Bytes record = ProtoBytes.fromByteString(register.getSignedPeerRecord());
-    Optional<SignedRecord> opened = Optional.empty();
+    Optional<SignedRecord> verified = Optional.empty();
     try {
-      opened = Optional.of(SignedRecord.open(record));
+      verified = Optional.of(SignedRecord.open(record));
     } catch (MalformedException e) {
-      // whoever has sent it is told so
+      // Left empty: a server responds with INVALID_SIGNED_PEER_RECORD, and a client skips it.
     }
-    return new Register(register.getNs(), record, opened, register.getTtl());
+    return new Register(register.getNs(), record, verified, register.getTtl());
   }
 
-  /** What a message may hold. */
+  /** The size limits that are checked before parsing. */
   final class Limits {
     private static final ProtoLimits REGISTER =
         ProtoLimits.message("Register")
-            .maxBytes(MAX_QUESTION)
+            .maxBytes(MAX_REQUEST_BYTES)
             .bytes(1, MAX_NAMESPACE)
             .bytes(2, SignedEnvelope.MAX_SIZE)
             .scalar(3)
@@ -199,28 +203,28 @@ public sealed interface RendezvousRpc {
 
     static final ProtoLimits MESSAGE =
         ProtoLimits.message("RendezvousMessage")
-            .maxBytes(MAX_ANSWER)
+            .maxBytes(MAX_RESPONSE_BYTES)
             .maxFields(6 * MAX_REGISTRATIONS)
             .scalar(1)
             .nested(2, REGISTER)
             .nested(
                 3,
                 ProtoLimits.message("RegisterResponse")
-                    .maxBytes(MAX_QUESTION)
+                    .maxBytes(MAX_REQUEST_BYTES)
                     .scalar(1)
-                    .bytes(2, MAX_QUESTION)
+                    .bytes(2, MAX_REQUEST_BYTES)
                     .scalar(3)
                     .build())
             .nested(
                 4,
                 ProtoLimits.message("Unregister")
-                    .maxBytes(MAX_QUESTION)
+                    .maxBytes(MAX_REQUEST_BYTES)
                     .bytes(1, MAX_NAMESPACE)
                     .build())
             .nested(
                 5,
                 ProtoLimits.message("Discover")
-                    .maxBytes(MAX_QUESTION)
+                    .maxBytes(MAX_REQUEST_BYTES)
                     .bytes(1, MAX_NAMESPACE)
                     .scalar(2)
                     .bytes(3, MAX_COOKIE)
@@ -228,11 +232,11 @@ public sealed interface RendezvousRpc {
             .nested(
                 6,
                 ProtoLimits.message("DiscoverResponse")
-                    .maxBytes(MAX_ANSWER)
+                    .maxBytes(MAX_RESPONSE_BYTES)
                     .repeated(1, MAX_REGISTRATIONS, REGISTER)
                     .bytes(2, MAX_COOKIE)
                     .scalar(3)
-                    .bytes(4, MAX_QUESTION)
+                    .bytes(4, MAX_REQUEST_BYTES)
                     .build())
             .build();
 

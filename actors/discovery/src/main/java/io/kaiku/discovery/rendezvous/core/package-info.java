@@ -1,5 +1,5 @@
 /**
- * Meeting strangers at a peer that both know (libp2p specs: rendezvous/README.md).
+ * The state machine and codec of the rendezvous protocol (libp2p specs, rendezvous/README.md).
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -30,11 +30,11 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Whole peers that know nobody, on the LAN of this machine. */
+/** Runs real peers without seeds on this machine's LAN. */
 class MdnsModuleTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  /** So that peers of others on this LAN do not take part. */
+  /** A unique name keeps other peers on the LAN out of the test. */
   private final String service = "_kaiku-" + Long.toHexString(System.nanoTime()) + "._udp.local";
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
@@ -64,19 +64,19 @@ class MdnsModuleTest {
     var peer = await(PeerSupervisor.start(kit.system(), settings));
     peers.add(peer);
     assumeTrue(
-        peer.self().listenAddresses().stream().anyMatch(MdnsAnnouncement::isTold),
-        "this machine has no address of a LAN, so peers cannot find one another on it");
+        peer.self().listenAddresses().stream().anyMatch(MdnsAnnouncement::isAdvertisable),
+        "mDNS needs a LAN address, and this machine has none");
     return peer;
   }
 
   private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
+    return stage.toCompletableFuture().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
   }
 
-  private void awaitTrue(Runnable assertion) {
+  private void awaitAssert(Runnable assertion) {
     kit.createTestProbe()
         .awaitAssert(
-            PATIENCE,
+            TIMEOUT,
             () -> {
               assertion.run();
               return true;
@@ -84,39 +84,39 @@ class MdnsModuleTest {
   }
 
   @Test
-  void peersFindOneAnotherWithoutASeed() {
+  void peersDiscoverEachOtherWithoutASeed() {
     var module = new MdnsModule(new MdnsSettings(true, service));
     var other = new MdnsModule(new MdnsSettings(true, service));
-    var stranger = new MdnsModule(new MdnsSettings(true, "_other" + service));
+    var otherService = new MdnsModule(new MdnsSettings(true, "_other" + service));
     var alice = start(module);
     var bob = start(other);
-    start(stranger);
+    start(otherService);
 
-    awaitTrue(
+    awaitAssert(
         () -> {
           assertThat(alice.swarm().peer(bob.id())).isPresent();
           assertThat(module.peers()).containsExactly(bob.id());
           assertThat(other.peers()).containsExactly(alice.id());
         });
     assertThat(bob.self().listenAddresses()).containsAll(module.addresses(bob.id()));
-    assertThat(stranger.peers()).isEmpty();
+    assertThat(otherService.peers()).isEmpty();
 
     var killed = alice.protocol(module).current();
     Adapter.toClassic(killed)
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
     kit.createTestProbe().expectTerminated(killed);
     await(bob.stop());
-    awaitTrue(() -> assertThat(module.peers()).as("bob has said goodbye").isEmpty());
+    awaitAssert(() -> assertThat(module.peers()).as("bob announced his departure").isEmpty());
     var carol = start(new MdnsModule(new MdnsSettings(true, service)));
-    awaitTrue(() -> assertThat(alice.swarm().peer(carol.id())).isPresent());
+    awaitAssert(() -> assertThat(alice.swarm().peer(carol.id())).isPresent());
   }
 
   @Test
-  void refusesSettingsThatCannotWork() {
+  void rejectsInvalidSettings() {
     var reference = ConfigFactory.load().getConfig("kaiku.mdns");
     assertThat(MdnsSettings.parse(reference).enabled()).isFalse();
-    for (var wrong : List.of("", "_p2p._udp", "a b.local", "x".repeat(64) + ".local")) {
-      assertThatThrownBy(() -> new MdnsSettings(true, wrong))
+    for (var invalid : List.of("", "_p2p._udp", "a b.local", "x".repeat(64) + ".local")) {
+      assertThatThrownBy(() -> new MdnsSettings(true, invalid))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("kaiku.mdns.service");
     }

@@ -3,14 +3,14 @@ package io.kaiku.discovery.mdns.core;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
 
-/** What deployed peers say on a LAN, as it was seen there. */
+/** mDNS packets captured from other libp2p implementations. */
 final class CapturedPackets {
-  /** The question of go-libp2p 0.51. */
-  static final Bytes GO_QUESTION =
+  /** A query of go-libp2p 0.51. */
+  static final Bytes GO_QUERY =
       Bytes.fromHex("f3cd00000001000000000000045f703270045f756470056c6f63616c00000c0001");
 
-  /** What it answers: one TXT record with all addresses, in the additional section. */
-  static final Bytes GO_ANSWER =
+  /** Its response: one TXT record with all addresses, in the additional section. */
+  static final Bytes GO_RESPONSE =
       Bytes.fromHex(
           "f3cd84000000000100000003045f703270045f756470056c6f63616c00000c000100000c80002421"
               + "66796c706d386e71777968717533386a70327a7474717163347479656d6877306bc00cc027002100"
@@ -22,7 +22,7 @@ final class CapturedPackets {
               + "334b6f6f57416f504a73634764594162456b70414671703139324241794d554175364d7a6a785039"
               + "4d6352357447687576c05d000100010000007800047f000001");
 
-  /** What it says unasked. */
+  /** Its unsolicited announcement. */
   static final Bytes GO_ANNOUNCEMENT =
       Bytes.fromHex(
           "0000800000000005000000002166796c706d386e71777968717533386a70327a7474717163347479"
@@ -36,7 +36,7 @@ final class CapturedPackets {
               + "0100000c800002c00c095f7365727669636573075f646e732d7364c033000c000100000c800002c0"
               + "2ec04f000180010000007800047f000001");
 
-  /** What it says when it ends. */
+  /** Its goodbye packet, with a TTL of 0. */
   static final Bytes GO_GOODBYE =
       Bytes.fromHex(
           "0000800000000005000000002166796c706d386e71777968717533386a70327a7474717163347479"
@@ -54,12 +54,12 @@ final class CapturedPackets {
               + "0011045f703270045f756470056c6f63616c002166796c706d386e71777968717533386a70327a74"
               + "74717163347479656d6877306b056c6f63616c00000180010000000000047f000001");
 
-  /** The question of js-libp2p 3.3. */
-  static final Bytes JS_QUESTION =
+  /** A query of js-libp2p 3.3. */
+  static final Bytes JS_QUERY =
       Bytes.fromHex("000000000001000000000000045f703270045f756470056c6f63616c00000c0001");
 
-  /** What it answers: a TXT record for each address, among the answers. */
-  static final Bytes JS_ANSWER =
+  /** Its response: one TXT record per address, in the answer section. */
+  static final Bytes JS_RESPONSE =
       Bytes.fromHex(
           "000084000000000300000000045f703270045f756470056c6f63616c00000c00010000007800513f"
               + "6a3562723634667832677a6372616a64667273617a6c756773357375666d707436736e3533643464"
@@ -76,7 +76,7 @@ final class CapturedPackets {
               + "674a4b5966");
 
   static final List<Bytes> ALL =
-      List.of(GO_QUESTION, GO_ANSWER, GO_ANNOUNCEMENT, GO_GOODBYE, JS_QUESTION, JS_ANSWER);
+      List.of(GO_QUERY, GO_RESPONSE, GO_ANNOUNCEMENT, GO_GOODBYE, JS_QUERY, JS_RESPONSE);
 
   private CapturedPackets() {}
 }

@@ -37,47 +37,46 @@ class MdnsPacketTest {
     return Stream.of(texts).map(Multiaddr::of).toList();
   }
 
-  private static Bytes answer(int ttlSeconds, List<Multiaddr> addresses) {
-    return MdnsPacket.answer(SERVICE, NAME, peer(GO), addresses, ttlSeconds).orElseThrow();
+  private static Bytes response(int ttlSeconds, List<Multiaddr> addresses) {
+    return MdnsPacket.response(SERVICE, NAME, peer(GO), addresses, ttlSeconds).orElseThrow();
   }
 
   @Test
-  void readsWhatGoSays() throws MalformedException {
-    var seen = new MdnsAnnouncement(peer(GO), addresses("/ip4/192.168.77.2/tcp/45411"), 3_200);
+  void decodesGoLibp2pPackets() throws MalformedException {
+    var announced = new MdnsAnnouncement(peer(GO), addresses("/ip4/192.168.77.2/tcp/45411"), 3_200);
 
-    assertThat(read(CapturedPackets.GO_QUESTION))
-        .isEqualTo(new MdnsPacket(0xf3cd, true, List.of()));
-    assertThat(read(CapturedPackets.GO_ANSWER).sightings()).containsExactly(seen);
-    assertThat(read(CapturedPackets.GO_ANNOUNCEMENT).sightings()).containsExactly(seen);
-    assertThat(read(CapturedPackets.GO_GOODBYE).sightings())
-        .containsExactly(new MdnsAnnouncement(seen.peer(), seen.addresses(), 0));
+    assertThat(read(CapturedPackets.GO_QUERY)).isEqualTo(new MdnsPacket(0xf3cd, true, List.of()));
+    assertThat(read(CapturedPackets.GO_RESPONSE).announcements()).containsExactly(announced);
+    assertThat(read(CapturedPackets.GO_ANNOUNCEMENT).announcements()).containsExactly(announced);
+    assertThat(read(CapturedPackets.GO_GOODBYE).announcements())
+        .containsExactly(new MdnsAnnouncement(announced.peer(), announced.addresses(), 0));
   }
 
   @Test
-  void readsWhatJsSays() throws MalformedException {
-    assertThat(read(CapturedPackets.JS_QUESTION)).isEqualTo(new MdnsPacket(0, true, List.of()));
-    assertThat(read(CapturedPackets.JS_ANSWER).sightings())
+  void decodesJsLibp2pPackets() throws MalformedException {
+    assertThat(read(CapturedPackets.JS_QUERY)).isEqualTo(new MdnsPacket(0, true, List.of()));
+    assertThat(read(CapturedPackets.JS_RESPONSE).announcements())
         .containsExactly(
             new MdnsAnnouncement(peer(JS), addresses("/ip4/192.168.77.3/tcp/38139"), 120));
   }
 
   @Test
-  void hearsOnlyItsOwnService() throws MalformedException {
+  void ignoresOtherServices() throws MalformedException {
     for (var message : CapturedPackets.ALL) {
       var packet = MdnsPacket.read(message, "_other._udp.local");
-      assertThat(packet.asks()).isFalse();
-      assertThat(packet.sightings()).isEmpty();
+      assertThat(packet.isQuery()).isFalse();
+      assertThat(packet.announcements()).isEmpty();
     }
   }
 
   @Test
-  void asksAsOthersDo() {
-    assertThat(MdnsPacket.question(0xf3cd, SERVICE)).isEqualTo(CapturedPackets.GO_QUESTION);
+  void encodesAQueryLikeGoLibp2p() {
+    assertThat(MdnsPacket.query(0xf3cd, SERVICE)).isEqualTo(CapturedPackets.GO_QUERY);
   }
 
   @Test
-  void tellsOnlyWhatHelpsOnALan() throws MalformedException {
-    var ours =
+  void announcesOnlyAddressesThatAreUsefulOnALan() throws MalformedException {
+    var listenAddresses =
         addresses(
             "/ip4/192.168.1.2/tcp/4001",
             "/ip4/127.0.0.1/tcp/4001",
@@ -92,7 +91,7 @@ class MdnsPacketTest {
             "/ip6/fe80::2/tcp/4001",
             "/dns4/printer.local/tcp/4001");
 
-    assertThat(read(answer(120, ours)).sightings())
+    assertThat(read(response(120, listenAddresses)).announcements())
         .containsExactly(
             new MdnsAnnouncement(
                 peer(GO),
@@ -102,60 +101,59 @@ class MdnsPacketTest {
                     "/ip4/192.168.1.2/udp/4001/quic-v1",
                     "/ip6/fd00::2/tcp/4001"),
                 120));
-    assertThat(MdnsPacket.answer(SERVICE, NAME, peer(GO), addresses("/ip4/8.8.8.8/tcp/1"), 120))
+    assertThat(MdnsPacket.response(SERVICE, NAME, peer(GO), addresses("/ip4/8.8.8.8/tcp/1"), 120))
         .isEmpty();
   }
 
   @Test
-  void anAnswerFitsIntoOnePacket() throws MalformedException {
+  void responseFitsIntoOnePacket() throws MalformedException {
     var many =
         IntStream.range(1, 200).mapToObj(i -> Multiaddr.of("/ip4/10.0.0." + i + "/tcp/1")).toList();
 
-    var answer = answer(120, many);
+    var encoded = response(120, many);
 
-    assertThat(answer.size()).isLessThan(1_232);
-    assertThat(read(answer).sightings().getFirst().addresses())
+    assertThat(encoded.size()).isLessThan(1_232);
+    assertThat(read(encoded).announcements().getFirst().addresses())
         .hasSizeGreaterThan(7)
         .isSubsetOf(many);
   }
 
   @Test
-  void believesNoAddressesBeyondTheLan() throws MalformedException {
+  void dropsAnnouncedPublicAddresses() throws MalformedException {
     var text = "dnsaddr=/ip4/192.168.77.2/tcp/45411";
     var elsewhere = "dnsaddr=/ip4/193.168.77.2/tcp/45411";
-    var spoiled =
+    var mutated =
         Bytes.fromHex(
-            CapturedPackets.GO_ANSWER
+            CapturedPackets.GO_RESPONSE
                 .hex()
                 .replace(Bytes.utf8(text).hex(), Bytes.utf8(elsewhere).hex()));
 
-    assertThat(read(spoiled).sightings())
+    assertThat(read(mutated).announcements())
         .containsExactly(new MdnsAnnouncement(peer(GO), List.of(), 3_200));
   }
 
-  /** A pointer to itself, to each other, and forward. */
+  /** Pointers that loop or point forward, and truncated or oversized labels. */
   @ParameterizedTest
   @ValueSource(strings = {"c00c", "c00ec00c", "0161c00c", "c0ff", "3f", "41"})
-  void namesThatDoNotEndAreRefused(String name) {
+  void rejectsUnterminatedNames(String name) {
     var message = Bytes.fromHex("000000000001000000000000" + name);
 
     assertThatThrownBy(() -> read(message)).isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void whatStandsBehindManyRecordsIsNotRead() throws MalformedException {
+  void limitsRecordCountAndMessageSize() throws MalformedException {
     var record = "0000010001000000000000";
     var flood = "000084000000ffff00000000" + record.repeat(MdnsPacket.MAX_RECORDS) + "ff";
 
-    assertThat(read(Bytes.fromHex(flood)).sightings()).isEmpty();
+    assertThat(read(Bytes.fromHex(flood)).announcements()).isEmpty();
     assertThatThrownBy(() -> read(Bytes.wrap(new byte[MdnsPacket.MAX_SIZE + 1])))
         .isInstanceOf(MalformedException.class);
   }
 
-  /** Others on the LAN may say what they like. */
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void spoiledMessagesAreRefusedOrRead(long seed) {
+  void mutatedMessagesAreRejectedOrDecoded(long seed) {
     var random = new SplittableRandom(seed);
     for (int i = 0; i < 20_000; i++) {
       byte[] bytes = CapturedPackets.ALL.get(i % CapturedPackets.ALL.size()).toArray();
@@ -165,8 +163,10 @@ class MdnsPacketTest {
       int cut = i % 3 == 0 ? random.nextInt(bytes.length) : 0;
       var message = Bytes.copyOf(bytes, 0, bytes.length - cut);
       try {
-        for (var sighting : read(message).sightings()) {
-          assertThat(sighting.addresses()).as("seed %d", seed).allMatch(MdnsAnnouncement::isOnLan);
+        for (var announcement : read(message).announcements()) {
+          assertThat(announcement.addresses())
+              .as("seed %d", seed)
+              .allMatch(MdnsAnnouncement::isOnLan);
         }
       } catch (MalformedException e) {
         assertThat(e.getMessage()).isNotEmpty();

@@ -15,14 +15,14 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** One machine in virtual time. */
+/** Drives one machine in virtual time. */
 class MdnsTest {
   private static final PeerId SELF =
       MdnsPacketTest.peer("12D3KooWAoPJscGdYAbEkpAFqp192BAyMUAu6MzjxP9McR5tGhuv");
   private static final PeerId OTHER =
       MdnsPacketTest.peer("12D3KooWPSKK5bCJHVkUrED4CNyyMVGSeFEVuR4PXtCvHHTgJKYf");
-  private static final List<Multiaddr> THERE = List.of(Multiaddr.of("/ip4/10.0.0.2/tcp/1"));
-  private static final int FOREIGN = 0;
+  private static final List<Multiaddr> ADDRESSES = List.of(Multiaddr.of("/ip4/10.0.0.2/tcp/1"));
+  private static final int REMOTE_QUERY_ID = 0;
 
   private record Due(long atMs, Timer timer) {}
 
@@ -30,51 +30,52 @@ class MdnsTest {
   private final long startMs = nowMs;
   private final Mdns machine = new Mdns(SELF, new SplittableRandom(1), nowMs);
   private final List<Due> timers = new ArrayList<>();
-  private final List<Long> askedMs = new ArrayList<>();
-  private final List<Long> answeredMs = new ArrayList<>();
-  private final List<Event.Found> found = new ArrayList<>();
+  private final List<Long> queriesMs = new ArrayList<>();
+  private final List<Long> responsesMs = new ArrayList<>();
+  private final List<Event.PeerUpdated> updates = new ArrayList<>();
   private final List<PeerId> dialed = new ArrayList<>();
 
   private void handle(In<Command, Void, Timer> in) {
     var outbox = new Outbox<Void, Timer, Event>();
     machine.handle(in, nowMs, outbox);
-    var own = new ArrayList<Integer>();
+    var ownQueries = new ArrayList<Integer>();
     outbox.drain(
         effect -> {
           switch (effect) {
             case Out.After<Void, Timer, Event>(long delayMs, Timer timer) ->
                 timers.add(new Due(nowMs + delayMs, timer));
-            case Out.Emit<Void, Timer, Event>(Event.Ask(int id)) -> {
-              askedMs.add(nowMs - startMs);
-              own.add(id);
+            case Out.Emit<Void, Timer, Event>(Event.SendQuery(int id)) -> {
+              queriesMs.add(nowMs - startMs);
+              ownQueries.add(id);
             }
-            case Out.Emit<Void, Timer, Event>(Event.Answer()) -> answeredMs.add(nowMs - startMs);
-            case Out.Emit<Void, Timer, Event>(Event.Found news) -> found.add(news);
+            case Out.Emit<Void, Timer, Event>(Event.SendResponse()) ->
+                responsesMs.add(nowMs - startMs);
+            case Out.Emit<Void, Timer, Event>(Event.PeerUpdated update) -> updates.add(update);
             case Out.Dial<Void, Timer, Event>(PeerId peer) -> dialed.add(peer);
             default -> throw new AssertionError(effect);
           }
         });
-    own.forEach(id -> hear(new MdnsPacket(id, true, List.of()))); // a multicast comes back
+    ownQueries.forEach(id -> receive(new MdnsPacket(id, true, List.of()))); // multicast loopback
   }
 
-  private void hear(MdnsPacket packet) {
-    handle(new In.Do<>(new Command.Heard(packet)));
+  private void receive(MdnsPacket packet) {
+    handle(new In.Do<>(new Command.PacketReceived(packet)));
   }
 
-  private void see(PeerId peer, long ttlSeconds) {
-    hear(new MdnsPacket(0, false, List.of(new MdnsAnnouncement(peer, THERE, ttlSeconds))));
+  private void announce(PeerId peer, long ttlSeconds) {
+    receive(new MdnsPacket(0, false, List.of(new MdnsAnnouncement(peer, ADDRESSES, ttlSeconds))));
   }
 
   private void runFor(long ms) {
     runFor(ms, () -> {});
   }
 
-  /** Fires what is due, and does something each second. */
+  /** Advances the clock, firing due timers and running the action once a second. */
   private void runFor(long ms, Runnable eachSecond) {
     for (long untilMs = nowMs + ms; untilMs - nowMs > 0; nowMs++) {
-      var due = timers.stream().filter(one -> nowMs - one.atMs() >= 0).toList();
+      var due = timers.stream().filter(timer -> nowMs - timer.atMs() >= 0).toList();
       timers.removeAll(due);
-      due.forEach(one -> handle(new In.Fired<>(one.timer())));
+      due.forEach(timer -> handle(new In.Fired<>(timer.timer())));
       if ((nowMs - startMs) % 1_000 == 0) {
         eachSecond.run();
       }
@@ -82,66 +83,66 @@ class MdnsTest {
   }
 
   @Test
-  void asksLessAndLess() {
-    handle(new In.Do<>(new Command.Joined()));
+  void queryIntervalGrows() {
+    handle(new In.Do<>(new Command.LinkAdded()));
     runFor(600_000);
 
-    assertThat(askedMs.get(0)).isLessThan(1_000);
-    assertThat(askedMs.get(2)).isLessThan(6_000);
-    assertThat(askedMs).hasSizeBetween(18, 26);
-    assertThat(answeredMs).as("its own questions, too").hasSameSizeAs(askedMs);
+    assertThat(queriesMs.get(0)).isLessThan(1_000);
+    assertThat(queriesMs.get(2)).isLessThan(6_000);
+    assertThat(queriesMs).hasSizeBetween(18, 26);
+    assertThat(responsesMs).as("it also responds to its own queries").hasSameSizeAs(queriesMs);
   }
 
   @Test
-  void whatOthersAskNeedNotBeAskedAgain() {
-    handle(new In.Do<>(new Command.Joined()));
-    runFor(600_000, () -> hear(new MdnsPacket(FOREIGN, true, List.of())));
+  void queriesOfOtherPeersSuppressLocalOnes() {
+    handle(new In.Do<>(new Command.LinkAdded()));
+    runFor(600_000, () -> receive(new MdnsPacket(REMOTE_QUERY_ID, true, List.of())));
 
-    assertThat(askedMs).hasSize(2);
+    assertThat(queriesMs).hasSize(2);
   }
 
   @Test
-  void answersOnceASecondHoweverManyAsk() {
-    handle(new In.Do<>(new Command.Joined()));
+  void respondsAtMostOnceASecond() {
+    handle(new In.Do<>(new Command.LinkAdded()));
     runFor(2_000);
-    answeredMs.clear();
+    responsesMs.clear();
     for (int i = 0; i < 1_000; i++) {
-      hear(new MdnsPacket(FOREIGN, true, List.of()));
+      receive(new MdnsPacket(REMOTE_QUERY_ID, true, List.of()));
       runFor(10);
     }
 
-    assertThat(answeredMs).hasSizeBetween(8, 11);
+    assertThat(responsesMs).hasSizeBetween(8, 11);
   }
 
   @Test
-  void findsDialsAndForgets() {
-    handle(new In.Do<>(new Command.Joined()));
-    see(SELF, 120);
-    see(OTHER, 120);
-    see(OTHER, 120);
+  void discoversDialsAndExpiresAPeer() {
+    handle(new In.Do<>(new Command.LinkAdded()));
+    announce(SELF, 120);
+    announce(OTHER, 120);
+    announce(OTHER, 120);
     runFor(2_000);
-    assertThat(found).containsExactly(new Event.Found(OTHER, THERE));
+    assertThat(updates).containsExactly(new Event.PeerUpdated(OTHER, ADDRESSES));
     assertThat(dialed).containsExactly(OTHER);
 
     runFor(119_000);
-    assertThat(found).hasSize(2).endsWith(new Event.Found(OTHER, List.of()));
-    see(OTHER, 120);
-    see(OTHER, 0);
-    see(OTHER, 0);
-    assertThat(found).hasSize(4).endsWith(new Event.Found(OTHER, List.of()));
+    assertThat(updates).hasSize(2).endsWith(new Event.PeerUpdated(OTHER, List.of()));
+    announce(OTHER, 120);
+    announce(OTHER, 0);
+    announce(OTHER, 0);
+    assertThat(updates).hasSize(4).endsWith(new Event.PeerUpdated(OTHER, List.of()));
   }
 
   @Test
-  void anotherLanIsAskedAtOnce() {
-    handle(new In.Do<>(new Command.Joined()));
-    runFor(300_000, () -> see(OTHER, 120));
-    askedMs.clear();
+  void newLinkIsQueriedImmediately() {
+    handle(new In.Do<>(new Command.LinkAdded()));
+    runFor(300_000, () -> announce(OTHER, 120));
+    queriesMs.clear();
     dialed.clear();
 
-    handle(new In.Do<>(new Command.Joined()));
+    handle(new In.Do<>(new Command.LinkAdded()));
     runFor(1_100);
 
-    assertThat(askedMs).isNotEmpty();
-    assertThat(dialed).as("whatever failed before").contains(OTHER);
+    assertThat(queriesMs).isNotEmpty();
+    assertThat(dialed).as("the dial back-off is reset").contains(OTHER);
   }
 }

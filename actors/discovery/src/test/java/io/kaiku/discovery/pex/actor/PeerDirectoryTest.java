@@ -34,40 +34,41 @@ class PeerDirectoryTest {
   }
 
   @Test
-  void knowsTheLatestAndForgets() {
-    directory.known(peer(1, "eu"));
-    directory.known(peer(1, "us"));
-    var id = peer(1, "").card().peerId();
+  void keepsTheLatestEntryUntilItIsRemoved() {
+    directory.put(peer(1, "eu"));
+    directory.put(peer(1, "us"));
+    var id = peer(1, "").metadata().peerId();
 
     assertThat(directory.dataCentre(id)).isEqualTo("us");
-    directory.forgotten(id);
+    directory.remove(id);
     assertThat(directory.dataCentre(id)).isEmpty();
-    assertThat(directory.known()).isEmpty();
+    assertThat(directory.snapshot()).isEmpty();
   }
 
   @Test
   void isBounded() {
-    directory.known(peer(1, "a"));
-    directory.known(peer(2, "b"));
-    directory.known(peer(1, "c"));
-    directory.known(peer(3, "d"));
+    directory.put(peer(1, "a"));
+    directory.put(peer(2, "b"));
+    directory.put(peer(1, "c"));
+    directory.put(peer(3, "d"));
 
-    assertThat(directory.known())
-        .extracting(peer -> peer.card().dataCentre())
+    assertThat(directory.snapshot())
+        .extracting(peer -> peer.metadata().dataCentre())
         .containsExactly("c", "d");
   }
 
   @Test
-  void tellsUntilItIsToldNotTo() {
+  void notifiesAListenerUntilItIsUnregistered() {
     var events = new ArrayList<Event>();
     var registration = directory.onChange(events::add);
     var peer = peer(1, "eu");
-    directory.known(peer);
-    directory.forgotten(peer.card().peerId());
+    directory.put(peer);
+    directory.remove(peer.metadata().peerId());
     registration.close();
-    directory.known(peer);
+    directory.put(peer);
 
     assertThat(events)
-        .containsExactly(new Event.Known(peer), new Event.Forgotten(peer.card().peerId()));
+        .containsExactly(
+            new Event.PeerUpdated(peer), new Event.PeerRemoved(peer.metadata().peerId()));
   }
 }

@@ -34,9 +34,12 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Whole peers on TCP over loopback. They speak no identify, so each is asked what it speaks. */
+/**
+ * Runs real peers over loopback TCP. They have no identify, so protocol support is found by
+ * negotiation.
+ */
 class PeerExchangeModuleTest {
-  private static final long PATIENCE_S = 30;
+  private static final long TIMEOUT_SECONDS = 30;
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
@@ -88,13 +91,13 @@ class PeerExchangeModuleTest {
   }
 
   private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(PATIENCE_S, TimeUnit.SECONDS).join();
+    return stage.toCompletableFuture().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
   }
 
-  private void awaitTrue(Runnable assertion) {
+  private void awaitAssert(Runnable assertion) {
     kit.createTestProbe()
         .awaitAssert(
-            Duration.ofSeconds(PATIENCE_S),
+            Duration.ofSeconds(TIMEOUT_SECONDS),
             () -> {
               assertion.run();
               return true;
@@ -109,13 +112,13 @@ class PeerExchangeModuleTest {
     ahead.peer().self().renumberAbove(0);
     long staleSeq = SignedRecord.seqOf(ahead.peer().self().signedRecord());
     connect(ahead, seed);
-    awaitTrue(() -> assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq >= staleSeq));
+    awaitAssert(() -> assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq >= staleSeq));
     await(ahead.peer().stop());
 
     var restarted = start(2, "acme", "us");
     connect(restarted, seed);
 
-    awaitTrue(
+    awaitAssert(
         () -> {
           assertThat(seed.module().directory().dataCentre(restarted.id())).isEqualTo("us");
           assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq > staleSeq);
@@ -123,27 +126,29 @@ class PeerExchangeModuleTest {
   }
 
   private static List<Long> recordSeqs(Member member) {
-    return member.module().directory().known().stream().map(peer -> peer.record().seq()).toList();
+    return member.module().directory().snapshot().stream()
+        .map(peer -> peer.record().seq())
+        .toList();
   }
 
   @Test
-  void whoKnowsOneSeedFindsTheOthersAndTheSeedMayDie() {
+  void peersFindEachOtherThroughOneSeedAndSurviveItsLoss() {
     var seed = start(1, "acme", "eu");
     var second = start(2, "acme", "us");
     var third = start(3, "acme", "ap");
     connect(second, seed);
     connect(third, seed);
 
-    awaitTrue(() -> assertThat(second.connected()).contains(third.id()));
-    awaitTrue(
+    awaitAssert(() -> assertThat(second.connected()).contains(third.id()));
+    awaitAssert(
         () -> {
           assertThat(second.module().directory().dataCentre(third.id())).isEqualTo("ap");
           assertThat(third.module().directory().dataCentre(second.id())).isEqualTo("us");
-          assertThat(seed.module().directory().known())
-              .extracting(peer -> peer.card().dataCentre())
+          assertThat(seed.module().directory().snapshot())
+              .extracting(peer -> peer.metadata().dataCentre())
               .containsExactlyInAnyOrder("us", "ap");
         });
-    awaitTrue(
+    awaitAssert(
         () ->
             assertThat(
                     await(
@@ -157,39 +162,42 @@ class PeerExchangeModuleTest {
                 .isEqualTo("ap"));
 
     await(seed.peer().stop());
-    awaitTrue(
+    awaitAssert(
         () -> {
           assertThat(second.connected()).containsExactly(third.id());
           assertThat(third.connected()).containsExactly(second.id());
         });
     var fourth = start(4, "acme", "");
     connect(fourth, third);
-    awaitTrue(() -> assertThat(fourth.connected()).contains(second.id()));
+    awaitAssert(() -> assertThat(fourth.connected()).contains(second.id()));
   }
 
-  /** A peer without a network meets them all, and introduces only those that may meet. */
+  /**
+   * A seed without a network name accepts all peers, and each of them ignores entries of other
+   * networks.
+   */
   @Test
-  void peersOfAnotherNetworkAreNotIntroduced() {
+  void peersOfAnotherNetworkAreIgnored() {
     var seed = start(1, "", "eu");
     var other = start(2, "umbrella", "us");
     var first = start(3, "acme", "us");
     var second = start(4, "acme", "us");
     connect(other, seed);
-    awaitTrue(() -> assertThat(seed.module().directory().metadata(other.id())).isPresent());
+    awaitAssert(() -> assertThat(seed.module().directory().metadata(other.id())).isPresent());
     connect(first, seed);
     connect(second, seed);
 
-    awaitTrue(() -> assertThat(first.connected()).containsOnly(seed.id(), second.id()));
+    awaitAssert(() -> assertThat(first.connected()).containsOnly(seed.id(), second.id()));
     assertThat(first.module().directory().metadata(other.id())).isEmpty();
     assertThat(other.connected()).containsExactly(seed.id());
   }
 
   @Test
-  void aKilledActorComesBackAndMeetsNewPeers() {
+  void killedActorIsReplacedAndLearnsNewPeers() {
     var seed = start(1, "acme", "eu");
     var second = start(2, "acme", "us");
     connect(second, seed);
-    awaitTrue(() -> assertThat(seed.module().directory().known()).hasSize(1));
+    awaitAssert(() -> assertThat(seed.module().directory().snapshot()).hasSize(1));
     var killed = seed.peer().protocol(seed.module()).current();
     Adapter.toClassic(killed)
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
@@ -199,22 +207,22 @@ class PeerExchangeModuleTest {
     assertThat(seed.connected()).containsExactly(second.id());
     var third = start(3, "acme", "ap");
     connect(third, seed);
-    awaitTrue(() -> assertThat(seed.module().directory().dataCentre(third.id())).isEqualTo("ap"));
+    awaitAssert(() -> assertThat(seed.module().directory().dataCentre(third.id())).isEqualTo("ap"));
   }
 
   @Test
-  void refusesSettingsThatCannotWork() {
+  void rejectsInvalidSettings() {
     var reference = ConfigFactory.load().getConfig("kaiku.peers");
-    for (var wrong :
+    for (var invalid :
         List.of(
             "data-centre = \"a\\nb\"",
             "target-degree = 0",
             "max-known = 7",
             "deadline = 0s",
             "serve.max-per-peer = 0")) {
-      var config = ConfigFactory.parseString(wrong).withFallback(reference);
+      var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> PeerExchangeSettings.parse(config))
-          .as(wrong)
+          .as(invalid)
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("kaiku.peers");
     }

@@ -3,7 +3,7 @@ package io.kaiku.discovery.pex.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.discovery.pex.core.PeerExchange.Event;
-import io.kaiku.discovery.pex.core.PeerExchange.Own;
+import io.kaiku.discovery.pex.core.PeerExchange.SetSelf;
 import io.kaiku.discovery.pex.core.PeerExchange.Timer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -31,7 +31,7 @@ class ClockStepTest {
   private final PeerExchange machine =
       new PeerExchange(
           PexTestPeer.CONFIG,
-          self.card(5, "acme", "eu"),
+          self.metadata(5, "acme", "eu"),
           self.entry(5, "acme", "eu"),
           List.of(),
           new SplittableRandom(1));
@@ -43,7 +43,7 @@ class ClockStepTest {
     receive(witness, stale);
 
     assertThat(receive(restarted, current))
-        .containsExactly(new Event.Known(KnownPeer.verified(current)));
+        .containsExactly(new Event.PeerUpdated(KnownPeer.verify(current)));
     assertThat(receive(witness, stale)).isEmpty();
     assertThat(announcementTo(witness)).contains(current).doesNotContain(stale);
   }
@@ -77,7 +77,7 @@ class ClockStepTest {
   }
 
   @Test
-  void thirdPartiesAreBelievedAgainAfterTheOwnerDisconnects() {
+  void thirdPartyEntriesAreAcceptedAgainAfterTheOwnerDisconnects() {
     connect(witness, restarted);
     receive(restarted, current);
     handle(new In.PeerDown<>(restarted.id()));
@@ -105,7 +105,7 @@ class ClockStepTest {
     }
     assertThat(events).hasSize(PeerExchangeConfig.RENUMBER_BURST);
 
-    nowMs += 2 * PeerExchangeConfig.ANNOUNCE_MS;
+    nowMs += 2 * PeerExchangeConfig.ANNOUNCE_INTERVAL_MS;
     assertThat(receive(witness, self.entry(30, "acme", "us"))).hasSize(1);
   }
 
@@ -135,14 +135,14 @@ class ClockStepTest {
   }
 
   /** Runs the machine and acknowledges every announcement that it sends. */
-  private List<Out<PexMessage, Timer, Event>> handle(In<Own, PexMessage, Timer> in) {
+  private List<Out<PexMessage, Timer, Event>> handle(In<SetSelf, PexMessage, Timer> in) {
     var outbox = new Outbox<PexMessage, Timer, Event>();
     machine.handle(in, nowMs, outbox);
     List<Out<PexMessage, Timer, Event>> effects = new ArrayList<>();
     outbox.drain(effects::add);
     for (var effect : effects) {
       if (effect instanceof Out.Ask<PexMessage, Timer, Event> ask) {
-        machine.handle(new In.Answered<>(ask.exchange(), PexMessage.HEARD), nowMs, outbox);
+        machine.handle(new In.Answered<>(ask.exchange(), PexMessage.ACK), nowMs, outbox);
       }
     }
     return effects;

@@ -3,8 +3,9 @@ package io.kaiku.discovery.pex.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.discovery.pex.core.PeerExchange.Event;
-import io.kaiku.discovery.pex.core.PeerExchange.Own;
+import io.kaiku.discovery.pex.core.PeerExchange.SetSelf;
 import io.kaiku.discovery.pex.core.PeerExchange.Timer;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.simkit.Latency;
@@ -23,33 +24,45 @@ import org.junit.jupiter.api.Test;
 class PeerExchangeSimTest {
   private static final int PEERS = 100;
 
-  private final Map<PeerId, PexTestPeer> people = new HashMap<>();
+  private final Map<PeerId, PexTestPeer> testPeers = new HashMap<>();
+  private final Map<PexEntry, KnownPeer> verified = new HashMap<>();
 
-  private SimNetwork<Own, PexMessage, Timer, Event> network(long seed) {
-    SimNetwork<Own, PexMessage, Timer, Event> network =
+  /** All peers receive the same entries, so one signature check per entry serves them all. */
+  private KnownPeer verifyOnce(PexEntry entry) throws MalformedException {
+    KnownPeer peer = verified.get(entry);
+    if (peer == null) {
+      peer = KnownPeer.verify(entry);
+      verified.put(entry, peer);
+    }
+    return peer;
+  }
+
+  private SimNetwork<SetSelf, PexMessage, Timer, Event> network(long seed) {
+    SimNetwork<SetSelf, PexMessage, Timer, Event> network =
         SimNetwork.seeded(
             seed,
             (id, random) -> {
-              var someone = people.get(id);
-              var dataCentre = "dc-" + someone.number() % 3;
+              var testPeer = testPeers.get(id);
+              var dataCentre = "dc-" + testPeer.number() % 3;
               return new PeerExchange(
                   PexTestPeer.CONFIG,
-                  someone.card(1, "acme", dataCentre),
-                  someone.entry(1, "acme", dataCentre),
+                  testPeer.metadata(1, "acme", dataCentre),
+                  testPeer.entry(1, "acme", dataCentre),
                   List.of(),
-                  random);
+                  random,
+                  this::verifyOnce);
             });
     network.latency(Latency.uniform(10, 120));
     for (int i = 0; i < PEERS; i++) {
-      var someone = PexTestPeer.number(i);
-      people.put(someone.id(), someone);
-      network.add(someone.id());
+      var testPeer = PexTestPeer.number(i);
+      testPeers.put(testPeer.id(), testPeer);
+      network.add(testPeer.id());
     }
     return network;
   }
 
   @Test
-  void knowingOneSeedIsEnoughAndTheSeedMayDie() {
+  void networkFormsFromOneSeedAndSurvivesItsLoss() {
     var network = network(1).wire(Topology.star());
     network.runForMs(60_000);
     network.kill(network.peer(0));
@@ -60,15 +73,15 @@ class PeerExchangeSimTest {
     assertThat(reachable(network, alive.getFirst())).hasSize(PEERS - 1);
   }
 
-  /** Each half has enough peers, and would stay for itself. */
+  /** Each half meets its connection target, so only the redial of missing peers can rejoin them. */
   @Test
-  void twoHalvesBecomeOneNetworkAgain() {
+  void partitionedNetworkRejoins() {
     var network = network(4).wire(Topology.star());
     network.runForMs(60_000);
     network.partition(peer -> peer.index() % 2 == 0);
     network.runForMs(5 * 60_000);
     assertThat(reachable(network, network.peer(0))).hasSize(PEERS / 2);
-    network.partition(everybody -> true);
+    network.partition(peer -> true);
 
     network.runForMs(5 * 60_000);
 
@@ -76,40 +89,40 @@ class PeerExchangeSimTest {
     assertThat(network.peers()).allSatisfy(peer -> assertThat(degree(peer)).isLessThan(PEERS));
   }
 
-  /** Peers come to one seed all the time; what it says of them must not grow with their square. */
+  /** The seed's announcements must not grow quadratically with the number of joining peers. */
   @Test
-  void aSeedToWhichManyComeDoesNotDrownInItsOwnAnnouncements() {
+  void busySeedBatchesItsAnnouncements() {
     var network = network(3);
     for (int i = 1; i < PEERS; i++) {
       var peer = network.peer(i);
       network.after(100L * i, () -> network.connect(peer, network.peer(0)));
     }
-    var ofSeed = new AtomicLong();
+    var seedMessages = new AtomicLong();
     network.watch(
         (peer, in, effects, nowMs) -> {
           if (peer.index() == 0) {
-            effects.forEach(effect -> ofSeed.addAndGet(effect instanceof Out.Ask ? 1 : 0));
+            effects.forEach(effect -> seedMessages.addAndGet(effect instanceof Out.Ask ? 1 : 0));
           }
         });
     network.runForMs(10_000);
 
-    assertThat(ofSeed.get()).as("exchanges in 10 s").isBetween(99L, 1_300L);
+    assertThat(seedMessages.get()).as("messages in 10 s").isBetween(99L, 1_300L);
   }
 
   @Test
-  void equalSeedsRunEqually() {
+  void isDeterministic() {
     assertThat(network(2).wire(Topology.star()).runForMs(20_000).traceHash())
         .isEqualTo(network(2).wire(Topology.star()).runForMs(20_000).traceHash());
   }
 
-  private static int degree(SimPeer<Own, PexMessage, Timer, Event> peer) {
+  private static int degree(SimPeer<SetSelf, PexMessage, Timer, Event> peer) {
     return peer.neighbours().size();
   }
 
   private static Set<PeerId> reachable(
-      SimNetwork<Own, PexMessage, Timer, Event> network,
-      SimPeer<Own, PexMessage, Timer, Event> from) {
-    var byId = new HashMap<PeerId, SimPeer<Own, PexMessage, Timer, Event>>();
+      SimNetwork<SetSelf, PexMessage, Timer, Event> network,
+      SimPeer<SetSelf, PexMessage, Timer, Event> from) {
+    var byId = new HashMap<PeerId, SimPeer<SetSelf, PexMessage, Timer, Event>>();
     network.peers().forEach(peer -> byId.put(peer.id(), peer));
     var seen = new HashSet<PeerId>();
     var next = new ArrayDeque<PeerId>();

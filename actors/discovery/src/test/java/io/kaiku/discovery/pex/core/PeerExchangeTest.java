@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.discovery.pex.core.PeerExchange.Cause;
 import io.kaiku.discovery.pex.core.PeerExchange.Event;
-import io.kaiku.discovery.pex.core.PeerExchange.Own;
+import io.kaiku.discovery.pex.core.PeerExchange.SetSelf;
 import io.kaiku.discovery.pex.core.PeerExchange.Timer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
@@ -30,35 +30,35 @@ class PeerExchangeTest {
           Direction.INBOUND, PeerExchange.PROTOCOL, false, Multiaddr.of("/ip4/127.0.0.1/tcp/9"));
 
   private final PexTestPeer self = PexTestPeer.number(0);
-  private final PexTestPeer friend = PexTestPeer.number(1);
+  private final PexTestPeer neighbour = PexTestPeer.number(1);
   private long nowMs = Long.MAX_VALUE - 1_000;
   private List<KnownPeer> remembered = List.of();
   private PeerExchange machine = machine(PexTestPeer.CONFIG);
 
   private PeerExchange machine(PeerExchangeConfig config) {
     return new PeerExchange(
-        config, self.card(1, "acme", "eu"), self.entry(), remembered, new SplittableRandom(1));
+        config, self.metadata(1, "acme", "eu"), self.entry(), remembered, new SplittableRandom(1));
   }
 
-  private List<Out<PexMessage, Timer, Event>> handle(In<Own, PexMessage, Timer> in) {
+  private List<Out<PexMessage, Timer, Event>> handle(In<SetSelf, PexMessage, Timer> in) {
     var outbox = new Outbox<PexMessage, Timer, Event>();
     machine.handle(in, nowMs, outbox);
     var effects = new ArrayList<Out<PexMessage, Timer, Event>>();
     outbox.drain(effects::add);
     for (var effect : List.copyOf(effects)) {
-      if (effect instanceof Out.Ask<PexMessage, Timer, Event> telling) {
-        machine.handle(new In.Answered<>(telling.exchange(), PexMessage.HEARD), nowMs, outbox);
+      if (effect instanceof Out.Ask<PexMessage, Timer, Event> announcement) {
+        machine.handle(new In.Answered<>(announcement.exchange(), PexMessage.ACK), nowMs, outbox);
         outbox.drain(effects::add);
       }
     }
     return effects;
   }
 
-  private List<Out<PexMessage, Timer, Event>> up(PexTestPeer peer) {
+  private List<Out<PexMessage, Timer, Event>> connect(PexTestPeer peer) {
     return handle(new In.PeerUp<>(peer.id(), LINK));
   }
 
-  private List<Event> hear(PexTestPeer from, PexEntry... entries) {
+  private List<Event> receive(PexTestPeer from, PexEntry... entries) {
     return handle(new In.Asked<>(from.id(), 1, new PexMessage(List.of(entries)))).stream()
         .filter(out -> out instanceof Out.Emit)
         .map(out -> ((Out.Emit<PexMessage, Timer, Event>) out).event())
@@ -81,36 +81,36 @@ class PeerExchangeTest {
   }
 
   @Test
-  void saysItselfFirstAndThenWhomItIsConnectedTo() {
-    up(friend);
-    hear(friend, friend.entry());
+  void announcesItselfFirstAndThenItsNeighbours() {
+    connect(neighbour);
+    receive(neighbour, neighbour.entry());
 
-    assertThat(sent(up(PexTestPeer.number(2))))
-        .containsExactly(new PexMessage(List.of(self.entry(), friend.entry())));
+    assertThat(sent(connect(PexTestPeer.number(2))))
+        .containsExactly(new PexMessage(List.of(self.entry(), neighbour.entry())));
   }
 
   @Test
-  void doesNotNameAPeerToItself() {
-    up(friend);
-    hear(friend, friend.entry());
+  void doesNotAdvertiseAPeerToItself() {
+    connect(neighbour);
+    receive(neighbour, neighbour.entry());
 
     assertThat(sent(handle(new In.Fired<>(Timer.ANNOUNCE))))
         .containsExactly(new PexMessage(List.of(self.entry())));
   }
 
   @Test
-  void dialsWhoIsNamed() {
-    up(friend);
-    var events = hear(friend, friend.entry(), PexTestPeer.number(2).entry());
+  void dialsAdvertisedPeers() {
+    connect(neighbour);
+    var events = receive(neighbour, neighbour.entry(), PexTestPeer.number(2).entry());
 
-    assertThat(events).hasSize(2).allMatch(event -> event instanceof Event.Known);
+    assertThat(events).hasSize(2).allMatch(event -> event instanceof Event.PeerUpdated);
     assertThat(dialsAfterMs(0)).containsExactly(PexTestPeer.number(2).id());
   }
 
   @Test
-  void waitsLongerAfterEachDialInVain() {
-    up(friend);
-    hear(friend, PexTestPeer.number(2).entry());
+  void backsOffAfterEachFailedDial() {
+    connect(neighbour);
+    receive(neighbour, PexTestPeer.number(2).entry());
 
     assertThat(dialsAfterMs(0)).hasSize(1);
     assertThat(dialsAfterMs(1_999)).isEmpty();
@@ -120,64 +120,70 @@ class PeerExchangeTest {
   }
 
   @Test
-  void believesNoEntryThatItsPeerDidNotSign() {
-    up(friend);
+  void ignoresForgedEntries() {
+    connect(neighbour);
     var victim = PexTestPeer.number(2);
-    var liar = PexTestPeer.number(3);
-    var forgedCard =
-        new PexEntry(victim.entry().record(), victim.card(1, "acme", "eu").seal(liar.identity()));
-    var twoPeers = new PexEntry(victim.entry().record(), liar.entry().card());
+    var attacker = PexTestPeer.number(3);
+    var forgedMetadata =
+        new PexEntry(
+            victim.entry().record(), victim.metadata(1, "acme", "eu").seal(attacker.identity()));
+    var twoPeers = new PexEntry(victim.entry().record(), attacker.entry().metadata());
     var garbage = new PexEntry(Bytes.utf8("record"), Bytes.utf8("card"));
 
-    assertThat(hear(friend, forgedCard, twoPeers, garbage))
-        .containsExactly(new Event.Ignored(friend.id(), Cause.FORGED, 3));
+    assertThat(receive(neighbour, forgedMetadata, twoPeers, garbage))
+        .containsExactly(new Event.Ignored(neighbour.id(), Cause.FORGED, 3));
     assertThat(dialsAfterMs(0)).isEmpty();
   }
 
   @Test
   void ignoresOtherNetworksAndItself() {
-    up(friend);
+    connect(neighbour);
 
     assertThat(
-            hear(friend, PexTestPeer.number(2).entry(1, "other", "eu"), self.entry(0, "acme", "")))
-        .containsExactly(new Event.Ignored(friend.id(), Cause.OTHER_NETWORK, 1));
+            receive(
+                neighbour,
+                PexTestPeer.number(2).entry(1, "other", "eu"),
+                self.entry(0, "acme", "")))
+        .containsExactly(new Event.Ignored(neighbour.id(), Cause.OTHER_NETWORK, 1));
     assertThat(dialsAfterMs(0)).isEmpty();
   }
 
   @Test
-  void takesOnlyWhatIsNewer() {
-    up(friend);
+  void acceptsOnlyNewerEntries() {
+    connect(neighbour);
     var peer = PexTestPeer.number(2);
-    hear(friend, peer.entry(5, "acme", "eu"));
+    receive(neighbour, peer.entry(5, "acme", "eu"));
 
-    assertThat(hear(friend, peer.entry(4, "acme", "us"))).isEmpty();
-    assertThat(hear(friend, peer.entry(5, "acme", "us"))).isEmpty();
-    assertThat(hear(friend, peer.entry(-1, "acme", "us"))).hasSize(1);
+    assertThat(receive(neighbour, peer.entry(4, "acme", "us"))).isEmpty();
+    assertThat(receive(neighbour, peer.entry(5, "acme", "us"))).isEmpty();
+    assertThat(receive(neighbour, peer.entry(-1, "acme", "us"))).hasSize(1);
   }
 
   @Test
   void verifiesForOneSenderAtABoundedRate() {
-    up(friend);
+    connect(neighbour);
     var entries =
         IntStream.range(10, 110)
             .mapToObj(n -> PexTestPeer.number(n).entry())
             .toArray(PexEntry[]::new);
 
-    assertThat(hear(friend, entries))
+    assertThat(receive(neighbour, entries))
         .hasSize(65)
-        .contains(new Event.Ignored(friend.id(), Cause.RATE, 36));
-    assertThat(hear(friend, entries[0])).as("known already, costs nothing").isEmpty();
+        .contains(new Event.Ignored(neighbour.id(), Cause.RATE, 36));
+    assertThat(receive(neighbour, entries[0])).as("a known entry is not verified again").isEmpty();
     nowMs += 1_000;
-    assertThat(hear(friend, entries).stream().filter(event -> event instanceof Event.Known))
+    assertThat(
+            receive(neighbour, entries).stream()
+                .filter(event -> event instanceof Event.PeerUpdated))
         .hasSize(16);
   }
 
   @Test
-  void oneSenderCausesFewDials() {
+  void limitsDialsPerSource() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
-    up(friend);
+    connect(neighbour);
     for (int n = 10; n < 70; n++) {
-      hear(friend, PexTestPeer.number(n).entry());
+      receive(neighbour, PexTestPeer.number(n).entry());
     }
     int dials = 0;
     for (int second = 0; second < 20; second++) {
@@ -188,43 +194,43 @@ class PeerExchangeTest {
   }
 
   @Test
-  void sendersThatComeAndGoCauseFewDialsTogether() {
+  void disconnectedSourcesShareOneDialBudget() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
     for (int sender = 0; sender < 10; sender++) {
-      var someone = PexTestPeer.number(1_000 + sender);
-      up(someone);
+      var source = PexTestPeer.number(1_000 + sender);
+      connect(source);
       for (int n = 0; n < 20; n++) {
-        hear(someone, PexTestPeer.number(2_000 + 20 * sender + n).entry());
+        receive(source, PexTestPeer.number(2_000 + 20 * sender + n).entry());
       }
-      handle(new In.PeerDown<>(someone.id()));
+      handle(new In.PeerDown<>(source.id()));
     }
     int dials = 0;
     for (int second = 0; second < 40; second++) {
       dials += dialsAfterMs(10).size();
     }
 
-    assertThat(dials).isEqualTo(PeerExchangeConfig.DIALS_OF_DEPARTED);
+    assertThat(dials).isEqualTo(PeerExchangeConfig.SHARED_DIALS);
   }
 
   @Test
-  void dialsNobodyWhenItHasEnough() {
+  void doesNotDialAtTheConnectionTarget() {
     machine = machine(new PeerExchangeConfig(2, 10));
-    up(friend);
-    up(PexTestPeer.number(2));
-    hear(friend, PexTestPeer.number(3).entry());
+    connect(neighbour);
+    connect(PexTestPeer.number(2));
+    receive(neighbour, PexTestPeer.number(3).entry());
 
     assertThat(dialsAfterMs(0)).isEmpty();
-    handle(new In.PeerDown<>(friend.id()));
+    handle(new In.PeerDown<>(neighbour.id()));
     assertThat(dialsAfterMs(0)).hasSize(1);
   }
 
   @Test
   void prefersDataCentresWithTheFewestConnections() {
     machine = machine(new PeerExchangeConfig(2, 10));
-    up(friend);
-    hear(
-        friend,
-        friend.entry(),
+    connect(neighbour);
+    receive(
+        neighbour,
+        neighbour.entry(),
         PexTestPeer.number(2).entry(),
         PexTestPeer.number(3).entry(),
         PexTestPeer.number(4).entry(1, "acme", "us"));
@@ -235,30 +241,30 @@ class PeerExchangeTest {
   @Test
   void connectionsToOtherNetworksDoNotCount() {
     machine = machine(new PeerExchangeConfig(2, 10));
-    up(friend);
-    hear(friend, friend.entry(), PexTestPeer.number(3).entry());
+    connect(neighbour);
+    receive(neighbour, neighbour.entry(), PexTestPeer.number(3).entry());
     for (int n = 20; n < 25; n++) {
-      up(PexTestPeer.number(n));
-      hear(PexTestPeer.number(n), PexTestPeer.number(n).entry(1, "other", "eu"));
+      connect(PexTestPeer.number(n));
+      receive(PexTestPeer.number(n), PexTestPeer.number(n).entry(1, "other", "eu"));
     }
 
-    assertThat(dialsAfterMs(0)).as("they may still introduce themselves").isEmpty();
-    assertThat(dialsAfterMs(PeerExchangeConfig.INTRODUCTION_MS))
+    assertThat(dialsAfterMs(0)).as("they count during the grace period").isEmpty();
+    assertThat(dialsAfterMs(PeerExchangeConfig.METADATA_GRACE_MS))
         .containsExactly(PexTestPeer.number(3).id());
   }
 
   @Test
-  void whoRepeatsNamesDoesNotDecideWhetherTheyAreDialed() {
+  void repeatingAnEntryDoesNotChangeItsDialBudget() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
-    var liar = PexTestPeer.number(2);
-    up(friend);
-    up(liar);
+    var attacker = PexTestPeer.number(2);
+    connect(neighbour);
+    connect(attacker);
     var honest = PexTestPeer.number(3);
-    hear(friend, honest.entry());
+    receive(neighbour, honest.entry());
     for (int n = 10; n < 50; n++) {
-      hear(liar, PexTestPeer.number(n).entry());
+      receive(attacker, PexTestPeer.number(n).entry());
     }
-    hear(liar, honest.entry());
+    receive(attacker, honest.entry());
     var dials = new ArrayList<PeerId>();
     for (int tick = 0; tick < 10; tick++) {
       dials.addAll(dialsAfterMs(10));
@@ -268,52 +274,52 @@ class PeerExchangeTest {
   }
 
   @Test
-  void whoNamesManyDisplacesOnlyItsOwn() {
+  void floodingSourceEvictsOnlyItsOwnEntries() {
     machine = machine(new PeerExchangeConfig(2, 20));
-    var liar = PexTestPeer.number(2);
-    up(friend);
-    up(liar);
-    hear(friend, PexTestPeer.number(3).entry(), PexTestPeer.number(4).entry());
+    var attacker = PexTestPeer.number(2);
+    connect(neighbour);
+    connect(attacker);
+    receive(neighbour, PexTestPeer.number(3).entry(), PexTestPeer.number(4).entry());
     var events = new ArrayList<Event>();
     for (int n = 10; n < 50; n++) {
-      events.addAll(hear(liar, PexTestPeer.number(n).entry()));
+      events.addAll(receive(attacker, PexTestPeer.number(n).entry()));
     }
 
     assertThat(events)
-        .as("who has to give way is told to be forgotten")
-        .filteredOn(event -> event instanceof Event.Forgotten)
+        .as("evicted peers are reported")
+        .filteredOn(event -> event instanceof Event.PeerRemoved)
         .hasSize(40 - 18)
-        .doesNotContain(new Event.Forgotten(PexTestPeer.number(3).id()))
-        .doesNotContain(new Event.Forgotten(PexTestPeer.number(4).id()));
+        .doesNotContain(new Event.PeerRemoved(PexTestPeer.number(3).id()))
+        .doesNotContain(new Event.PeerRemoved(PexTestPeer.number(4).id()));
   }
 
   @Test
-  void namesDoNotKeepItFromPeersThatItWasConnectedTo() {
+  void advertisedEntriesCannotPreventRedials() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
-    up(friend);
-    hear(friend, friend.entry());
+    connect(neighbour);
+    receive(neighbour, neighbour.entry());
     for (int sender = 0; sender < 5; sender++) {
-      var someone = PexTestPeer.number(1_000 + sender);
-      up(someone);
+      var source = PexTestPeer.number(1_000 + sender);
+      connect(source);
       for (int n = 0; n < 20; n++) {
-        hear(someone, PexTestPeer.number(2_000 + 20 * sender + n).entry());
+        receive(source, PexTestPeer.number(2_000 + 20 * sender + n).entry());
       }
-      handle(new In.PeerDown<>(someone.id()));
+      handle(new In.PeerDown<>(source.id()));
     }
     for (int tick = 0; tick < 40; tick++) {
       dialsAfterMs(1);
     }
-    handle(new In.PeerDown<>(friend.id()));
+    handle(new In.PeerDown<>(neighbour.id()));
 
-    assertThat(dialsAfterMs(1)).containsExactly(friend.id());
+    assertThat(dialsAfterMs(1)).containsExactly(neighbour.id());
   }
 
   @Test
-  void aPeerOfManyAddressesCountsForManyDials() {
+  void peerWithManyAddressesCostsSeveralDials() {
     machine = machine(new PeerExchangeConfig(100, 1_024));
-    up(friend);
+    connect(neighbour);
     for (int n = 10; n < 30; n++) {
-      hear(friend, PexTestPeer.number(n).entryAt(32));
+      receive(neighbour, PexTestPeer.number(n).entryWithAddresses(32));
     }
     int dials = 0;
     for (int tick = 0; tick < 20; tick++) {
@@ -324,28 +330,29 @@ class PeerExchangeTest {
   }
 
   @Test
-  void remembersWhomAFormerLifeKnew() throws MalformedException {
+  void dialsAndExpiresRememberedPeers() throws MalformedException {
     var peer = PexTestPeer.number(2);
     var entry = peer.entry();
     var known =
-        new KnownPeer(PeerMetadata.open(entry.card()), SignedRecord.open(entry.record()), entry);
+        new KnownPeer(
+            PeerMetadata.open(entry.metadata()), SignedRecord.open(entry.record()), entry);
 
     remembered = List.of(known);
     machine = machine(PexTestPeer.CONFIG);
     assertThat(dialsAfterMs(0)).containsExactly(peer.id());
     nowMs += 3_600_000;
     assertThat(handle(new In.Fired<>(Timer.TICK)))
-        .contains(new Out.Emit<>(new Event.Forgotten(peer.id())));
+        .contains(new Out.Emit<>(new Event.PeerRemoved(peer.id())));
   }
 
   @Test
-  void announcesItselfAgainOnlyWhenItSaysSomethingElse() {
-    up(friend);
+  void announcesItsEntryAgainOnlyIfItChanged() {
+    connect(neighbour);
     handle(new In.Fired<>(Timer.ANNOUNCE));
-    handle(new In.Do<>(new Own(self.entry())));
+    handle(new In.Do<>(new SetSelf(self.entry())));
 
-    assertThat(handle(new In.Do<>(new Own(self.entry())))).isEmpty();
-    assertThat(handle(new In.Do<>(new Own(self.entry(2, "acme", "eu")))))
+    assertThat(handle(new In.Do<>(new SetSelf(self.entry())))).isEmpty();
+    assertThat(handle(new In.Do<>(new SetSelf(self.entry(2, "acme", "eu")))))
         .hasSize(1)
         .allMatch(
             out ->
@@ -354,41 +361,41 @@ class PeerExchangeTest {
   }
 
   @Test
-  void remembersABoundedNumberAndForgetsTheUnconnected() {
+  void boundsKnownPeersAndExpiresDisconnectedOnes() {
     machine = machine(new PeerExchangeConfig(1, 3));
-    up(friend);
-    hear(friend, friend.entry());
+    connect(neighbour);
+    receive(neighbour, neighbour.entry());
     for (int n = 10; n < 20; n++) {
-      hear(friend, PexTestPeer.number(n).entry());
+      receive(neighbour, PexTestPeer.number(n).entry());
     }
     nowMs += 3_600_000;
 
     assertThat(handle(new In.Fired<>(Timer.TICK)))
         .contains(
-            new Out.Emit<>(new Event.Forgotten(PexTestPeer.number(18).id())),
-            new Out.Emit<>(new Event.Forgotten(PexTestPeer.number(19).id())))
-        .doesNotContain(new Out.Emit<>(new Event.Forgotten(friend.id())));
+            new Out.Emit<>(new Event.PeerRemoved(PexTestPeer.number(18).id())),
+            new Out.Emit<>(new Event.PeerRemoved(PexTestPeer.number(19).id())))
+        .doesNotContain(new Out.Emit<>(new Event.PeerRemoved(neighbour.id())));
   }
 
   @Test
-  void hearsNothingFromPeersThatAreNotUp() {
-    assertThat(hear(friend, friend.entry())).isEmpty();
+  void ignoresMessagesFromDisconnectedPeers() {
+    assertThat(receive(neighbour, neighbour.entry())).isEmpty();
   }
 
   @Test
   void announcesAgainAfterTheInterval() {
-    up(friend);
+    connect(neighbour);
 
     assertThat(sent(handle(new In.Fired<>(Timer.TICK)))).isEmpty();
     nowMs += 30_000;
     assertThat(sent(handle(new In.Fired<>(Timer.TICK)))).hasSize(1);
   }
 
-  /** Who is slow to hear hears the latest, and not all of it. */
+  /** A slow neighbour receives only the latest state. */
   @Test
-  void tellsOneThingAtATime() {
+  void sendsOneAnnouncementAtATime() {
     var outbox = new Outbox<PexMessage, Timer, Event>();
-    machine.handle(new In.PeerUp<>(friend.id(), LINK), nowMs, outbox);
+    machine.handle(new In.PeerUp<>(neighbour.id(), LINK), nowMs, outbox);
     machine.handle(new In.Fired<>(Timer.ANNOUNCE), nowMs, outbox);
     machine.handle(new In.Fired<>(Timer.ANNOUNCE), nowMs, outbox);
     var first = new ArrayList<Out<PexMessage, Timer, Event>>();
@@ -397,19 +404,19 @@ class PeerExchangeTest {
 
     Reason late = new Reason(ErrorCode.NO_ERROR, "late");
     assertThat(sent(handle(new In.Failed<>(1, late)))).hasSize(1);
-    assertThat(handle(new In.Answered<>(2, PexMessage.HEARD))).isEmpty();
+    assertThat(handle(new In.Answered<>(2, PexMessage.ACK))).isEmpty();
   }
 
   @Test
-  void anotherIsDialedAtOnceWhenOneIsOutOfReach() {
+  void failedDialImmediatelyTriesAnotherPeer() {
     machine = machine(new PeerExchangeConfig(1, 1_024));
-    up(friend);
-    hear(friend, PexTestPeer.number(2).entry(), PexTestPeer.number(3).entry());
-    handle(new In.PeerDown<>(friend.id()));
+    connect(neighbour);
+    receive(neighbour, PexTestPeer.number(2).entry(), PexTestPeer.number(3).entry());
+    handle(new In.PeerDown<>(neighbour.id()));
     PeerId first = dialsAfterMs(0).getFirst();
 
-    Reason why = new Reason(ErrorCode.NO_ERROR, "refused");
-    assertThat(handle(new In.Unreachable<>(first, why)))
+    Reason reason = new Reason(ErrorCode.NO_ERROR, "refused");
+    assertThat(handle(new In.Unreachable<>(first, reason)))
         .hasSize(1)
         .first()
         .isInstanceOf(Out.Dial.class)

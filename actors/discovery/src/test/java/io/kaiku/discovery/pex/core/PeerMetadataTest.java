@@ -15,27 +15,27 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PeerMetadataTest {
-  private final PexTestPeer someone = PexTestPeer.number(1);
-  private final PeerMetadata card = someone.card(7, "acme", "eu");
+  private final PexTestPeer peer = PexTestPeer.number(1);
+  private final PeerMetadata metadata = peer.metadata(7, "acme", "eu");
 
   @Test
-  void whoNamesNoNetworkIsOfEveryOne() {
-    PeerMetadata nameless = someone.card(1, "", "eu");
-    PeerMetadata other = someone.card(1, "umbrella", "eu");
-    assertThat(card.sharesNetwork(card)).isTrue();
-    assertThat(card.sharesNetwork(nameless)).isTrue();
-    assertThat(nameless.sharesNetwork(card)).isTrue();
-    assertThat(card.sharesNetwork(other)).isFalse();
+  void emptyNetworkNameMatchesEveryNetwork() {
+    PeerMetadata nameless = peer.metadata(1, "", "eu");
+    PeerMetadata other = peer.metadata(1, "umbrella", "eu");
+    assertThat(metadata.sharesNetwork(metadata)).isTrue();
+    assertThat(metadata.sharesNetwork(nameless)).isTrue();
+    assertThat(nameless.sharesNetwork(metadata)).isTrue();
+    assertThat(metadata.sharesNetwork(other)).isFalse();
   }
 
   @Test
-  void opensWhatItsPeerSealed() throws MalformedException {
-    assertThat(PeerMetadata.open(card.seal(someone.identity()))).isEqualTo(card);
+  void roundTrips() throws MalformedException {
+    assertThat(PeerMetadata.open(metadata.seal(peer.identity()))).isEqualTo(metadata);
   }
 
   @Test
-  void refusesACardThatAnotherPeerSigned() {
-    var forged = card.seal(PexTestPeer.number(2).identity());
+  void rejectsMetadataSignedByAnotherPeer() {
+    var forged = metadata.seal(PexTestPeer.number(2).identity());
 
     assertThatThrownBy(() -> PeerMetadata.open(forged))
         .isInstanceOf(MalformedException.class)
@@ -43,18 +43,18 @@ class PeerMetadataTest {
   }
 
   @Test
-  void refusesAnEnvelopeForAnotherPurpose() {
-    var record = someone.record(1).seal(someone.identity()).encoded();
+  void rejectsAnEnvelopeOfAnotherDomain() {
+    var record = peer.record(1).seal(peer.identity()).encoded();
 
     assertThatThrownBy(() -> PeerMetadata.open(record)).isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void refusesALabelThatIsTooLongToSend() {
+  void rejectsAnOversizedLabel() {
     var longest = "x".repeat(PeerMetadata.MAX_LABEL_BYTES);
 
-    assertThat(someone.card(1, longest, longest).network()).isEqualTo(longest);
-    assertThatThrownBy(() -> someone.card(1, "acme", longest + "x"))
+    assertThat(peer.metadata(1, longest, longest).network()).isEqualTo(longest);
+    assertThatThrownBy(() -> peer.metadata(1, "acme", longest + "x"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("data centre")
         .hasMessageContaining("64 bytes");
@@ -62,17 +62,17 @@ class PeerMetadataTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a\nb", "\u001b[31m", "right\u202eto-left", "zero\u200bwidth"})
-  void refusesALabelThatChangesWhatIsShownAroundIt(String label) {
+  void rejectsALabelWithControlCharacters(String label) {
     var payload =
         Card.newBuilder()
-            .setPeerId(ProtoBytes.toByteString(someone.id().bytes()))
+            .setPeerId(ProtoBytes.toByteString(peer.id().bytes()))
             .setSeq(1)
             .setNetwork(ByteString.copyFromUtf8("acme"))
             .setDataCentre(ByteString.copyFromUtf8(label))
             .build();
     var sealed =
         SignedEnvelope.seal(
-                someone.identity(),
+                peer.identity(),
                 "kaiku-peer-card",
                 Bytes.utf8("kaiku/card"),
                 ProtoBytes.encode(payload))
@@ -81,13 +81,13 @@ class PeerMetadataTest {
     assertThatThrownBy(() -> PeerMetadata.open(sealed))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("data centre");
-    assertThatThrownBy(() -> someone.card(1, "acme", label))
+    assertThatThrownBy(() -> peer.metadata(1, "acme", label))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void noBitOfACardCanBeFlipped() {
-    var sealed = card.seal(someone.identity()).toArray();
+  void rejectsEverySingleBitFlip() {
+    var sealed = metadata.seal(peer.identity()).toArray();
     for (int bit = 0; bit < sealed.length * 8; bit++) {
       var flipped = sealed.clone();
       flipped[bit / 8] ^= (byte) (1 << bit % 8);
@@ -98,7 +98,7 @@ class PeerMetadataTest {
   }
 
   @Test
-  void randomBytesAreMalformedAndNothingElse() {
+  void rejectsRandomBytesAsMalformed() {
     var random = new SplittableRandom(42);
     for (int i = 0; i < 10_000; i++) {
       var bytes = new byte[random.nextInt(200)];

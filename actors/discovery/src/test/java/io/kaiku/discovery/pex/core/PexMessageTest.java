@@ -12,41 +12,41 @@ import org.junit.jupiter.api.Test;
 class PexMessageTest {
   @Test
   void decodesWhatItEncoded() throws MalformedException {
-    var exchange =
+    var message =
         new PexMessage(List.of(PexTestPeer.number(1).entry(), PexTestPeer.number(2).entry()));
 
-    assertThat(PexMessage.decode(exchange.encoded())).isEqualTo(exchange);
+    assertThat(PexMessage.decode(message.encoded())).isEqualTo(message);
   }
 
   @Test
-  void takesAsManyEntriesAsAllowedAndNoMore() throws MalformedException {
-    var most =
+  void limitsTheNumberOfEntries() throws MalformedException {
+    var largest =
         new PexMessage(Collections.nCopies(PexMessage.MAX_ENTRIES, PexTestPeer.number(1).entry()));
     var tooMany =
         new PexMessage(
             Collections.nCopies(PexMessage.MAX_ENTRIES + 1, PexTestPeer.number(1).entry()));
 
-    assertThat(PexMessage.decode(most.encoded()).entries()).hasSize(32);
+    assertThat(PexMessage.decode(largest.encoded()).entries()).hasSize(32);
     assertThatThrownBy(() -> PexMessage.decode(tooMany.encoded()))
         .isInstanceOf(MalformedException.class);
   }
 
   @Test
-  void refusesMoreBytesThanAllowed() {
+  void rejectsAnOversizedMessage() {
     var big = Bytes.wrap(new byte[8_000]);
-    var exchange = new PexMessage(Collections.nCopies(5, new PexEntry(big, big)));
+    var message = new PexMessage(Collections.nCopies(5, new PexEntry(big, big)));
 
-    assertThatThrownBy(() -> PexMessage.decode(exchange.encoded()))
+    assertThatThrownBy(() -> PexMessage.decode(message.encoded()))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("65536");
   }
 
   @Test
-  void theMostEnvelopesThatAreSentFitOneExchange() throws MalformedException {
+  void largestOutboundMessageFitsTheLimit() throws MalformedException {
     var half = Bytes.wrap(new byte[PexMessage.MAX_ENTRY_BYTES / PexMessage.MAX_ENTRIES / 2]);
-    var exchange =
+    var message =
         new PexMessage(Collections.nCopies(PexMessage.MAX_ENTRIES, new PexEntry(half, half)));
 
-    assertThat(PexMessage.decode(exchange.encoded())).isEqualTo(exchange);
+    assertThat(PexMessage.decode(message.encoded())).isEqualTo(message);
   }
 }

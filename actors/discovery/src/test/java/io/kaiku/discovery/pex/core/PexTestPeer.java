@@ -9,9 +9,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** A peer with a key, for tests; equal numbers are equal peers. */
+/** A test peer whose identity is derived from a number. */
 record PexTestPeer(int number, Identity identity) {
-  /** 8 connections, 1,024 peers. */
+  /** The default settings. */
   static final PeerExchangeConfig CONFIG = new PeerExchangeConfig(8, 1_024);
 
   static PexTestPeer number(int number) {
@@ -27,17 +27,16 @@ record PexTestPeer(int number, Identity identity) {
     return new PeerRecord(id(), seq, List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/" + (1 + number))));
   }
 
-  PeerMetadata card(long seq, String network, String dataCentre) {
+  PeerMetadata metadata(long seq, String network, String dataCentre) {
     return new PeerMetadata(id(), seq, network, dataCentre);
   }
 
   PexEntry entry(long seq, String network, String dataCentre) {
     return new PexEntry(
-        record(seq).seal(identity).encoded(), card(seq, network, dataCentre).seal(identity));
+        record(seq).seal(identity).encoded(), metadata(seq, network, dataCentre).seal(identity));
   }
 
-  /** An entry that names so many addresses. */
-  PexEntry entryAt(int addresses) {
+  PexEntry entryWithAddresses(int addresses) {
     var record =
         new PeerRecord(
             id(),
@@ -45,7 +44,7 @@ record PexTestPeer(int number, Identity identity) {
             IntStream.rangeClosed(1, addresses)
                 .mapToObj(port -> Multiaddr.of("/ip4/127.0.0.1/tcp/" + port))
                 .toList());
-    return new PexEntry(record.seal(identity).encoded(), card(1, "acme", "eu").seal(identity));
+    return new PexEntry(record.seal(identity).encoded(), metadata(1, "acme", "eu").seal(identity));
   }
 
   PexEntry entry() {

@@ -26,9 +26,9 @@ import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Whole peers on TCP over loopback. */
+/** Runs real peers over loopback TCP. */
 class RendezvousModuleTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
@@ -51,27 +51,27 @@ class RendezvousModuleTest {
         PeerConfig.parse(
             ConfigFactory.parseString("kaiku.node.network = \"" + network + "\"")
                 .withFallback(ConfigFactory.load()));
-    var parts =
+    var peerSettings =
         new PeerSettings(
             Identity.generate(KeyType.ED25519, new SecureRandom()),
             config.withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0"))),
-            (identity, ofNetwork, keys) ->
+            (identity, networkName, keys) ->
                 new TransportFactory.Transports(
-                    List.of(netty.tcp(identity, ofNetwork, keys)), netty.resolver()),
+                    List.of(netty.tcp(identity, networkName, keys)), netty.resolver()),
             List.of(new RendezvousModule(settings)));
-    var peer = await(PeerSupervisor.start(kit.system(), parts));
+    var peer = await(PeerSupervisor.start(kit.system(), peerSettings));
     peers.add(peer);
     return peer;
   }
 
   private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
+    return stage.toCompletableFuture().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
   }
 
   private void awaitConnected(PeerHandle one, PeerHandle other) {
     kit.createTestProbe()
         .awaitAssert(
-            PATIENCE,
+            TIMEOUT,
             () -> {
               assertThat(one.swarm().peer(other.id())).isPresent();
               return other;
@@ -79,33 +79,33 @@ class RendezvousModuleTest {
   }
 
   @Test
-  void strangersMeetAtAPoint() {
+  void peersOfOneNamespaceConnectThroughAPoint() {
     var point = start("", "serve.mode = on");
     var address = point.self().listenAddresses().getFirst().withPeerId(point.id());
-    var meets = "points = [\"" + address + "\"]";
-    var alice = start("acme", meets);
-    var carol = start("umbrella", meets);
+    var clientConfig = "points = [\"" + address + "\"]";
+    var alice = start("acme", clientConfig);
+    var carol = start("umbrella", clientConfig);
     awaitConnected(alice, point);
     awaitConnected(carol, point);
-    var bob = start("acme", meets);
+    var bob = start("acme", clientConfig);
 
     awaitConnected(alice, bob);
     assertThat(alice.self().protocols()).isEmpty();
     assertThat(carol.swarm().peers()).hasSize(1);
 
     await(alice.stop());
-    var dora = start("acme", meets);
+    var dora = start("acme", clientConfig);
     awaitConnected(dora, bob);
     List<Multiaddr> known =
         await(dora.peerstore().ask((store, nowMs) -> store.addresses(alice.id(), nowMs)));
-    assertThat(known).as("of a peer that has said goodbye").isEmpty();
+    assertThat(known).as("addresses of a peer that has unregistered").isEmpty();
   }
 
   @Test
-  void refusesSettingsThatCannotWork() {
+  void rejectsInvalidSettings() {
     var reference = ConfigFactory.load().getConfig("kaiku.rendezvous");
     assertThat(RendezvousSettings.parse(reference).isEnabled()).isFalse();
-    for (var wrong :
+    for (var invalid :
         List.of(
             "points = [\"/ip4/127.0.0.1/tcp/1\"]",
             "points = [\"localhost:4001\"]",
@@ -113,9 +113,9 @@ class RendezvousModuleTest {
             "deadline = 0s",
             "serve.registrations = 0",
             "serve.max-ttl = 1s")) {
-      var config = ConfigFactory.parseString(wrong).withFallback(reference);
+      var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> RendezvousSettings.parse(config))
-          .as(wrong)
+          .as(invalid)
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("kaiku.rendezvous");
     }

@@ -3,8 +3,8 @@ package io.kaiku.discovery.rendezvous.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discover;
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Discovered;
-import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Registered;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.DiscoverResponse;
+import io.kaiku.discovery.rendezvous.core.RendezvousRpc.RegisterResponse;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Status;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -18,45 +18,47 @@ import org.junit.jupiter.api.Test;
 class RegistrationStoreTest {
   private static final int PER_PEER = 3;
   private static final int TOTAL = 20;
-  private static final List<RendezvousTestPeer> GUESTS =
+  private static final List<RendezvousTestPeer> CLIENTS =
       IntStream.range(0, 2 * TOTAL).mapToObj(RendezvousTestPeer::number).toList();
 
   private final Set<PeerId> connected = new HashSet<>();
   private long nowMs = 1_000_000;
   private RegistrationStore point = point(0);
 
-  private static RegistrationStore point(long last) {
-    return new RegistrationStore(new Rendezvous.Bounds(PER_PEER, TOTAL, 1 << 20, 7_200), last);
+  private static RegistrationStore point(long lastSeq) {
+    return new RegistrationStore(new Rendezvous.Bounds(PER_PEER, TOTAL, 1 << 20, 7_200), lastSeq);
   }
 
-  private Registered register(int guest, String namespace, long ttlSeconds) {
-    var who = GUESTS.get(guest);
+  private RegisterResponse register(int client, String namespace, long ttlSeconds) {
+    var peer = CLIENTS.get(client);
     return point.register(
-        who.id(), who.register(namespace, ttlSeconds), connected::contains, nowMs);
+        peer.id(), peer.register(namespace, ttlSeconds), connected::contains, nowMs);
   }
 
-  private Status register(int guest) {
-    return register(guest, "acme", 0).status();
+  private Status register(int client) {
+    return register(client, "acme", 0).status();
   }
 
-  private Discovered discover(String namespace, int limit, Bytes cookie) {
-    return (Discovered)
-        RendezvousTestPeer.coded(point.discover(new Discover(namespace, limit, cookie), nowMs));
+  private DiscoverResponse discover(String namespace, int limit, Bytes cookie) {
+    return (DiscoverResponse)
+        RendezvousTestPeer.roundTrip(point.discover(new Discover(namespace, limit, cookie), nowMs));
   }
 
-  private static List<PeerId> peers(Discovered answer) {
-    return answer.registrations().stream().map(one -> one.opened().orElseThrow().peer()).toList();
+  private static List<PeerId> peers(DiscoverResponse response) {
+    return response.registrations().stream()
+        .map(registration -> registration.verified().orElseThrow().peer())
+        .toList();
   }
 
-  private static List<PeerId> ids(int... guests) {
-    return IntStream.of(guests).mapToObj(guest -> GUESTS.get(guest).id()).toList();
+  private static List<PeerId> ids(int... clients) {
+    return IntStream.of(clients).mapToObj(client -> CLIENTS.get(client).id()).toList();
   }
 
   @Test
-  void grantsWhatIsAskedForWithinItsBounds() {
-    assertThat(register(1, "acme", 0)).isEqualTo(new Registered(Status.OK, 7_200));
-    assertThat(register(1, "acme", 600)).isEqualTo(new Registered(Status.OK, 600));
-    assertThat(register(1, "acme", 72 * 3_600)).isEqualTo(new Registered(Status.OK, 7_200));
+  void grantsTheRequestedTtlWithinItsLimits() {
+    assertThat(register(1, "acme", 0)).isEqualTo(new RegisterResponse(Status.OK, 7_200));
+    assertThat(register(1, "acme", 600)).isEqualTo(new RegisterResponse(Status.OK, 600));
+    assertThat(register(1, "acme", 72 * 3_600)).isEqualTo(new RegisterResponse(Status.OK, 7_200));
     assertThat(register(1, "acme", 72 * 3_600 + 1).status()).isEqualTo(Status.INVALID_TTL);
     assertThat(register(1, "acme", -1).status()).isEqualTo(Status.INVALID_TTL);
     assertThat(register(1, "", 0).status()).isEqualTo(Status.INVALID_NAMESPACE);
@@ -64,19 +66,19 @@ class RegistrationStoreTest {
   }
 
   @Test
-  void listsNobodyButTheAsker() {
-    var other = GUESTS.get(2).register("acme", 0);
+  void acceptsOnlyTheSendersOwnValidRecord() {
+    var other = CLIENTS.get(2).register("acme", 0);
     var forged = new RendezvousRpc.Register("acme", Bytes.utf8("nothing"), Optional.empty(), 0);
 
-    assertThat(point.register(GUESTS.get(1).id(), other, connected::contains, nowMs).status())
+    assertThat(point.register(CLIENTS.get(1).id(), other, connected::contains, nowMs).status())
         .isEqualTo(Status.NOT_AUTHORIZED);
-    assertThat(point.register(GUESTS.get(1).id(), forged, connected::contains, nowMs).status())
+    assertThat(point.register(CLIENTS.get(1).id(), forged, connected::contains, nowMs).status())
         .isEqualTo(Status.INVALID_SIGNED_PEER_RECORD);
     assertThat(point.size()).isZero();
   }
 
   @Test
-  void aCookieLeadsToWhatIsNew() {
+  void cookieReturnsOnlyNewerRegistrations() {
     register(1);
     register(2);
     register(3, "umbrella", 0);
@@ -95,7 +97,7 @@ class RegistrationStoreTest {
   }
 
   @Test
-  void aCookieTurnsThePage() {
+  void cookiePagesThroughRegistrations() {
     IntStream.range(0, 7).forEach(this::register);
     var first = discover("acme", 3, Bytes.EMPTY);
     var second = discover("acme", 3, first.cookie());
@@ -107,7 +109,7 @@ class RegistrationStoreTest {
   }
 
   @Test
-  void aCookieOfAFormerLifeHidesNobody() {
+  void cookieOfAnEarlierRunHidesNoRegistration() {
     register(1);
     var cookie = discover("acme", 0, Bytes.EMPTY).cookie();
 
@@ -116,13 +118,13 @@ class RegistrationStoreTest {
     assertThat(peers(discover("acme", 0, cookie))).isEqualTo(ids(2));
 
     var later = discover("acme", 0, Bytes.EMPTY).cookie();
-    point = point(5); // the clock was put back
+    point = point(5); // the clock was set back
     register(3);
     assertThat(peers(discover("acme", 0, later))).isEqualTo(ids(3));
   }
 
   @Test
-  void endsWhenItsTimeIsOverOrItsPeerSaysSo() {
+  void registrationEndsOnExpiryOrUnregister() {
     register(1, "acme", 60);
     register(2);
     nowMs += 60_000;
@@ -130,29 +132,27 @@ class RegistrationStoreTest {
     point.expire(nowMs);
     assertThat(point.size()).isOne();
 
-    point.unregister(GUESTS.get(1).id(), "acme");
-    point.unregister(GUESTS.get(2).id(), "umbrella");
+    point.unregister(CLIENTS.get(1).id(), "acme");
+    point.unregister(CLIENTS.get(2).id(), "umbrella");
     assertThat(point.size()).isOne();
-    point.unregister(GUESTS.get(2).id(), "acme");
+    point.unregister(CLIENTS.get(2).id(), "acme");
     assertThat(point.size()).isZero();
   }
 
-  /**
-   * CVE-2026-35405: neither many names of one peer nor many peers that have gone fill the point.
-   */
+  /** CVE-2026-35405: neither one peer's namespaces nor disconnected peers may fill the point. */
   @Test
-  void placesAreBoundedAndThoseWhoHaveGoneGiveWay() {
+  void limitsRegistrationsAndEvictsDisconnectedPeers() {
     for (int i = 0; i < PER_PEER; i++) {
       assertThat(register(0, "name-" + i, 0).status()).isEqualTo(Status.OK);
     }
     assertThat(register(0, "one-more", 0).status()).isEqualTo(Status.UNAVAILABLE);
     assertThat(register(0, "name-0", 0).status()).as("renewed").isEqualTo(Status.OK);
 
-    for (int guest = 1; guest < 2 * TOTAL; guest++) {
-      assertThat(register(guest)).isEqualTo(Status.OK);
+    for (int client = 1; client < 2 * TOTAL; client++) {
+      assertThat(register(client)).isEqualTo(Status.OK);
       assertThat(point.size()).isLessThanOrEqualTo(TOTAL);
     }
-    GUESTS.forEach(guest -> connected.add(guest.id()));
+    CLIENTS.forEach(client -> connected.add(client.id()));
     assertThat(register(1)).isEqualTo(Status.UNAVAILABLE);
     assertThat(register(2 * TOTAL - 1)).as("renewed").isEqualTo(Status.OK);
   }

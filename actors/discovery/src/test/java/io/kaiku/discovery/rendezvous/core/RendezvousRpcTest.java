@@ -14,48 +14,48 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RendezvousRpcTest {
-  private static final RendezvousTestPeer GUEST = RendezvousTestPeer.number(1);
+  private static final RendezvousTestPeer PEER = RendezvousTestPeer.number(1);
   private static final List<RendezvousRpc> MESSAGES =
       List.of(
-          GUEST.register("acme", 7_200),
-          GUEST.register("", 0),
-          new RendezvousRpc.Registered(Status.OK, 7_200),
-          new RendezvousRpc.Registered(Status.UNAVAILABLE, 0),
+          PEER.register("acme", 7_200),
+          PEER.register("", 0),
+          new RendezvousRpc.RegisterResponse(Status.OK, 7_200),
+          new RendezvousRpc.RegisterResponse(Status.UNAVAILABLE, 0),
           new RendezvousRpc.Unregister("acme"),
           new RendezvousRpc.Discover("", 0, Bytes.EMPTY),
           new RendezvousRpc.Discover("acme", 100, Bytes.utf8("12345678acme")),
-          new RendezvousRpc.Discovered(Status.INVALID_COOKIE, List.of(), Bytes.EMPTY),
-          new RendezvousRpc.Discovered(
-              Status.OK, List.of(GUEST.register("acme", 1)), Bytes.utf8("12345678acme")));
+          new RendezvousRpc.DiscoverResponse(Status.INVALID_COOKIE, List.of(), Bytes.EMPTY),
+          new RendezvousRpc.DiscoverResponse(
+              Status.OK, List.of(PEER.register("acme", 1)), Bytes.utf8("12345678acme")));
 
   @Test
-  void theOtherSideReadsWhatWasMeant() {
+  void roundTrips() {
     assertThat(MESSAGES)
-        .allSatisfy(sent -> assertThat(RendezvousTestPeer.coded(sent)).isEqualTo(sent));
+        .allSatisfy(sent -> assertThat(RendezvousTestPeer.roundTrip(sent)).isEqualTo(sent));
   }
 
-  /** Written by hand after the spec. */
+  /** The expected bytes are derived from the spec's protobuf schema. */
   @Test
-  void isOnTheWireAsInTheSpec() {
+  void encodesAsTheSpecDefines() {
     assertThat(new RendezvousRpc.Discover("ab", 5, Bytes.utf8("c")).encoded().hex())
         .isEqualTo("08032a09" + "0a026162" + "1005" + "1a0163");
     assertThat(new RendezvousRpc.Unregister("ab").encoded().hex())
         .isEqualTo("08022204" + "0a026162");
-    assertThat(new RendezvousRpc.Registered(Status.OK, 7).encoded().hex())
+    assertThat(new RendezvousRpc.RegisterResponse(Status.OK, 7).encoded().hex())
         .isEqualTo("08011a04" + "0800" + "1807");
   }
 
   @Test
-  void doesNotVerifyMoreThanWasAskedFor() throws MalformedException {
-    var many = Collections.nCopies(50, GUEST.register("acme", 1));
-    var answer = new RendezvousRpc.Discovered(Status.OK, many, Bytes.EMPTY).encoded();
+  void keepsOnlyTheRequestedNumberOfRegistrations() throws MalformedException {
+    var many = Collections.nCopies(50, PEER.register("acme", 1));
+    var response = new RendezvousRpc.DiscoverResponse(Status.OK, many, Bytes.EMPTY).encoded();
 
-    assertThat(((RendezvousRpc.Discovered) RendezvousRpc.decode(answer, 7)).registrations())
+    assertThat(((RendezvousRpc.DiscoverResponse) RendezvousRpc.decode(response, 7)).registrations())
         .hasSize(7);
   }
 
   @Test
-  void refusesWhatIsTooMuch() {
+  void rejectsUnknownTypesAndOversizedFields() {
     var longName =
         new RendezvousRpc.Unregister("x".repeat(RendezvousRpc.MAX_NAMESPACE + 1)).encoded();
     var longCookie = Bytes.wrap(new byte[RendezvousRpc.MAX_COOKIE + 1]);
@@ -68,7 +68,7 @@ class RendezvousRpcTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  void spoiledMessagesAreRefusedOrRead(long seed) {
+  void mutatedMessagesAreRejectedOrDecoded(long seed) {
     var random = new SplittableRandom(seed);
     for (int i = 0; i < 3_000; i++) {
       byte[] bytes = MESSAGES.get(i % MESSAGES.size()).encoded().toArray();

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 
-/** A peer with a key, for tests; equal numbers are equal peers. */
+/** A test peer whose identity is derived from a number. */
 record RendezvousTestPeer(int number, Identity identity) {
   static RendezvousTestPeer number(int number) {
     return new RendezvousTestPeer(
@@ -25,21 +25,22 @@ record RendezvousTestPeer(int number, Identity identity) {
     return new PeerRecord(id(), 1, List.of(Multiaddr.of("/ip4/10.0.0.1/tcp/" + (1 + number))));
   }
 
-  Rendezvous.Command.Own own() {
-    return new Rendezvous.Command.Own(
+  Rendezvous.Command.SetSelf self() {
+    return new Rendezvous.Command.SetSelf(
         record().sealAsInRfc(identity).encoded(), record().seal(identity).encoded());
   }
 
-  /** As a point reads it. */
+  /** Returns this peer's registration as a point decodes it. */
   RendezvousRpc.Register register(String namespace, long ttlSeconds) {
-    var sent = new RendezvousRpc.Register(namespace, own().record(), Optional.empty(), ttlSeconds);
-    return (RendezvousRpc.Register) coded(sent);
+    var sent =
+        new RendezvousRpc.Register(namespace, self().rfcRecord(), Optional.empty(), ttlSeconds);
+    return (RendezvousRpc.Register) roundTrip(sent);
   }
 
-  /** What the other side reads. */
-  static RendezvousRpc coded(RendezvousRpc message) {
+  /** Encodes and decodes a message, which verifies its records. */
+  static RendezvousRpc roundTrip(RendezvousRpc message) {
     try {
-      return message instanceof RendezvousRpc.Heard
+      return message instanceof RendezvousRpc.NoResponse
           ? message
           : RendezvousRpc.decode(message.encoded(), RendezvousRpc.MAX_REGISTRATIONS);
     } catch (MalformedException e) {
