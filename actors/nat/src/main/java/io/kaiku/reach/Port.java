@@ -11,71 +11,72 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A port at which a peer listens, as the outside sees it.
+ * A listening port of this peer, its external address, and the type of the NAT in between.
  *
- * @param listener where it listens
- * @param address where most observers see it
- * @param nat what stands between the two
- * @param next the port that the NAT is expected to give the next flow; 0 if that cannot be told
- * @param sightings what each network of observers has seen last; they differ if the NAT maps by
- *     destination, has several addresses, or somebody lies
+ * @param listener the local listen address
+ * @param address the external address that most observers report
+ * @param nat the type of the NAT or firewall in front of the port
+ * @param next the external port that the NAT is predicted to assign to the next flow, or 0 if it
+ *     cannot be predicted
+ * @param sightings the latest address that each network of observers has reported. They differ if
+ *     the NAT maps by destination or has several addresses, or if an observer lies
  */
 public record Port(
     Multiaddr listener, Multiaddr address, Nat nat, int next, List<Multiaddr> sightings) {
 
-  /** The kinds of ports that can be punched. */
+  /** The combinations of transport and IP version that support hole punching. */
   public enum Kind {
     QUIC4,
     TCP4,
     QUIC6,
     TCP6;
 
-    /** Empty for anything but plain TCP or QUIC at an IP address. */
+    /** Returns the kind of an address, or empty unless it is plain TCP or QUIC at an IP address. */
     public static Optional<Kind> of(Multiaddr address) {
-      List<Protocol> steps = address.components().stream().map(Component::protocol).toList();
-      return Arrays.stream(values()).filter(kind -> kind.steps().equals(steps)).findFirst();
+      List<Protocol> protocols = address.components().stream().map(Component::protocol).toList();
+      return Arrays.stream(values()).filter(kind -> kind.protocols().equals(protocols)).findFirst();
     }
 
-    /** Whether an address is of this kind. */
+    /** Returns whether an address is of this kind. */
     public boolean has(Multiaddr address) {
       return of(address).equals(Optional.of(this));
     }
 
-    /** Whether it is one of UDP. */
+    /** Returns whether the transport is QUIC. */
     public boolean isQuic() {
       return this == QUIC4 || this == QUIC6;
     }
 
-    private List<Protocol> steps() {
+    private List<Protocol> protocols() {
       Protocol ip = this == QUIC4 || this == TCP4 ? Protocol.IP4 : Protocol.IP6;
       return isQuic() ? List.of(ip, Protocol.UDP, Protocol.QUIC_V1) : List.of(ip, Protocol.TCP);
     }
   }
 
-  /** Its transport and family. */
+  /** Returns the transport and IP version of this port. */
   public Kind kind() {
     return Kind.of(listener).orElseThrow();
   }
 
   /**
-   * The probability that the next observer sees the same address, by the rule of succession; 1 for
-   * an address that needs no observer.
+   * Returns the probability that the next observer reports the same address, by Laplace's rule of
+   * succession. It is 1 for a public or forwarded address without observations.
    */
   public double confidence() {
     return sightings.isEmpty() ? 1 : (agreeing() + 1.0) / (sightings.size() + 2);
   }
 
-  /** How many networks of observers see it at {@link #address}. */
+  /** Returns the number of observer networks that report {@link #address}. */
   public int agreeing() {
     return Collections.frequency(sightings, address);
   }
 
-  /** The number of the port of an address that has a {@link Kind}. */
+  /** Returns the port number of an address that has a {@link Kind}. */
   public static int numberOf(Multiaddr address) {
     return address.components().get(1).port();
   }
 
-  /** The same address with another port. */
+  /** Returns a copy of an address with another port number. */
   public static Multiaddr withNumber(Multiaddr address, int number) {
     List<Component> parts = address.components();
     return Multiaddr.of(parts.get(0).ip(), parts.get(1).protocol(), number)
@@ -83,19 +84,20 @@ public record Port(
   }
 
   /**
-   * Whether an address can be on the far side of a NAT.
+   * Returns whether an address can be outside a NAT, which by default means that it is public.
    *
-   * @param withPrivate whether the network between NATs is a private one
+   * @param allowPrivate whether private and loopback addresses count too, because the network
+   *     between the NATs is private
    */
-  public static boolean isOutside(Multiaddr address, boolean withPrivate) {
+  public static boolean isOutside(Multiaddr address, boolean allowPrivate) {
     AddressScope scope = address.scope();
     return scope == AddressScope.PUBLIC
-        || (withPrivate && (scope == AddressScope.PRIVATE || scope == AddressScope.LOOPBACK));
+        || (allowPrivate && (scope == AddressScope.PRIVATE || scope == AddressScope.LOOPBACK));
   }
 
   @Override
   public String toString() {
-    String text = listener + " is " + address + " outside; " + nat;
+    String text = listener + " has the external address " + address + "; " + nat;
     if (sightings.isEmpty()) {
       return text;
     }
@@ -109,6 +111,6 @@ public record Port(
         + " observers agree, confidence "
         + Math.round(100 * confidence())
         + " %"
-        + (others.isEmpty() ? "" : "; others see " + others);
+        + (others.isEmpty() ? "" : "; other observers report " + others);
   }
 }

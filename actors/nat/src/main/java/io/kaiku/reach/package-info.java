@@ -1,9 +1,6 @@
 /**
- * From where this peer can be reached. Pure.
- *
- * <p>Today: {@link io.kaiku.nat.address.core.ObservedAddresses}, what other peers see us as, and
- * {@code relay}. Here will live, each a machine of its own: AutoNAT v1 and v2, hole punching
- * (DCUtR), port mappings (UPnP, NAT-PMP, PCP), and the beliefs about reachability that they feed.
+ * The values that describe how a peer is reached from outside its NAT. This package and its
+ * subpackages hold only released types; the protocols are in {@code io.kaiku.nat}.
  *
  * <p><b>Partly API:</b> {@code Port}. All other types are internal.
  */

@@ -16,17 +16,17 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
-/** A machine with its own time: what it wants is recorded, its timers fire when time is moved. */
+/** Runs a machine on a manual clock, fires its timers and records its other effects. */
 public final class MachineDriver<C, M, T, E> {
   public final List<E> events = new ArrayList<>();
 
-  /** Questions, answers, messages and dials. */
-  public final List<Out<M, T, E>> said = new ArrayList<>();
+  /** The requests, responses, messages and dials of the machine. */
+  public final List<Out<M, T, E>> sent = new ArrayList<>();
 
   public long nowMs = 1_000_000;
 
-  /** Hears each effect, and may answer it by {@link #handle}. */
-  public Consumer<Out<M, T, E>> world = effect -> {};
+  /** Receives each effect, and may respond by calling {@link #handle}. */
+  public Consumer<Out<M, T, E>> environment = effect -> {};
 
   private final Machine<C, M, T, E> machine;
   private final TreeMap<Long, List<T>> timers = new TreeMap<>();
@@ -35,34 +35,39 @@ public final class MachineDriver<C, M, T, E> {
     this.machine = machine;
   }
 
-  public static PeerId peer() {
+  public static PeerId newPeer() {
     return Identity.generate(KeyType.ED25519, new SecureRandom()).peerId();
   }
 
-  public void tell(C command) {
+  public void command(C command) {
     handle(new In.Do<>(command));
   }
 
-  public void up(PeerId peer, String address) {
+  public void peerUp(PeerId peer, String address) {
     handle(
         new In.PeerUp<>(peer, new PeerLink(Direction.OUTBOUND, "", false, Multiaddr.of(address))));
   }
 
-  public void handle(In<C, M, T> in) {
+  /** Runs the machine on one input and returns the effects of that input. */
+  public List<Out<M, T, E>> handle(In<C, M, T> in) {
     Outbox<M, T, E> out = new Outbox<>();
     machine.handle(in, nowMs, out);
-    for (Out<M, T, E> effect : out.effects()) {
+    List<Out<M, T, E>> effects = new ArrayList<>();
+    out.drain(effects::add);
+    for (Out<M, T, E> effect : effects) {
       switch (effect) {
         case Out.After<M, T, E>(long delayMs, T timer) ->
-            timers.computeIfAbsent(nowMs + delayMs, at -> new ArrayList<>()).add(timer);
+            timers.computeIfAbsent(nowMs + delayMs, dueMs -> new ArrayList<>()).add(timer);
         case Out.Emit<M, T, E>(E event) -> events.add(event);
-        default -> said.add(effect);
+        default -> sent.add(effect);
       }
     }
-    out.drain(world);
+    effects.forEach(environment);
+    return effects;
   }
 
-  public void pass(long millis) {
+  /** Advances the clock and fires the timers that become due. */
+  public void advance(long millis) {
     long untilMs = nowMs + millis;
     while (timers.floorKey(untilMs) != null) {
       var due = timers.pollFirstEntry();
@@ -72,7 +77,8 @@ public final class MachineDriver<C, M, T, E> {
     nowMs = untilMs;
   }
 
-  public <X> List<X> seen(Class<X> kind) {
-    return events.stream().filter(kind::isInstance).map(kind::cast).toList();
+  /** Returns the events of one type, oldest first. */
+  public <X> List<X> events(Class<X> type) {
+    return events.stream().filter(type::isInstance).map(type::cast).toList();
   }
 }

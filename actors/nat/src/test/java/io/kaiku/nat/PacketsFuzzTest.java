@@ -51,17 +51,20 @@ class PacketsFuzzTest {
   @Test
   void spoiledPacketsThrowNothingElse() throws MalformedException {
     var port = new PortMappings.Inside(Protocol.TCP, 4001);
-    Bytes map = Pcp.map(ROUTER.ip().orElseThrow(), STUN.slice(8, 20), port, 4001, 60);
-    PeerId peer = MachineDriver.peer();
+    Bytes map = Pcp.encodeMap(ROUTER.ip().orElseThrow(), STUN.slice(8, 20), port, 4001, 60);
+    PeerId peer = MachineDriver.newPeer();
     var offer = new DcutrMessage.Offer(ROUTER, new Nat(Nat.Mapping.NONE, Nat.Filtering.UNKNOWN));
 
     spoil(STUN, packet -> StunMessage.read(packet).orElseThrow(() -> new MalformedException("no")));
-    spoil(Bytes.fromHex("0281").concat(map.slice(2)), packet -> Pcp.mapped(map, packet, port));
+    spoil(Bytes.fromHex("0281").concat(map.slice(2)), packet -> Pcp.decodeMap(map, packet, port));
     spoil(
         Bytes.fromHex("00820000000000010fa10fa10000003c"),
         packet ->
-            Pcp.pmpMapped(
-                Pcp.pmpMap(port, 1, 60), packet, Bytes.fromHex("008000000000000105050505"), port));
+            Pcp.decodePmpMap(
+                Pcp.encodePmpMap(port, 1, 60),
+                packet,
+                Bytes.fromHex("008000000000000105050505"),
+                port));
     spoil(AutonatV1.question(peer, ROUTER), packet -> AutonatV1.readQuestion(packet, peer, ROUTER));
     spoil(
         new DcutrMessage.Connect(List.of(offer), Bytes.EMPTY, true).encoded(),

@@ -11,52 +11,58 @@ import java.net.SocketTimeoutException;
 import java.util.Optional;
 import java.util.function.BiFunction;
 
-/** Asks over UDP, and blocks until the answer: for virtual threads. */
+/** Blocking UDP requests with retransmission, meant for virtual threads, and route lookups. */
 public final class Udp {
-  /** A question is sent three times, and waited for twice as long each time (RFC 6886, 3.1). */
-  private static final int FIRST_WAIT_MS = 250;
+  /** A request is sent three times, and the timeout doubles each time (RFC 6886, section 3.1). */
+  private static final int INITIAL_TIMEOUT_MS = 250;
 
-  private static final int LAST_WAIT_MS = 1_000;
-  private static final int LONGEST_PACKET = 2_048;
+  private static final int MAX_TIMEOUT_MS = 1_000;
+  private static final int MAX_PACKET_BYTES = 2_048;
 
   private Udp() {}
 
   /**
-   * The first answer that {@code reader} takes, of those that come to socket {@code at}.
+   * Sends a request and returns the first response that the decoder accepts, or empty after the
+   * last timeout.
    *
-   * @param reader is given the sender and the packet
+   * @param receiver the socket on which the response is expected
+   * @param decoder takes the source address and the packet, and returns empty to ignore it
    */
-  public static <A> Optional<A> ask(
-      DatagramSocket from,
+  public static <R> Optional<R> request(
+      DatagramSocket sender,
       InetSocketAddress to,
-      Bytes question,
-      DatagramSocket at,
-      BiFunction<InetAddress, Bytes, Optional<A>> reader)
+      Bytes request,
+      DatagramSocket receiver,
+      BiFunction<InetAddress, Bytes, Optional<R>> decoder)
       throws IOException {
-    Optional<A> answer = Optional.empty();
-    for (int waitMs = FIRST_WAIT_MS; answer.isEmpty() && waitMs <= LAST_WAIT_MS; waitMs *= 2) {
-      from.send(new DatagramPacket(question.toArray(), question.size(), to));
-      answer = await(at, waitMs, reader);
+    Optional<R> response = Optional.empty();
+    for (int timeoutMs = INITIAL_TIMEOUT_MS;
+        response.isEmpty() && timeoutMs <= MAX_TIMEOUT_MS;
+        timeoutMs *= 2) {
+      sender.send(new DatagramPacket(request.toArray(), request.size(), to));
+      response = receive(receiver, timeoutMs, decoder);
     }
-    return answer;
+    return response;
   }
 
-  private static <A> Optional<A> await(
-      DatagramSocket at, long waitMs, BiFunction<InetAddress, Bytes, Optional<A>> reader)
+  private static <R> Optional<R> receive(
+      DatagramSocket socket, long timeoutMs, BiFunction<InetAddress, Bytes, Optional<R>> decoder)
       throws IOException {
-    long untilNanos = System.nanoTime() + waitMs * 1_000_000;
-    for (long leftMs = waitMs; leftMs > 0; leftMs = (untilNanos - System.nanoTime()) / 1_000_000) {
-      DatagramPacket packet = new DatagramPacket(new byte[LONGEST_PACKET], LONGEST_PACKET);
-      at.setSoTimeout((int) Math.min(leftMs, Integer.MAX_VALUE));
+    long deadlineNanos = System.nanoTime() + timeoutMs * 1_000_000;
+    for (long leftMs = timeoutMs;
+        leftMs > 0;
+        leftMs = (deadlineNanos - System.nanoTime()) / 1_000_000) {
+      DatagramPacket packet = new DatagramPacket(new byte[MAX_PACKET_BYTES], MAX_PACKET_BYTES);
+      socket.setSoTimeout((int) Math.min(leftMs, Integer.MAX_VALUE));
       try {
-        at.receive(packet);
-      } catch (SocketTimeoutException silence) {
+        socket.receive(packet);
+      } catch (SocketTimeoutException timeout) {
         break;
       }
-      Optional<A> answer =
-          reader.apply(packet.getAddress(), Bytes.wrap(packet.getData(), 0, packet.getLength()));
-      if (answer.isPresent()) {
-        return answer;
+      Optional<R> response =
+          decoder.apply(packet.getAddress(), Bytes.wrap(packet.getData(), 0, packet.getLength()));
+      if (response.isPresent()) {
+        return response;
       }
     }
     return Optional.empty();
@@ -68,14 +74,14 @@ public final class Udp {
    */
   public static boolean hasRouteTo(InetAddress host) {
     try {
-      return host.isLinkLocalAddress() || !sourceTo(host).isLinkLocalAddress();
+      return host.isLinkLocalAddress() || !sourceAddressFor(host).isLinkLocalAddress();
     } catch (IOException | UncheckedIOException noRoute) {
       return false;
     }
   }
 
-  /** The address of ours from which packets go to a host; none is sent. */
-  public static InetAddress sourceTo(InetAddress host) throws IOException {
+  /** Returns the local address from which packets to a host are sent. It sends no packet. */
+  public static InetAddress sourceAddressFor(InetAddress host) throws IOException {
     try (DatagramSocket probe = new DatagramSocket()) {
       probe.connect(new InetSocketAddress(host, 9));
       return probe.getLocalAddress();

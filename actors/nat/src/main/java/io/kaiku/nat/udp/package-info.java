@@ -1,5 +1,5 @@
 /**
- * Questions and answers over plain UDP, for what is no libp2p peer: routers and STUN servers.
+ * Blocking requests over plain UDP, for gateways and STUN servers.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -1,5 +1,5 @@
 /**
- * Hole punching: from a relayed connection to a direct one (libp2p specs: relay/DCUtR.md).
+ * The results of hole punching. The protocol is in {@code io.kaiku.nat.dcutr}.
  *
  * <p><b>Partly API:</b> {@code DcutrMessage.Offer}, {@code Punch.Command}, {@code Punch.Go}, {@code
  * Punch.Heard}, {@code Punch.Open}, {@code Punch.Path}, {@code Punch.Plan}, {@code Punch.Stop},

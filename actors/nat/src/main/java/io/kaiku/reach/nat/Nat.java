@@ -1,69 +1,77 @@
 package io.kaiku.reach.nat;
 
-/** How a NAT or a firewall treats a port (RFC 4787, 4.1 and 5). */
+/** The mapping and filtering behavior of a NAT or firewall (RFC 4787, sections 4.1 and 5). */
 public record Nat(Mapping mapping, Filtering filtering) {
-  /** Which outside port the flows of one inside port get. */
+  /** How a NAT assigns external ports to the flows from one internal port. */
   public enum Mapping {
-    /** Too few have seen it. */
+    /** There are too few observations to determine the mapping. */
     UNKNOWN(0.7),
     /** Addresses are not translated. */
     NONE(1),
-    /** The same for all destinations: a cone. */
+    /** All destinations see the same port: a cone NAT. */
     ENDPOINT_INDEPENDENT(1),
-    /** Another for each flow, counted up: symmetric, but predictable. */
+    /** Each flow gets the next port: a symmetric NAT whose ports can be predicted. */
     SEQUENTIAL(0.8),
-    /** Another for each destination, which cannot be foreseen: symmetric. */
+    /** Each destination sees a different, unpredictable port: a symmetric NAT. */
     ENDPOINT_DEPENDENT(0);
 
     /** The probability that a flow gets the port that was announced for it. */
-    private final double foreseen;
+    private final double predictability;
 
-    Mapping(double foreseen) {
-      this.foreseen = foreseen;
+    Mapping(double predictability) {
+      this.predictability = predictability;
     }
   }
 
-  /** Whose packets are let in at a port from which something went out. */
+  /** Which inbound packets a NAT accepts on a port that has sent outbound packets. */
   public enum Filtering {
-    /** Nobody has tried. */
+    /** The filtering has not been tested. */
     UNKNOWN(0.3),
-    /** Anybody's. */
+    /** Packets from any host are accepted. */
     ENDPOINT_INDEPENDENT(1),
-    /** At least those of the hosts that it went to. */
+    /**
+     * Packets from any port of a contacted host are accepted, and possibly those of other hosts.
+     */
     ADDRESS_DEPENDENT(1),
-    /** Only those of the very ports that it went to. */
+    /** Only packets from a contacted host and port are accepted. */
     PORT_DEPENDENT(0);
 
-    /** The probability that an expected host gets in from an unexpected port. */
-    private final double lenient;
+    /** The probability that a packet from another port of a contacted host is accepted. */
+    private final double leniency;
 
-    Filtering(double lenient) {
-      this.lenient = lenient;
+    Filtering(double leniency) {
+      this.leniency = leniency;
     }
   }
 
-  /** Whether the ports of two flows look counted up; other hosts may have taken some between. */
+  /**
+   * Returns whether the external ports of two consecutive flows look sequential. A small gap is
+   * allowed, because other hosts behind the NAT may have taken ports in between.
+   */
   public static boolean countsUp(int port, int next) {
     return next > port && next - port <= 8;
   }
 
-  /** Whether all see the port at the same address. */
+  /** Returns whether all destinations see the same external address. */
   public boolean isStable() {
     return mapping == Mapping.NONE || mapping == Mapping.ENDPOINT_INDEPENDENT;
   }
 
   /**
-   * The probability of a punch between two NATs before any was tried, from 5 % to 90 %. It takes
-   * both ports to be foreseen, or one filter to be lenient. Two NATs that count up defeat each
-   * other, for every guess at one uses up a port of the other.
+   * Returns the prior probability that a hole punch between two NATs succeeds, from 5 % to 90 %.
+   * Success requires that both external ports are predictable, or that one filter is lenient. Two
+   * sequential NATs defeat each other, because every guess at a port of one uses up a port of the
+   * other.
    */
   public double punchPrior(Nat other) {
-    boolean bothCount = mapping == Mapping.SEQUENTIAL && other.mapping == Mapping.SEQUENTIAL;
-    double foreseen = bothCount ? 0 : mapping.foreseen * other.mapping.foreseen;
-    return 0.9 - 0.85 * (1 - foreseen) * (1 - filtering.lenient) * (1 - other.filtering.lenient);
+    boolean bothSequential = mapping == Mapping.SEQUENTIAL && other.mapping == Mapping.SEQUENTIAL;
+    double predictability =
+        bothSequential ? 0 : mapping.predictability * other.mapping.predictability;
+    return 0.9
+        - 0.85 * (1 - predictability) * (1 - filtering.leniency) * (1 - other.filtering.leniency);
   }
 
-  /** Its usual name, such as {@code port-restricted cone NAT}. */
+  /** Returns the common name, such as {@code port-restricted cone NAT}. */
   @Override
   public String toString() {
     return switch (mapping) {

@@ -18,14 +18,16 @@ import java.util.SequencedMap;
 import java.util.random.RandomGenerator;
 
 /**
- * How the NAT before this host treats UDP, as tests with STUN servers show (RFC 5780, 4).
+ * The UDP behavior of the NAT in front of this host, as measured with STUN servers (RFC 5780,
+ * section 4).
  *
- * @param hosts the public addresses that were seen; none: no server has answered
- * @param keepsPorts whether the port outside is the one inside
- * @param hairpin whether two hosts behind it reach each other at its public address
- * @param outlived the longest silence that a mapping has survived; zero if none was tried
- * @param expired the shortest that one has not
- * @param remarks what could not be told, or disagrees
+ * @param hosts the public IP addresses that the servers reported; empty if no server responded
+ * @param nat the mapping and filtering behavior
+ * @param keepsPorts whether the external port equals the internal port
+ * @param hairpin whether hosts behind the NAT can reach each other at its public address
+ * @param outlived the longest idle time that a mapping survived; zero if none was tested
+ * @param expired the shortest idle time after which a mapping had expired, if any
+ * @param remarks notes on tests that could not be run and on inconsistent results
  */
 public record NatDiagnosis(
     List<InetAddress> hosts,
@@ -36,22 +38,26 @@ public record NatDiagnosis(
     Optional<Duration> expired,
     List<String> remarks) {
 
-  /** UDP sockets by number, each opened at its first use. */
+  /** The UDP sockets that the tests use. Each has a number and is opened on first use. */
   public interface Sockets {
-    /** The address from which a socket sends there. */
+    /** Returns the local address from which a socket sends to a destination. */
     Multiaddr local(int socket, Multiaddr to);
 
-    /** Sends a request, a few times, and returns what comes with its id to socket {@code at}. */
+    /**
+     * Sends a request from socket {@code from}, with retransmissions, and returns the first message
+     * with the same transaction id that arrives on socket {@code at}, or empty after a timeout.
+     */
     Optional<StunMessage> exchange(int from, Multiaddr to, Request request, int at);
 
-    /** Lets time pass. */
+    /** Blocks for the given time. */
     void idle(Duration time);
   }
 
   /**
-   * Runs the tests, one after the other.
+   * Runs the tests in sequence on the calling thread.
    *
-   * @param lifetime the longest silence to try, which is about how long that takes
+   * @param lifetime the longest idle time with which a mapping is tested; the tests take about that
+   *     much longer. Zero skips this test
    */
   public static NatDiagnosis of(
       List<Multiaddr> servers, Duration lifetime, Sockets sockets, RandomGenerator random) {
@@ -69,8 +75,8 @@ public record NatDiagnosis(
         + (hairpin ? ", hairpin" : ", no hairpin")
         + (outlived.isZero()
             ? ""
-            : ", a mapping outlives " + outlived.toSeconds() + " s of silence")
-        + expired.map(silence -> ", it is gone after " + silence.toSeconds() + " s").orElse("");
+            : ", a mapping outlives " + outlived.toSeconds() + " s without traffic")
+        + expired.map(idle -> ", a mapping is gone after " + idle.toSeconds() + " s").orElse("");
   }
 
   private static final class Tests {
@@ -80,8 +86,10 @@ public record NatDiagnosis(
     private Duration outlived = Duration.ZERO;
     private Optional<Duration> expired = Optional.empty();
 
-    /** The last socket that was used: a test needs one that the NAT knows nothing of. */
-    private int used;
+    /**
+     * The highest socket number in use. Each test needs a socket for which the NAT has no state.
+     */
+    private int lastSocket;
 
     Tests(Sockets sockets, RandomGenerator random) {
       this.sockets = sockets;
@@ -89,134 +97,141 @@ public record NatDiagnosis(
     }
 
     NatDiagnosis run(List<Multiaddr> servers, Duration lifetime) {
-      SequencedMap<Multiaddr, Response> answers = new LinkedHashMap<>();
+      SequencedMap<Multiaddr, Response> responses = new LinkedHashMap<>();
       for (Multiaddr server : servers) {
         bind(0, server)
             .ifPresentOrElse(
-                answer -> answers.put(server, answer),
-                () -> remarks.add(server + " does not answer"));
+                response -> responses.put(server, response),
+                () -> remarks.add(server + " does not respond"));
       }
-      if (answers.isEmpty()) {
+      if (responses.isEmpty()) {
         Nat unknown = new Nat(Mapping.UNKNOWN, Filtering.UNKNOWN);
         return new NatDiagnosis(List.of(), unknown, false, false, outlived, expired, remarks);
       }
       var best =
-          answers.entrySet().stream()
+          responses.entrySet().stream()
               .filter(each -> each.getValue().other().isPresent())
               .findFirst()
-              .orElse(answers.firstEntry());
+              .orElse(responses.firstEntry());
       Multiaddr server = best.getKey();
       Multiaddr mapped = best.getValue().mapped();
       Optional<Multiaddr> other =
           best.getValue()
               .other()
               .filter(at -> !at.ip().equals(server.ip()) && at.scope() == server.scope());
-      other.ifPresent(at -> bind(0, at).ifPresent(answer -> answers.put(at, answer)));
+      other.ifPresent(at -> bind(0, at).ifPresent(response -> responses.put(at, response)));
       List<InetAddress> hosts =
-          answers.values().stream()
-              .flatMap(answer -> answer.mapped().ip().stream())
+          responses.values().stream()
+              .flatMap(response -> response.mapped().ip().stream())
               .distinct()
               .toList();
       if (hosts.size() > 1) {
         remarks.add(
-            "the servers disagree on our address: the NAT has several, or a server is wrong");
+            "the servers report different addresses: the NAT has several, or a server is wrong");
       }
       Multiaddr local = sockets.local(0, server);
-      Mapping mapping = mapped.equals(local) ? Mapping.NONE : mapping(answers, server);
+      Mapping mapping = mapped.equals(local) ? Mapping.NONE : testMapping(responses, server);
       Filtering filtering = Filtering.UNKNOWN;
-      if (other.filter(answers::containsKey).isPresent()) {
-        filtering = filtering(server);
-        lifetime(server, lifetime);
+      if (other.filter(responses::containsKey).isPresent()) {
+        filtering = testFiltering(server);
+        testLifetime(server, lifetime);
       } else {
-        remarks.add("filtering and lifetime need a server with two addresses (RFC 5780)");
+        remarks.add("the filtering and lifetime tests need a server with two addresses (RFC 5780)");
       }
       return new NatDiagnosis(
           hosts,
           new Nat(mapping, filtering),
           portOf(mapped) == portOf(local),
-          hairpin(server),
+          testHairpin(server),
           outlived,
           expired,
           remarks);
     }
 
-    private Mapping mapping(Map<Multiaddr, Response> answers, Multiaddr server) {
-      if (answers.values().stream().map(Response::mapped).distinct().count() == 1) {
-        if (answers.keySet().stream().map(Multiaddr::ip).distinct().count() > 1) {
+    private Mapping testMapping(Map<Multiaddr, Response> responses, Multiaddr server) {
+      if (responses.values().stream().map(Response::mapped).distinct().count() == 1) {
+        if (responses.keySet().stream().map(Multiaddr::ip).distinct().count() > 1) {
           return Mapping.ENDPOINT_INDEPENDENT;
         }
-        remarks.add("the mapping needs a second server");
+        remarks.add("the mapping test needs a second server");
         return Mapping.UNKNOWN;
       }
       int first = freshPort(server);
       int second = freshPort(server);
-      boolean counts = Nat.countsUp(first, second) && Nat.countsUp(second, freshPort(server));
-      return counts ? Mapping.SEQUENTIAL : Mapping.ENDPOINT_DEPENDENT;
+      boolean isSequential = Nat.countsUp(first, second) && Nat.countsUp(second, freshPort(server));
+      return isSequential ? Mapping.SEQUENTIAL : Mapping.ENDPOINT_DEPENDENT;
     }
 
-    private Filtering filtering(Multiaddr server) {
-      int socket = ++used;
-      if (sockets.exchange(socket, server, new Request(id(), true, true, 0), socket).isPresent()) {
+    private Filtering testFiltering(Multiaddr server) {
+      int socket = ++lastSocket;
+      if (sockets
+          .exchange(socket, server, new Request(newId(), true, true, 0), socket)
+          .isPresent()) {
         return Filtering.ENDPOINT_INDEPENDENT;
       }
-      return sockets.exchange(socket, server, new Request(id(), false, true, 0), socket).isPresent()
+      return sockets
+              .exchange(socket, server, new Request(newId(), false, true, 0), socket)
+              .isPresent()
           ? Filtering.ADDRESS_DEPENDENT
           : Filtering.PORT_DEPENDENT;
     }
 
-    private boolean hairpin(Multiaddr server) {
-      int socket = ++used;
+    private boolean testHairpin(Multiaddr server) {
+      int socket = ++lastSocket;
       return bind(socket, server)
-          .flatMap(seen -> sockets.exchange(++used, seen.mapped(), new Request(id()), socket))
+          .flatMap(
+              seen -> sockets.exchange(++lastSocket, seen.mapped(), new Request(newId()), socket))
           .isPresent();
     }
 
     /**
-     * Mappings are made together, and each is tried once, from another socket, after a silence that
-     * doubles. The first, after none, shows that the server can answer to another port.
+     * Measures how long an idle mapping lasts. All mappings are created at once. Each is then
+     * tested once, from another socket, after an idle time that doubles. The first test has no idle
+     * time and verifies that the server can respond to another port.
      */
-    private void lifetime(Multiaddr server, Duration longest) {
+    private void testLifetime(Multiaddr server, Duration longest) {
       if (!longest.isPositive()) {
         return;
       }
-      List<Duration> silences =
+      List<Duration> idleTimes =
           List.of(
               Duration.ZERO,
               longest.dividedBy(8),
               longest.dividedBy(4),
               longest.dividedBy(2),
               longest);
-      int first = used + 1;
-      List<Integer> ports = silences.stream().map(each -> freshPort(server)).toList();
-      for (int i = 0; i < silences.size() && ports.get(i) != 0; i++) {
-        sockets.idle(silences.get(i).minus(outlived));
+      int first = lastSocket + 1;
+      List<Integer> ports = idleTimes.stream().map(each -> freshPort(server)).toList();
+      for (int i = 0; i < idleTimes.size() && ports.get(i) != 0; i++) {
+        sockets.idle(idleTimes.get(i).minus(outlived));
         if (sockets
-            .exchange(++used, server, new Request(id(), false, false, ports.get(i)), first + i)
+            .exchange(
+                ++lastSocket, server, new Request(newId(), false, false, ports.get(i)), first + i)
             .isEmpty()) {
           if (i == 0) {
-            remarks.add("the lifetime needs a server that knows RESPONSE-PORT");
+            remarks.add("the lifetime test needs a server that supports RESPONSE-PORT");
           } else {
-            expired = Optional.of(silences.get(i));
+            expired = Optional.of(idleTimes.get(i));
           }
           return;
         }
-        outlived = silences.get(i);
+        outlived = idleTimes.get(i);
       }
     }
 
-    /** The outside port of a new socket; 0 if there is no answer. */
+    /** Returns the external port of a new socket, or 0 if the server does not respond. */
     private int freshPort(Multiaddr server) {
-      return bind(++used, server).map(answer -> portOf(answer.mapped())).orElse(0);
+      return bind(++lastSocket, server).map(response -> portOf(response.mapped())).orElse(0);
     }
 
     private Optional<Response> bind(int socket, Multiaddr server) {
       return sockets
-          .exchange(socket, server, new Request(id()), socket)
+          .exchange(socket, server, new Request(newId()), socket)
           .filter(Response.class::isInstance)
           .map(Response.class::cast);
     }
 
-    private Bytes id() {
+    private Bytes newId() {
       return StunMessage.newId(random);
     }
 

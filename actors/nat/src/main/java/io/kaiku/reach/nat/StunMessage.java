@@ -9,58 +9,64 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
-/** A Binding request or its success response (RFC 8489, 5 and 14; RFC 5780, 7). */
+/**
+ * A STUN Binding request or success response (RFC 8489, sections 5 and 14; RFC 5780, section 7).
+ */
 public sealed interface StunMessage {
   /** The size of a transaction id. */
   int ID_BYTES = 12;
 
-  /** A transaction id that nobody can guess, if the generator is a secure one. */
+  /** Returns a random transaction id. It is unguessable only if the generator is secure. */
   static Bytes newId(RandomGenerator random) {
     byte[] id = new byte[ID_BYTES];
     random.nextBytes(id);
     return Bytes.wrap(id);
   }
 
-  /** The transaction id. */
+  /** Returns the transaction id. */
   Bytes id();
 
   /**
-   * As whom do you see me?
+   * A Binding request, which asks the server for the sender's external address.
    *
-   * @param otherHost whether the answer is to come from the server's second address
-   * @param otherPort whether from its second port
-   * @param responsePort to which port of ours it is to go; 0: to the one that asks
+   * @param otherHost whether the server must respond from its alternate address (CHANGE-REQUEST)
+   * @param otherPort whether the server must respond from its alternate port (CHANGE-REQUEST)
+   * @param responsePort the port to respond to (RESPONSE-PORT), or 0 for the source port
    */
   record Request(Bytes id, boolean otherHost, boolean otherPort, int responsePort)
       implements StunMessage {
-    /** One without wishes. */
+    /** Creates a request without attributes. */
     public Request(Bytes id) {
       this(id, false, false, 0);
     }
   }
 
   /**
-   * As this.
+   * A Binding success response.
    *
-   * @param other the second address and port of the server, if it has them
+   * @param mapped the external address of the request's sender (XOR-MAPPED-ADDRESS)
+   * @param other the server's alternate address and port, if it has them (OTHER-ADDRESS)
    */
   record Response(Bytes id, Multiaddr mapped, Optional<Multiaddr> other) implements StunMessage {}
 
-  /** As it stands on the wire. */
+  /** Returns the wire encoding. */
   default Bytes encoded() {
     return Wire.encode(this);
   }
 
-  /** Reads one, of a request only its id; empty for anything else, which UDP ports get often. */
+  /**
+   * Decodes a packet, ignoring the attributes of a request. Returns empty for any other packet
+   * rather than throwing, because UDP ports often receive unrelated traffic.
+   */
   static Optional<StunMessage> read(Bytes packet) {
     try {
       return Optional.of(Wire.decode(packet));
-    } catch (MalformedException other) {
+    } catch (MalformedException notStun) {
       return Optional.empty();
     }
   }
 
-  /** The format. */
+  /** The codec behind {@link #encoded} and {@link #read}. It has no public members. */
   final class Wire {
     private static final int HEADER = 20;
     private static final int COOKIE = 0x2112A442;
@@ -109,7 +115,7 @@ public sealed interface StunMessage {
       if (packet.size() < HEADER
           || packet.beInt(4) != COOKIE
           || packet.beU16(2) != packet.size() - HEADER) {
-        throw new MalformedException("it is no STUN message");
+        throw new MalformedException("the packet is not a STUN message");
       }
       Bytes id = packet.slice(8, HEADER).compact();
       if (packet.beU16(0) == REQUEST) {
@@ -117,19 +123,19 @@ public sealed interface StunMessage {
       }
       Optional<Multiaddr> mapped = address(packet, XOR_MAPPED_ADDRESS, packet.slice(4, HEADER));
       if (packet.beU16(0) != SUCCESS || mapped.isEmpty()) {
-        throw new MalformedException("it is no STUN response with an address");
+        throw new MalformedException("the packet is not a STUN success response with an address");
       }
       return new Response(id, mapped.get(), address(packet, OTHER_ADDRESS, NO_MASK));
     }
 
-    /** The first attribute of a type; values are padded to four bytes. */
+    /** Decodes the first address attribute of a type. Attribute values are padded to four bytes. */
     private static Optional<Multiaddr> address(Bytes packet, short type, Bytes mask)
         throws MalformedException {
       for (int at = HEADER; at + 4 <= packet.size(); at += 4 + (packet.beU16(at + 2) + 3) / 4 * 4) {
         if ((short) packet.beU16(at) == type) {
           int size = packet.beU16(at + 2);
           if ((size != 8 && size != 20) || at + 4 + size > packet.size()) {
-            throw new MalformedException("a STUN address has " + size + " bytes, or is cut off");
+            throw new MalformedException("a STUN address has " + size + " bytes or is truncated");
           }
           Bytes ip = Bytes.wrap(masked(packet.slice(at + 8, at + 4 + size).toArray(), mask));
           Component host = Component.of(size == 8 ? Protocol.IP4 : Protocol.IP6, ip);

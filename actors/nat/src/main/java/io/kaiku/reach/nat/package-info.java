@@ -1,5 +1,5 @@
 /**
- * Kinds of NATs, and STUN, by which they are told apart.
+ * NAT types (RFC 4787), and the STUN tests that identify them (RFC 5780).
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -1,5 +1,5 @@
 /**
- * Relays: what is said to them, whom they lead to whom, and how we stay reachable through them.
+ * The statistics of a circuit relay. The protocol is in {@code io.kaiku.nat.relay}.
  *
  * <p><b>Partly API:</b> {@code RelayService.Load}. All other types are internal.
  */

@@ -40,13 +40,13 @@ class UpgradesTest {
   private static final String TCP = "/ip4/9.9.9.9/tcp/4001";
   private static final String QUIC = "/ip4/9.9.9.9/udp/4001/quic-v1";
 
-  private final PeerId bob = MachineDriver.peer();
+  private final PeerId bob = MachineDriver.newPeer();
   private final Beliefs beliefs = new Beliefs();
   private final MachineDriver<Upgrades.Command, DcutrMessage, Upgrades.Timer, Upgrades.Event>
       machine =
           new MachineDriver<>(
               new Upgrades(
-                  MachineDriver.peer(),
+                  MachineDriver.newPeer(),
                   new Upgrades.Rules(3, false),
                   beliefs,
                   new SplittableRandom(1)));
@@ -66,15 +66,15 @@ class UpgradesTest {
                         0,
                         List.of()))
             .toList();
-    machine.world =
+    machine.environment =
         effect -> {
           if (effect instanceof Out.Ask<?, ?, ?> ask) {
-            machine.tell(new Upgrades.Measured(ask.to(), 160));
+            machine.command(new Upgrades.Measured(ask.to(), 160));
             machine.nowMs += 200;
             machine.handle(new In.Answered<>(ask.exchange(), answer));
           } else if (effect instanceof Out.Emit<?, ?, ?> emit
               && emit.event() instanceof Upgrades.Look look) {
-            machine.tell(new Upgrades.Looked(look.peer(), ports));
+            machine.command(new Upgrades.Looked(look.peer(), ports));
           } else if (effect instanceof Out.Emit<?, ?, ?> emit && emit.event() instanceof Begin) {
             begunMs.add(machine.nowMs);
           }
@@ -84,16 +84,16 @@ class UpgradesTest {
   @Test
   void theMomentIsHalfTheShortestRoundTrip() {
     called(bob);
-    assertThat(machine.said).contains(new Out.Send<>(bob, new DcutrMessage.Sync()));
+    assertThat(machine.sent).contains(new Out.Send<>(bob, new DcutrMessage.Sync()));
     assertThat(machine.events).contains(new Upgrades.Tell(bob, new Punch.Go(80)));
-    assertThat(punch().seen(Punch.Dialing.class))
+    assertThat(punch().events(Punch.Dialing.class))
         .extracting(Punch.Dialing::dial)
         .containsExactly(
             Dial.to(Multiaddr.of(TCP)).expecting(bob).as(Role.RESPONDER).from(4001).opening(3));
 
-    machine.tell(new Upgrades.Direct(bob, Multiaddr.of(TCP)));
-    machine.pass(3_600_000);
-    assertThat(machine.seen(Attempt.class))
+    machine.command(new Upgrades.Direct(bob, Multiaddr.of(TCP)));
+    machine.advance(3_600_000);
+    assertThat(machine.events(Attempt.class))
         .extracting(Attempt::outcome)
         .containsExactly(Outcome.DIRECT);
   }
@@ -109,10 +109,10 @@ class UpgradesTest {
   @Test
   void failuresAreFollowedBySilenceAndOtherWays() {
     called(bob);
-    machine.pass(10_000);
-    machine.tell(new Upgrades.Gone(bob));
+    machine.advance(10_000);
+    machine.command(new Upgrades.Gone(bob));
     called(bob);
-    machine.pass(300_000);
+    machine.advance(300_000);
 
     assertThat(plans()).extracting(Punch.Plan::hops).containsExactly(3, 0, 3);
     assertThat(plans())
@@ -126,9 +126,9 @@ class UpgradesTest {
   @Test
   void whoAlwaysFailsIsGivenUpAndTriedAgainAsThatFades() {
     called(bob);
-    machine.pass(3_600_000);
+    machine.advance(3_600_000);
     int firstHour = begunMs.size();
-    machine.pass(12 * 3_600_000);
+    machine.advance(12 * 3_600_000);
     assertThat(firstHour).isLessThan(12);
     assertThat(begunMs.size() - firstHour).isBetween(1, 24);
   }
@@ -137,7 +137,7 @@ class UpgradesTest {
   void aHopelessPairIsNotTriedAndSaysWhy() {
     answer = connect(KAIKU, SYMMETRIC, TCP, QUIC);
     called(bob);
-    machine.pass(3_600_000);
+    machine.advance(3_600_000);
     assertThat(plans()).isEmpty();
     assertThat(beliefs.why(bob))
         .singleElement()
@@ -164,21 +164,21 @@ class UpgradesTest {
 
   @Test
   void onePeerHasThreeTriesOfEightDials() {
-    machine.tell(new Upgrades.Relayed(bob, false, true));
+    machine.command(new Upgrades.Relayed(bob, false, true));
     for (int i = 0; i < 290; i++) {
       machine.handle(new In.Asked<>(bob, i, scanOf("9.9." + i % 256 + ".1")));
       machine.handle(new In.Received<>(bob, new DcutrMessage.Sync()));
-      machine.pass(1_000);
+      machine.advance(1_000);
     }
     assertThat(plans()).hasSize(3);
-    assertThat(punch().seen(Punch.Dialing.class)).hasSize(8);
+    assertThat(punch().events(Punch.Dialing.class)).hasSize(8);
   }
 
   @Test
   void manyIdentitiesDoNotFloodOneNetwork() {
     for (int i = 1; i <= 200; i++) {
       answer = scanOf("9.9.9." + i);
-      called(MachineDriver.peer());
+      called(MachineDriver.newPeer());
     }
     assertThat(plans().stream().mapToInt(plan -> plan.paths().size()).sum()).isEqualTo(64);
   }
@@ -186,9 +186,9 @@ class UpgradesTest {
   @Test
   void manyPeersBehindOneNatAreAllPunchedTo() {
     for (int i = 0; i < 200; i++) {
-      PeerId peer = MachineDriver.peer();
+      PeerId peer = MachineDriver.newPeer();
       called(peer);
-      machine.tell(new Upgrades.Direct(peer, Multiaddr.of(TCP)));
+      machine.command(new Upgrades.Direct(peer, Multiaddr.of(TCP)));
     }
     assertThat(plans()).hasSize(200);
   }
@@ -201,18 +201,18 @@ class UpgradesTest {
     Multiaddr otherPort = Port.withNumber(Multiaddr.of(QUIC), 5_555);
     Multiaddr victim = Multiaddr.of("/ip4/6.6.6.6/udp/53/quic-v1");
 
-    punch.tell(new Punch.Heard(victim, true));
-    punch.tell(new Punch.Heard(victim, false));
-    punch.tell(new Punch.Heard(otherPort, true));
-    assertThat(punch.seen(Punch.Dialing.class)).isEmpty();
-    punch.tell(new Punch.Heard(otherPort, false));
-    punch.tell(new Punch.Heard(otherPort, false));
-    punch.pass(60_000);
+    punch.command(new Punch.Heard(victim, true));
+    punch.command(new Punch.Heard(victim, false));
+    punch.command(new Punch.Heard(otherPort, true));
+    assertThat(punch.events(Punch.Dialing.class)).isEmpty();
+    punch.command(new Punch.Heard(otherPort, false));
+    punch.command(new Punch.Heard(otherPort, false));
+    punch.advance(60_000);
 
-    assertThat(punch.seen(Punch.Dialing.class))
+    assertThat(punch.events(Punch.Dialing.class))
         .extracting(one -> one.dial().address())
         .containsExactly(otherPort);
-    assertThat(punch.seen(Punch.Packet.class))
+    assertThat(punch.events(Punch.Packet.class))
         .hasSizeLessThan(12)
         .noneMatch(packet -> packet.to().equals(victim));
   }
@@ -236,18 +236,18 @@ class UpgradesTest {
   }
 
   private void called(PeerId by) {
-    machine.tell(new Upgrades.Relayed(by, true, true));
+    machine.command(new Upgrades.Relayed(by, true, true));
   }
 
   private List<Punch.Plan> plans() {
-    return machine.seen(Begin.class).stream().map(Begin::plan).toList();
+    return machine.events(Begin.class).stream().map(Begin::plan).toList();
   }
 
   /** The newest one, at its moment. */
   private MachineDriver<Punch.Command, Void, Punch.Timer, Punch.Event> punch() {
     var punch = new MachineDriver<>(new Punch(plans().getLast()));
-    punch.tell(new Punch.Open());
-    punch.tell(new Punch.Go(0));
+    punch.command(new Punch.Open());
+    punch.command(new Punch.Go(0));
     return punch;
   }
 

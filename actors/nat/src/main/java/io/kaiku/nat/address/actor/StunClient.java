@@ -60,7 +60,7 @@ public final class StunClient implements NatDiagnosis.Sockets {
   public Multiaddr local(int socket, Multiaddr to) {
     try {
       return Multiaddr.of(
-          Udp.sourceTo(to.ip().orElseThrow()), Protocol.UDP, socket(socket).getLocalPort());
+          Udp.sourceAddressFor(to.ip().orElseThrow()), Protocol.UDP, socket(socket).getLocalPort());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -71,7 +71,7 @@ public final class StunClient implements NatDiagnosis.Sockets {
       int from, Multiaddr to, StunMessage.Request request, int at) {
     var there = new InetSocketAddress(to.ip().orElseThrow(), Port.numberOf(to));
     try {
-      return Udp.ask(
+      return Udp.request(
           socket(from),
           there,
           request.encoded(),

@@ -6,12 +6,12 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.nat.portmap.core.Pcp;
+import io.kaiku.nat.portmap.core.PortMapper;
+import io.kaiku.nat.portmap.core.PortMapper.Lease;
 import io.kaiku.nat.portmap.core.Upnp;
 import io.kaiku.nat.udp.Udp;
 import io.kaiku.reach.Port;
-import io.kaiku.reach.mapping.PortMappings;
 import io.kaiku.reach.mapping.PortMappings.Inside;
-import io.kaiku.reach.mapping.PortMappings.Lease;
 import io.kaiku.reach.nat.StunMessage;
 import java.io.IOException;
 import java.io.InputStream;
@@ -39,27 +39,29 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Our default gateway, asked by PCP, NAT-PMP and UPnP until one of them maps a port. It blocks, and
- * is for one virtual thread at a time; an interrupt ends what it waits for.
+ * A blocking client of the default gateway. It tries PCP, NAT-PMP and UPnP until one of them maps a
+ * port. Not thread-safe. It must run on a virtual thread, so that an interrupt aborts its socket
+ * I/O.
  */
 final class GatewayClient {
   private static final Logger LOG = LoggerFactory.getLogger(GatewayClient.class);
   private static final Path ROUTES = Path.of("/proc/net/route");
   private static final InetSocketAddress SSDP = new InetSocketAddress("239.255.255.250", 1900);
-  private static final int HTTP_MS = 3_000;
-  private static final int LONGEST_DOCUMENT = 128 << 10;
-  private static final String PORT_IS_TAKEN = "718";
-  private static final String ONLY_PERMANENT = "725";
+  private static final int HTTP_TIMEOUT_MS = 3_000;
+  private static final int MAX_DOCUMENT_BYTES = 128 << 10;
+  private static final String ERROR_CONFLICT = "718";
+  private static final String ERROR_ONLY_PERMANENT = "725";
 
   /** How many entries of the gateway's table are searched for stale mappings. */
   private static final int MAX_ENTRIES = 128;
 
-  private enum Dialect {
+  private enum MappingProtocol {
     PCP,
     NAT_PMP,
     UPNP;
@@ -73,14 +75,16 @@ final class GatewayClient {
   private final SecureRandom random = new SecureRandom();
   private final Bytes nonce = StunMessage.newId(random);
 
-  /** The one that has worked last comes first. */
-  private final List<Dialect> dialects = new ArrayList<>(List.of(Dialect.values()));
+  /** The order of the attempts. The protocol that last succeeded is first. */
+  private final List<MappingProtocol> protocols =
+      new ArrayList<>(List.of(MappingProtocol.values()));
 
-  /** The outside ports that we have had, which we ask for again. */
-  private final Map<Inside, Integer> held = new LinkedHashMap<>();
+  /** The external ports that were granted. A renewal requests the same ones. */
+  private final Map<Inside, Integer> externalPorts = new LinkedHashMap<>();
 
   private final @Nullable InetAddress fixedGateway;
   private final InetSocketAddress ssdp;
+  private final BiPredicate<InetAddress, Inside> isFree;
   private @Nullable Upnp service;
 
   /** Whether the gateway has refused a UPnP lease, so that its mappings never expire. */
@@ -92,35 +96,41 @@ final class GatewayClient {
   GatewayClient() {
     fixedGateway = null;
     ssdp = SSDP;
+    isFree = GatewayClient::isFree;
   }
 
-  /** Uses only UPnP, with the gateway that answers SSDP searches at this address. */
-  GatewayClient(InetSocketAddress ssdp) {
+  /**
+   * Uses only UPnP, with the gateway that responds to SSDP searches at this address.
+   *
+   * @param isFree replaces {@link #isFree(InetAddress, Inside)}
+   */
+  GatewayClient(InetSocketAddress ssdp, BiPredicate<InetAddress, Inside> isFree) {
     this.fixedGateway = ssdp.getAddress();
     this.ssdp = ssdp;
-    dialects.retainAll(List.of(Dialect.UPNP));
+    this.isFree = isFree;
+    protocols.retainAll(List.of(MappingProtocol.UPNP));
   }
 
-  /** Makes or renews mappings. */
-  PortMappings.Granted map(List<Inside> ports) {
+  /** Creates or renews mappings. */
+  PortMapper.MappingResult map(List<Inside> ports) {
     Map<Inside, Lease> leases = new LinkedHashMap<>();
     Set<String> failures = new TreeSet<>();
-    for (Dialect dialect : List.copyOf(dialects)) {
+    for (MappingProtocol protocol : List.copyOf(protocols)) {
       for (Inside port : ports) {
         try {
-          Lease lease = ask(dialect, port, PortMappings.LEASE_SECONDS);
+          Lease lease = requestMapping(protocol, port, PortMapper.LEASE_SECONDS);
           leases.put(port, lease);
-          held.put(port, Port.numberOf(lease.outside()));
+          externalPorts.put(port, Port.numberOf(lease.external()));
         } catch (MalformedException | IllegalArgumentException refused) {
-          failures.add(dialect + ": " + refused.getMessage());
-        } catch (IOException silent) {
-          failures.add(dialect + ": " + silent.getMessage());
+          failures.add(protocol + ": " + refused.getMessage());
+        } catch (IOException unreachable) {
+          failures.add(protocol + ": " + unreachable.getMessage());
           break;
         }
       }
       if (!leases.isEmpty()) {
-        Collections.swap(dialects, 0, dialects.indexOf(dialect));
-        boolean permanent = dialect == Dialect.UPNP && isPermanent;
+        Collections.swap(protocols, 0, protocols.indexOf(protocol));
+        boolean permanent = protocol == MappingProtocol.UPNP && isPermanent;
         if (permanent && !hasRemovedStale) {
           hasRemovedStale = true;
           LOG.warn(
@@ -128,35 +138,37 @@ final class GatewayClient {
                   + " stay open until a peer on this host maps its ports again");
           removeStale();
         }
-        return new PortMappings.Granted(leases, "by " + dialect + (permanent ? ", permanent" : ""));
+        return new PortMapper.MappingResult(
+            leases, "by " + protocol + (permanent ? ", permanent" : ""));
       }
       service = null;
     }
-    return new PortMappings.Granted(
+    return new PortMapper.MappingResult(
         leases,
-        "the router maps no port "
+        "the gateway did not map any port "
             + failures
-            + "; allow one of them there, or forward a port by hand and name it in"
+            + "; enable one of these protocols on it, or forward a port manually and set"
             + " kaiku.node.announce");
   }
 
   /** Deletes the permanent mappings that killed peers of this host have left behind. */
   private void removeStale() {
     try {
-      Upnp known = Objects.requireNonNull(service);
-      InetAddress self = Udp.sourceTo(gateway());
+      Upnp upnp = Objects.requireNonNull(service);
+      InetAddress self = Udp.sourceAddressFor(gateway());
       List<Upnp.Entry> own = new ArrayList<>();
       for (int index = 0; index < MAX_ENTRIES; index++) {
-        String response = act(known, "GetGenericPortMappingEntry", Upnp.entryAt(index));
+        String response = invoke(upnp, "GetGenericPortMappingEntry", Upnp.entryAt(index));
         if (!response.contains("GetGenericPortMappingEntryResponse")) {
           break; // the end of the table
         }
         Upnp.ownPermanentEntry(response, self).ifPresent(own::add);
       }
       for (Upnp.Entry entry : own) {
-        Integer current = held.get(entry.port());
-        if (current == null ? isFree(self, entry.port()) : current != entry.outside()) {
-          var unused = act(known, "DeletePortMapping", Upnp.mapping(entry.port(), entry.outside()));
+        Integer current = externalPorts.get(entry.port());
+        if (current == null ? isFree.test(self, entry.port()) : current != entry.externalPort()) {
+          var unused =
+              invoke(upnp, "DeletePortMapping", Upnp.mapping(entry.port(), entry.externalPort()));
         }
       }
     } catch (IOException e) {
@@ -165,7 +177,7 @@ final class GatewayClient {
   }
 
   /** Returns whether no process of this host, such as another peer, uses a port. */
-  private static boolean isFree(InetAddress self, Inside port) {
+  static boolean isFree(InetAddress self, Inside port) {
     try (NetworkChannel probe =
         port.transport() == Protocol.TCP ? SocketChannel.open() : DatagramChannel.open()) {
       probe.bind(new InetSocketAddress(self, port.port()));
@@ -175,95 +187,96 @@ final class GatewayClient {
     }
   }
 
-  /** Ends all mappings. */
+  /** Deletes all mappings. */
   void unmap() throws IOException, MalformedException {
-    for (Inside port : held.keySet()) {
-      var unused = ask(dialects.getFirst(), port, 0);
+    for (Inside port : externalPorts.keySet()) {
+      var unused = requestMapping(protocols.getFirst(), port, 0);
     }
   }
 
-  private Lease ask(Dialect dialect, Inside port, int seconds)
+  private Lease requestMapping(MappingProtocol protocol, Inside port, int seconds)
       throws IOException, MalformedException {
     InetAddress gateway = gateway();
-    int outside = held.getOrDefault(port, port.port());
-    return switch (dialect) {
+    int externalPort = externalPorts.getOrDefault(port, port.port());
+    return switch (protocol) {
       case PCP -> {
-        Bytes question = Pcp.map(Udp.sourceTo(gateway), nonce, port, outside, seconds);
-        yield Pcp.mapped(question, exchange(gateway, question), port);
+        Bytes request =
+            Pcp.encodeMap(Udp.sourceAddressFor(gateway), nonce, port, externalPort, seconds);
+        yield Pcp.decodeMap(request, exchange(gateway, request), port);
       }
       case NAT_PMP -> {
-        Bytes question = Pcp.pmpMap(port, outside, seconds);
-        yield Pcp.pmpMapped(
-            question, exchange(gateway, question), exchange(gateway, Pcp.PMP_ADDRESS), port);
+        Bytes request = Pcp.encodePmpMap(port, externalPort, seconds);
+        yield Pcp.decodePmpMap(
+            request, exchange(gateway, request), exchange(gateway, Pcp.PMP_ADDRESS_REQUEST), port);
       }
-      case UPNP -> byUpnp(gateway, port, outside, seconds);
+      case UPNP -> requestUpnpMapping(gateway, port, externalPort, seconds);
     };
   }
 
-  private static Bytes exchange(InetAddress gateway, Bytes question) throws IOException {
-    return fromGateway(gateway, new InetSocketAddress(gateway, Pcp.PORT), question);
+  private static Bytes exchange(InetAddress gateway, Bytes request) throws IOException {
+    return exchange(gateway, new InetSocketAddress(gateway, Pcp.PORT), request);
   }
 
-  /** What other devices answer is not looked at. */
-  private static Bytes fromGateway(InetAddress gateway, InetSocketAddress to, Bytes question)
+  /** Sends a request and returns the gateway's response. Packets from other hosts are ignored. */
+  private static Bytes exchange(InetAddress gateway, InetSocketAddress to, Bytes request)
       throws IOException {
-    try (DatagramSocket socket = new DatagramSocket(0, Udp.sourceTo(gateway))) {
-      return Udp.ask(
+    try (DatagramSocket socket = new DatagramSocket(0, Udp.sourceAddressFor(gateway))) {
+      return Udp.request(
               socket,
               to,
-              question,
+              request,
               socket,
               (sender, packet) -> Optional.of(packet).filter(any -> sender.equals(gateway)))
-          .orElseThrow(() -> new IOException("no answer"));
+          .orElseThrow(() -> new IOException("no response"));
     }
   }
 
-  private Lease byUpnp(InetAddress gateway, Inside port, int wanted, int seconds)
+  private Lease requestUpnpMapping(InetAddress gateway, Inside port, int preferredPort, int seconds)
       throws IOException, MalformedException {
-    Upnp known = service == null ? find(gateway) : service;
-    service = known;
-    InetAddress host = Component.parse(Protocol.IP4, addressOf(known)).ip();
-    int outside = wanted;
+    Upnp upnp = service == null ? discoverService(gateway) : service;
+    service = upnp;
+    InetAddress host = Component.parse(Protocol.IP4, externalAddressOf(upnp)).ip();
+    int externalPort = preferredPort;
     int lease = seconds;
-    for (int left = 4; ; left--) {
-      String answer =
+    for (int retries = 4; ; retries--) {
+      String response =
           seconds == 0
-              ? act(known, "DeletePortMapping", Upnp.mapping(port, outside))
-              : act(
-                  known,
+              ? invoke(upnp, "DeletePortMapping", Upnp.mapping(port, externalPort))
+              : invoke(
+                  upnp,
                   "AddPortMapping",
-                  Upnp.mapping(port, outside, Udp.sourceTo(gateway), lease));
-      String error = Upnp.field(answer, "errorCode").replaceAll("\\D", "");
-      if (answer.contains("PortMappingResponse")) {
-        return new Lease(Multiaddr.of(host, port.transport(), outside), seconds);
-      } else if (left > 0 && error.equals(PORT_IS_TAKEN)) {
-        outside = random.nextInt(10_000, 65_536);
-      } else if (left > 0 && error.equals(ONLY_PERMANENT)) {
+                  Upnp.mapping(port, externalPort, Udp.sourceAddressFor(gateway), lease));
+      String error = Upnp.field(response, "errorCode").replaceAll("\\D", "");
+      if (response.contains("PortMappingResponse")) {
+        return new Lease(Multiaddr.of(host, port.transport(), externalPort), seconds);
+      } else if (retries > 0 && error.equals(ERROR_CONFLICT)) {
+        externalPort = random.nextInt(10_000, 65_536);
+      } else if (retries > 0 && error.equals(ERROR_ONLY_PERMANENT)) {
         lease = 0;
         isPermanent = true;
       } else {
-        throw new MalformedException("it refuses with code " + error);
+        throw new MalformedException("the gateway refused with error code " + error);
       }
     }
   }
 
-  private Upnp find(InetAddress gateway) throws IOException {
+  private Upnp discoverService(InetAddress gateway) throws IOException {
     URI location =
-        Upnp.location(gateway, fromGateway(gateway, ssdp, Upnp.SEARCH))
-            .orElseThrow(() -> new IOException("it names no description of itself"));
+        Upnp.location(gateway, exchange(gateway, ssdp, Upnp.SEARCH))
+            .orElseThrow(() -> new IOException("the SSDP response has no valid LOCATION"));
     for (Upnp candidate : Upnp.services(location, read(open(location)))) {
-      if (addressOf(candidate).matches("[1-9].*")) {
+      if (externalAddressOf(candidate).matches("[1-9].*")) {
         return candidate;
       }
     }
-    throw new IOException("it has no connection with a public address");
+    throw new IOException("the gateway has no WAN connection with an external address");
   }
 
-  private static String addressOf(Upnp service) throws IOException {
-    return Upnp.field(act(service, "GetExternalIPAddress", ""), "NewExternalIPAddress");
+  private static String externalAddressOf(Upnp service) throws IOException {
+    return Upnp.field(invoke(service, "GetExternalIPAddress", ""), "NewExternalIPAddress");
   }
 
-  private static String act(Upnp service, String action, String arguments) throws IOException {
+  private static String invoke(Upnp service, String action, String arguments) throws IOException {
     HttpURLConnection http = open(service.control());
     http.setRequestProperty("Content-Type", "text/xml; charset=\"utf-8\"");
     http.setRequestProperty("SOAPAction", "\"" + service.type() + "#" + action + "\"");
@@ -276,8 +289,8 @@ final class GatewayClient {
   private static HttpURLConnection open(URI url) throws IOException {
     HttpURLConnection http = (HttpURLConnection) url.toURL().openConnection(Proxy.NO_PROXY);
     http.setInstanceFollowRedirects(false);
-    http.setConnectTimeout(HTTP_MS);
-    http.setReadTimeout(HTTP_MS);
+    http.setConnectTimeout(HTTP_TIMEOUT_MS);
+    http.setReadTimeout(HTTP_TIMEOUT_MS);
     return http;
   }
 
@@ -286,20 +299,24 @@ final class GatewayClient {
         http.getResponseCode() < 400 ? http.getInputStream() : http.getErrorStream()) {
       return body == null
           ? ""
-          : new String(body.readNBytes(LONGEST_DOCUMENT), StandardCharsets.UTF_8);
+          : new String(body.readNBytes(MAX_DOCUMENT_BYTES), StandardCharsets.UTF_8);
     } finally {
       http.disconnect();
     }
   }
 
-  /** Java does not know routes. Linux lists them in a file; elsewhere x.y.z.1 is assumed. */
+  /**
+   * Returns the default gateway. Java has no API for routes, so this reads the routing table on
+   * Linux, and elsewhere assumes that the gateway is x.y.z.1.
+   */
   private InetAddress gateway() throws IOException {
     if (fixedGateway != null) {
       return fixedGateway;
     }
     if (!Files.isReadable(ROUTES)) {
       byte[] own =
-          Udp.sourceTo(InetAddress.getByAddress(new byte[] {(byte) 192, 0, 2, 1})).getAddress();
+          Udp.sourceAddressFor(InetAddress.getByAddress(new byte[] {(byte) 192, 0, 2, 1}))
+              .getAddress();
       own[3] = 1;
       return InetAddress.getByAddress(own);
     }

@@ -1,11 +1,12 @@
 package io.kaiku.nat.portmap.actor;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.nat.portmap.core.PortMapper;
+import io.kaiku.nat.portmap.core.PortMapper.Command;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.reach.mapping.PortMappings;
-import io.kaiku.reach.mapping.PortMappings.Command;
 import io.kaiku.reach.mapping.PortMappings.Event;
 import io.kaiku.reach.mapping.PortMappings.Mapped;
 import java.io.IOException;
@@ -20,39 +21,43 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs {@link PortMappings} with our router, and ends the mappings at a stop. Serves one peer. */
-public final class PortMappingModule extends MachineModule<Command, Void, PortMappings.Due, Event> {
+/**
+ * Runs a {@link PortMapper} against the default gateway, and deletes the mappings at shutdown. One
+ * instance serves one peer.
+ */
+public final class PortMappingModule
+    extends MachineModule<Command, Void, PortMapper.Refresh, Event> {
   private static final Logger LOG = LoggerFactory.getLogger(PortMappingModule.class);
 
-  /** For all that is said with the router at a time, however slowly it answers. */
-  private static final long DEADLINE_MS = 30_000;
+  /** The timeout for mapping all ports. It also ends a response that arrives very slowly. */
+  private static final long TIMEOUT_MS = 30_000;
 
-  private final boolean withPrivate;
-  private final GatewayClient router = new GatewayClient();
+  private final boolean allowPrivate;
+  private final GatewayClient gateway = new GatewayClient();
 
-  /** The one thread that talks to the router; it ends when there is nothing to say. */
-  private final ExecutorService talks =
+  /** Confines the gateway client to one virtual thread, which exits when it is idle. */
+  private final ExecutorService executor =
       new ThreadPoolExecutor(
           0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), Thread.ofVirtual().factory());
 
-  private volatile Future<?> talk = CompletableFuture.completedFuture(null);
+  private volatile Future<?> latestRequest = CompletableFuture.completedFuture(null);
   private volatile Optional<Mapped> mapped = Optional.empty();
   private volatile boolean stopping;
 
-  /** A module for networks between NATs that are private ones, or not. */
-  public PortMappingModule(boolean withPrivate) {
+  /** Creates a module that accepts a private external address only if {@code allowPrivate}. */
+  public PortMappingModule(boolean allowPrivate) {
     super("port-mapping", Command.class, List.of());
-    this.withPrivate = withPrivate;
+    this.allowPrivate = allowPrivate;
   }
 
-  /** What the router has said last; empty before that. */
+  /** Returns the latest result, or empty before the first request has completed. */
   public Optional<Mapped> mapped() {
     return mapped;
   }
 
   @Override
-  protected PortMappings machine(ProtocolContext context) {
-    return new PortMappings(withPrivate);
+  protected PortMapper machine(ProtocolContext context) {
+    return new PortMapper(allowPrivate);
   }
 
   @Override
@@ -62,28 +67,29 @@ public final class PortMappingModule extends MachineModule<Command, Void, PortMa
 
   @Override
   protected Command whenSelfChanges(ProtocolContext context) {
-    return new PortMappings.Listening(context.self().listenAddresses());
+    return new PortMapper.ListenersChanged(context.self().listenAddresses());
   }
 
   @Override
-  protected void happened(Event event, Life<Command, Void> life) {
-    ProtocolContext context = life.context();
+  protected void happened(Event event, Life<Command, Void> incarnation) {
+    ProtocolContext context = incarnation.context();
     if (stopping) {
       return;
     }
     switch (event) {
       case PortMappings.Ask(var ports) -> {
-        Future<?> begun = talks.submit(() -> life.self().tell(router.map(ports)));
-        talk = begun;
-        var unused = context.tools().alarms().in(DEADLINE_MS, () -> begun.cancel(true));
+        Future<?> request = executor.submit(() -> incarnation.self().tell(gateway.map(ports)));
+        latestRequest = request;
+        var unused = context.tools().alarms().in(TIMEOUT_MS, () -> request.cancel(true));
       }
-      case Mapped now -> {
-        mapped = Optional.of(now);
-        context.self().mapped(now.addresses());
-        if (now.addresses().isEmpty()) {
-          LOG.warn("peer {}: {}", context.localPeer(), now.how());
+      case Mapped result -> {
+        mapped = Optional.of(result);
+        context.self().mapped(result.addresses());
+        if (result.addresses().isEmpty()) {
+          LOG.warn("peer {}: {}", context.localPeer(), result.how());
         } else {
-          LOG.info("peer {} is mapped to {} {}", context.localPeer(), now.addresses(), now.how());
+          LOG.info(
+              "peer {} is mapped to {} {}", context.localPeer(), result.addresses(), result.how());
         }
       }
     }
@@ -92,17 +98,17 @@ public final class PortMappingModule extends MachineModule<Command, Void, PortMa
   @Override
   public Optional<Command> farewell(Runnable flushed) {
     stopping = true;
-    talk.cancel(true);
-    talks.execute(
+    latestRequest.cancel(true);
+    executor.execute(
         () -> {
           try {
-            router.unmap();
+            gateway.unmap();
           } catch (IOException | MalformedException e) {
             LOG.warn("the port mappings could not be removed from the gateway: {}", e.getMessage());
           } finally {
             flushed.run();
           }
         });
-    return Optional.of(new PortMappings.Listening(List.of()));
+    return Optional.of(new PortMapper.ListenersChanged(List.of()));
   }
 }

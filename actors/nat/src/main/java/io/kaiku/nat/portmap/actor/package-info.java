@@ -1,5 +1,5 @@
 /**
- * Talks to the router, to have ports forwarded.
+ * The port mapping actor and its blocking gateway client.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -5,80 +5,86 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.nat.portmap.core.PortMapper.Lease;
 import io.kaiku.reach.mapping.PortMappings.Inside;
-import io.kaiku.reach.mapping.PortMappings.Lease;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 
 /**
- * The packets of PCP (RFC 6887, 7 and 11) and of its forerunner NAT-PMP (RFC 6886, 3), for IPv4. A
- * lease of 0 seconds ends a mapping.
+ * The IPv4 codec of PCP (RFC 6887, sections 7 and 11) and of its predecessor NAT-PMP (RFC 6886,
+ * section 3). A request with a lifetime of 0 seconds deletes a mapping.
  */
 public final class Pcp {
-  /** Where routers take both. */
+  /** The server port of both protocols. */
   public static final int PORT = 5351;
 
-  /** Asks NAT-PMP for the outside address. */
-  public static final Bytes PMP_ADDRESS = Bytes.fromHex("0000");
+  /** The NAT-PMP request for the external address. */
+  public static final Bytes PMP_ADDRESS_REQUEST = Bytes.fromHex("0000");
 
-  private static final int RESPONSE = 128;
+  private static final int RESPONSE_BIT = 128;
   private static final int MAP_BYTES = 60;
-  private static final Bytes IP4_IN_IP6 = Bytes.fromHex("00000000000000000000ffff");
+  private static final Bytes IP4_MAPPED_PREFIX = Bytes.fromHex("00000000000000000000ffff");
 
   private Pcp() {}
 
-  /** Asks PCP for a mapping; only who knows the nonce of 12 bytes can change it later. */
-  public static Bytes map(InetAddress self, Bytes nonce, Inside port, int outside, int seconds) {
+  /** Encodes a PCP MAP request. Changing the mapping later requires the same 12-byte nonce. */
+  public static Bytes encodeMap(
+      InetAddress self, Bytes nonce, Inside port, int externalPort, int seconds) {
     ByteBuffer out = ByteBuffer.allocate(MAP_BYTES).putInt(0x02010000).putInt(seconds);
-    out.put(IP4_IN_IP6.asByteBuffer()).put(self.getAddress()).put(nonce.asByteBuffer());
+    out.put(IP4_MAPPED_PREFIX.asByteBuffer()).put(self.getAddress()).put(nonce.asByteBuffer());
     out.putInt((port.transport() == Protocol.TCP ? 6 : 17) << 24);
-    out.putShort((short) port.port()).putShort((short) outside).put(IP4_IN_IP6.asByteBuffer());
+    out.putShort((short) port.port())
+        .putShort((short) externalPort)
+        .put(IP4_MAPPED_PREFIX.asByteBuffer());
     return Bytes.wrap(out.array());
   }
 
-  /** Reads the answer to that question. */
-  public static Lease mapped(Bytes question, Bytes answer, Inside port) throws MalformedException {
-    check(question, answer, MAP_BYTES);
-    if (!answer.slice(24, 42).equals(question.slice(24, 42))) {
-      throw new MalformedException("it answers for another mapping");
+  /** Decodes the response to a PCP MAP request. */
+  public static Lease decodeMap(Bytes request, Bytes response, Inside port)
+      throws MalformedException {
+    checkHeader(request, response, MAP_BYTES);
+    if (!response.slice(24, 42).equals(request.slice(24, 42))) {
+      throw new MalformedException("the response is for another mapping");
     }
-    return lease(answer.slice(56, 60), port, answer.beU16(42), answer.beU32(4));
+    return lease(response.slice(56, 60), port, response.beU16(42), response.beU32(4));
   }
 
-  /** Asks NAT-PMP for a mapping. */
-  public static Bytes pmpMap(Inside port, int outside, int seconds) {
+  /** Encodes a NAT-PMP mapping request. */
+  public static Bytes encodePmpMap(Inside port, int externalPort, int seconds) {
     ByteBuffer out =
         ByteBuffer.allocate(12).putInt((port.transport() == Protocol.TCP ? 2 : 1) << 16);
     out.putShort((short) port.port())
-        .putShort((short) (seconds == 0 ? 0 : outside))
+        .putShort((short) (seconds == 0 ? 0 : externalPort))
         .putInt(seconds);
     return Bytes.wrap(out.array());
   }
 
-  /** Reads the answer to that question, together with that to {@link #PMP_ADDRESS}. */
-  public static Lease pmpMapped(Bytes question, Bytes answer, Bytes address, Inside port)
+  /** Decodes the responses to a NAT-PMP mapping request and to {@link #PMP_ADDRESS_REQUEST}. */
+  public static Lease decodePmpMap(
+      Bytes request, Bytes response, Bytes addressResponse, Inside port) throws MalformedException {
+    checkHeader(PMP_ADDRESS_REQUEST, addressResponse, 12);
+    checkHeader(request, response, 16);
+    if (response.beU16(8) != port.port()) {
+      throw new MalformedException("the response is for another mapping");
+    }
+    return lease(addressResponse.slice(8, 12), port, response.beU16(10), response.beU32(12));
+  }
+
+  /** Checks the version, the opcode and the result code, which both protocols place alike. */
+  private static void checkHeader(Bytes request, Bytes response, int minSize)
       throws MalformedException {
-    check(PMP_ADDRESS, address, 12);
-    check(question, answer, 16);
-    if (answer.beU16(8) != port.port()) {
-      throw new MalformedException("it answers for another mapping");
+    if (response.size() >= 4 && response.at(3) != 0) {
+      throw new MalformedException(
+          "the gateway refused with result code " + response.unsignedAt(3));
     }
-    return lease(address.slice(8, 12), port, answer.beU16(10), answer.beU32(12));
-  }
-
-  /** Both begin with their version and operation, and have the result in the fourth byte. */
-  private static void check(Bytes question, Bytes answer, int size) throws MalformedException {
-    if (answer.size() >= 4 && answer.at(3) != 0) {
-      throw new MalformedException("it refuses with code " + answer.unsignedAt(3));
-    }
-    if (answer.size() < size || answer.beU16(0) != question.beU16(0) + RESPONSE) {
-      throw new MalformedException("it answers something else");
+    if (response.size() < minSize || response.beU16(0) != request.beU16(0) + RESPONSE_BIT) {
+      throw new MalformedException("the response is truncated or does not match the request");
     }
   }
 
-  private static Lease lease(Bytes ip, Inside port, int outside, long seconds)
+  private static Lease lease(Bytes ip, Inside port, int externalPort, long seconds)
       throws MalformedException {
     return new Lease(
-        Multiaddr.of(Component.of(Protocol.IP4, ip).ip(), port.transport(), outside), seconds);
+        Multiaddr.of(Component.of(Protocol.IP4, ip).ip(), port.transport(), externalPort), seconds);
   }
 }

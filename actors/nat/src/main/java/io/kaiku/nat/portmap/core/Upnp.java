@@ -12,15 +12,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The texts of UPnP (Device Architecture 1.1, 1.3 and 3.2; WANIPConnection:1, 2.4), and one service
- * of a router. Any device of the local network can write them, so no XML parser sees them, and no
- * URL in them may lead to another host.
+ * A port mapping service of a UPnP gateway, and the codec of its messages (UPnP Device Architecture
+ * 1.1, sections 1.3 and 3.2; WANIPConnection:1, section 2.4). Any device on the local network can
+ * forge these messages, so they are never passed to an XML parser, and URLs that point to another
+ * host are ignored.
  *
- * @param type of the service that maps ports
- * @param control where it takes actions
+ * @param type the service type
+ * @param control the URL to which SOAP actions are posted
  */
 public record Upnp(String type, URI control) {
-  /** Who is a router? Those of version 2 answer, too. */
+  /** The SSDP search for gateways. Gateways of IGD version 2 respond to it too. */
   public static final Bytes SEARCH =
       Bytes.utf8(
           String.join(
@@ -34,7 +35,7 @@ public record Upnp(String type, URI control) {
               ""));
 
   /** A mapping in the table of a gateway. */
-  public record Entry(Inside port, int outside) {}
+  public record Entry(Inside port, int externalPort) {}
 
   private static final String DESCRIPTION = "Kaiku";
   private static final Pattern PORT = Pattern.compile("[1-9]\\d{0,4}");
@@ -42,17 +43,17 @@ public record Upnp(String type, URI control) {
   private static final Pattern TYPE =
       Pattern.compile("urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]");
 
-  /** Where the sender of an answer to {@link #SEARCH} describes itself. */
-  public static Optional<URI> location(InetAddress sender, Bytes answer) {
+  /** Returns the URL of the device description in a response to {@link #SEARCH}. */
+  public static Optional<URI> location(InetAddress sender, Bytes response) {
     URI base = URI.create("http://" + sender.getHostAddress() + "/");
     return LOCATION
-        .matcher(answer.utf8())
+        .matcher(response.utf8())
         .results()
         .findFirst()
         .flatMap(found -> sameHost(base, found.group(1)));
   }
 
-  /** The first few services in a description that map ports; some may have no line. */
+  /** Returns up to four port mapping services of a device. Some may have no WAN connection. */
   public static List<Upnp> services(URI location, String description) {
     URI base = sameHost(location, field(description, "URLBase")).orElse(location);
     return Arrays.stream(description.split("<service>"))
@@ -66,23 +67,23 @@ public record Upnp(String type, URI control) {
         .toList();
   }
 
-  /** The text of the first element of this name; empty if there is none. */
+  /** Returns the text of the first element with this name, or an empty string. */
   public static String field(String xml, String name) {
     Matcher element =
         Pattern.compile("[<:]" + name + "(?: [^>]{0,256})?>([^<]{0,256})<").matcher(xml);
     return element.find() ? element.group(1).strip() : "";
   }
 
-  /** The arguments that name a mapping. */
-  public static String mapping(Inside port, int outside) {
+  /** Returns the arguments of {@code DeletePortMapping}, which identify a mapping. */
+  public static String mapping(Inside port, int externalPort) {
     return argument("RemoteHost", "")
-        + argument("ExternalPort", outside)
+        + argument("ExternalPort", externalPort)
         + argument("Protocol", port.transport().name());
   }
 
-  /** Those that make one; 0 seconds are for ever. */
-  public static String mapping(Inside port, int outside, InetAddress self, int seconds) {
-    return mapping(port, outside)
+  /** Returns the arguments of {@code AddPortMapping}. A lease of 0 seconds is permanent. */
+  public static String mapping(Inside port, int externalPort, InetAddress self, int seconds) {
+    return mapping(port, externalPort)
         + argument("InternalPort", port.port())
         + argument("InternalClient", self.getHostAddress())
         + argument("Enabled", 1)
@@ -101,14 +102,18 @@ public record Upnp(String type, URI control) {
    */
   public static Optional<Entry> ownPermanentEntry(String response, InetAddress self) {
     String transport = field(response, "NewProtocol");
-    int inside = port(field(response, "NewInternalPort"));
-    int outside = port(field(response, "NewExternalPort"));
+    int internalPort = port(field(response, "NewInternalPort"));
+    int externalPort = port(field(response, "NewExternalPort"));
     boolean isOwn =
         field(response, "NewPortMappingDescription").equals(DESCRIPTION)
             && field(response, "NewInternalClient").equals(self.getHostAddress())
             && field(response, "NewLeaseDuration").equals("0");
-    return isOwn && inside > 0 && outside > 0 && List.of("TCP", "UDP").contains(transport)
-        ? Optional.of(new Entry(new Inside(Protocol.valueOf(transport), inside), outside))
+    return isOwn
+            && internalPort > 0
+            && externalPort > 0
+            && List.of("TCP", "UDP").contains(transport)
+        ? Optional.of(
+            new Entry(new Inside(Protocol.valueOf(transport), internalPort), externalPort))
         : Optional.empty();
   }
 
@@ -118,7 +123,7 @@ public record Upnp(String type, URI control) {
     return number < 65_536 ? number : 0;
   }
 
-  /** The body that asks for an action. */
+  /** Returns the SOAP envelope that invokes an action. */
   public String envelope(String action, String arguments) {
     return "<?xml version=\"1.0\"?><s:Envelope"
         + " xmlns:s=\"http://schemas.xmlsoap.org/soap/envelope/\""
@@ -139,7 +144,7 @@ public record Upnp(String type, URI control) {
                   "http".equals(at.getScheme())
                       && at.getPort() < 65_536
                       && base.getHost().equals(at.getHost()));
-    } catch (IllegalArgumentException noUrl) {
+    } catch (IllegalArgumentException invalidUrl) {
       return Optional.empty();
     }
   }

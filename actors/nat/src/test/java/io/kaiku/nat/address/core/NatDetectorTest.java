@@ -32,14 +32,14 @@ class NatDetectorTest {
   @Test
   void aConeIsKnownByThreeObserversAndItsFilterByAutonat() {
     behind(() -> 4001, 20);
-    assertThat(machine.seen(Probe.class))
+    assertThat(machine.events(Probe.class))
         .hasSize(3)
         .allMatch(probe -> probe.dial().fromPort() == 4001);
     assertThat(known().guessed()).containsExactly(OUTSIDE);
     assertThat(known().agreed()).isEmpty();
     assertThat(port().confidence()).isEqualTo(0.8);
 
-    machine.tell(new NatDetector.Own(List.of(LISTENER), List.of(), Map.of(OUTSIDE, false)));
+    machine.command(new NatDetector.Own(List.of(LISTENER), List.of(), Map.of(OUTSIDE, false)));
     assertThat(port().nat())
         .isEqualTo(new Nat(Mapping.ENDPOINT_INDEPENDENT, Filtering.PORT_DEPENDENT));
   }
@@ -48,7 +48,8 @@ class NatDetectorTest {
   void aLiarIsOutvotedAndNamed() {
     behind(() -> ++flows == 1 ? 666 : 4001, 3);
     assertThat(port().address()).isEqualTo(OUTSIDE);
-    assertThat(port().toString()).contains("2 of 3 observers", "others see [/ip4/5.5.5.5/tcp/666]");
+    assertThat(port().toString())
+        .contains("2 of 3 observers", "other observers report [/ip4/5.5.5.5/tcp/666]");
   }
 
   @Test
@@ -56,12 +57,12 @@ class NatDetectorTest {
     behind(() -> 50_000 + flows++, 3);
     assertThat(port().nat().mapping()).isEqualTo(Mapping.SEQUENTIAL);
     flows += 500;
-    machine.tell(new NatDetector.Look());
+    machine.command(new NatDetector.Look());
     assertThat(port().next()).isEqualTo(50_000 + flows);
     assertThat(machine.events.getLast()).isEqualTo(new NatDetector.Looked());
 
-    IntStream.range(0, 10_000).forEach(i -> machine.tell(new NatDetector.Look()));
-    assertThat(machine.seen(Probe.class))
+    IntStream.range(0, 10_000).forEach(i -> machine.command(new NatDetector.Look()));
+    assertThat(machine.events(Probe.class))
         .as("whoever asks for punches")
         .hasSizeLessThanOrEqualTo(32);
   }
@@ -92,27 +93,27 @@ class NatDetectorTest {
   }
 
   private void behind(IntSupplier nat, int observers) {
-    machine.world =
+    machine.environment =
         effect -> {
           if (effect instanceof Out.Emit<?, ?, ?> emit && emit.event() instanceof Probe probe) {
             Multiaddr seen = Port.withNumber(OUTSIDE, nat.getAsInt());
             if (!probe.isFresh()) {
-              machine.tell(
+              machine.command(
                   new NatDetector.Seen(probe.number(), probe.dial().address(), LISTENER, seen));
             }
-            machine.tell(new NatDetector.Probed(probe, Optional.of(seen)));
+            machine.command(new NatDetector.Probed(probe, Optional.of(seen)));
           }
         };
-    machine.tell(new NatDetector.Own(List.of(LISTENER), List.of(), Map.of()));
+    machine.command(new NatDetector.Own(List.of(LISTENER), List.of(), Map.of()));
     for (int i = 1; i <= observers; i++) {
-      machine.tell(
+      machine.command(
           new NatDetector.Observer(
-              MachineDriver.peer(), List.of(Multiaddr.of("/ip4/9.9." + i + ".1/tcp/4001"))));
+              MachineDriver.newPeer(), List.of(Multiaddr.of("/ip4/9.9." + i + ".1/tcp/4001"))));
     }
   }
 
   private Known known() {
-    return machine.seen(Known.class).getLast();
+    return machine.events(Known.class).getLast();
   }
 
   private Port port() {

@@ -123,7 +123,7 @@ class AutonatClientTest {
 
   /** Goes on for so many seconds, in which servers answer at once. */
   private void run(In<Own, AutonatMessage, Look> first, long seconds) {
-    machine.world =
+    machine.environment =
         effect -> {
           if (effect
               instanceof
@@ -136,7 +136,7 @@ class AutonatClientTest {
           }
         };
     machine.handle(first);
-    machine.pass(1_000 * seconds);
+    machine.advance(1_000 * seconds);
     machine.events.forEach(event -> reached = event.addresses());
   }
 }

@@ -21,13 +21,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A UPnP gateway on loopback that rejects leases with error 725. */
+/** Tests the removal of stale mappings with a UPnP gateway that rejects leases with error 725. */
 class PermanentMappingTest {
   private static final InetAddress HOST = InetAddress.getLoopbackAddress();
 
-  // Below the ephemeral ranges, so that no other test uses them.
-  private static final int CRASHED = 14_711;
-  private static final int CURRENT = 14_712;
+  private static final int CRASHED = 4_001;
+  private static final int CURRENT = 4_002;
 
   /** The arguments of each AddPortMapping, by external port. */
   private final NavigableMap<Integer, String> table = new ConcurrentSkipListMap<>();
@@ -42,7 +41,7 @@ class PermanentMappingTest {
     http.createContext("/", this::serve);
     http.start();
     ssdp = new DatagramSocket(0, HOST);
-    Thread.ofPlatform().daemon().start(this::answerSearches);
+    Thread.ofPlatform().daemon().start(this::respondToSearches);
   }
 
   @AfterEach
@@ -53,10 +52,10 @@ class PermanentMappingTest {
 
   @Test
   void theMappingOfACrashedPeerIsRemovedByTheNextOne() throws Exception {
-    assertThat(newRouter().map(List.of(tcp(CRASHED))).how()).isEqualTo("by UPnP, permanent");
+    assertThat(newClient().map(List.of(tcp(CRASHED))).status()).isEqualTo("by UPnP, permanent");
     assertThat(table).containsOnlyKeys(CRASHED);
 
-    GatewayClient next = newRouter();
+    GatewayClient next = newClient();
     var unused = next.map(List.of(tcp(CURRENT)));
     assertThat(table).containsOnlyKeys(CURRENT);
 
@@ -68,7 +67,7 @@ class PermanentMappingTest {
   void anEarlierExternalPortOfTheSameListenerIsRemoved() {
     table.put(20_000, Upnp.mapping(tcp(CURRENT), 20_000, HOST, 0));
 
-    var unused = newRouter().map(List.of(tcp(CURRENT)));
+    var unused = newClient().map(List.of(tcp(CURRENT)));
 
     assertThat(table).containsOnlyKeys(CURRENT);
   }
@@ -84,7 +83,7 @@ class PermanentMappingTest {
       table.put(4, Upnp.mapping(tcp(CRASHED), 4, HOST, 0).replace("Kaiku", "a game"));
       table.put(5, Upnp.mapping(tcp(99_999), 5, HOST, 0));
 
-      var unused = newRouter().map(List.of(tcp(CURRENT)));
+      var unused = newClient().map(List.of(tcp(CURRENT)));
 
       assertThat(table).containsOnlyKeys(1, 2, 3, 4, 5, CURRENT);
     }
@@ -94,19 +93,22 @@ class PermanentMappingTest {
   void aLeaseIsUsedWhereTheGatewaySupportsIt() {
     supportsLeases = true;
 
-    assertThat(newRouter().map(List.of(tcp(CURRENT))).how()).isEqualTo("by UPnP");
+    assertThat(newClient().map(List.of(tcp(CURRENT))).status()).isEqualTo("by UPnP");
     assertThat(Upnp.field(table.get(CURRENT), "NewLeaseDuration")).isEqualTo("1200");
   }
 
-  private GatewayClient newRouter() {
-    return new GatewayClient(new InetSocketAddress(HOST, ssdp.getLocalPort()));
+  private GatewayClient newClient() {
+    // The port of the crashed peer counts as free, even if another process happens to use it.
+    return new GatewayClient(
+        new InetSocketAddress(HOST, ssdp.getLocalPort()),
+        (host, port) -> port.equals(tcp(CRASHED)) || GatewayClient.isFree(host, port));
   }
 
   private static Inside tcp(int port) {
     return new Inside(Protocol.TCP, port);
   }
 
-  private void answerSearches() {
+  private void respondToSearches() {
     byte[] response =
         ("HTTP/1.1 200 OK\r\nLOCATION: http://127.0.0.1:" + http.getAddress().getPort() + "/\r\n")
             .getBytes(UTF_8);

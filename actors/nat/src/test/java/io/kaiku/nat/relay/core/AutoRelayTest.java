@@ -86,8 +86,8 @@ class AutoRelayTest {
   @Test
   void foundRelaysAreHeldReplacedAndSearchedFor() {
     var machine = new MachineDriver<>(reservations);
-    List<PeerId> found = Stream.generate(MachineDriver::peer).limit(4).toList();
-    machine.world =
+    List<PeerId> found = Stream.generate(MachineDriver::newPeer).limit(4).toList();
+    machine.environment =
         effect -> {
           if (effect instanceof Out.Ask<RelayMessage, Timer, Event>(var to, long turn, var any)) {
             var full = new RelayMessage.Refused(RelayMessage.Status.RESERVATION_REFUSED);
@@ -95,25 +95,25 @@ class AutoRelayTest {
           }
         };
     for (PeerId relay : found) {
-      machine.up(relay, "/ip4/9.9.9.9/tcp/1");
-      machine.tell(new AutoRelay.Found(relay));
+      machine.peerUp(relay, "/ip4/9.9.9.9/tcp/1");
+      machine.command(new AutoRelay.Found(relay));
     }
-    assertThat(machine.said).as("while others can dial us").isEmpty();
+    assertThat(machine.sent).as("while others can dial us").isEmpty();
 
-    machine.tell(new Keep(List.of(), 2));
-    machine.pass(60_000);
-    assertThat(machine.seen(Event.Held.class))
+    machine.command(new Keep(List.of(), 2));
+    machine.advance(60_000);
+    assertThat(machine.events(Event.Held.class))
         .extracting(Event.Held::relay)
         .containsExactlyInAnyOrder(found.get(1), found.get(2));
 
     machine.handle(new In.PeerDown<>(found.get(1)));
-    assertThat(machine.seen(Event.Held.class).getLast().relay()).isEqualTo(found.get(3));
-    assertThat(machine.seen(Event.Refused.class)).as("who has refused comes last").hasSize(1);
-    assertThat(machine.seen(Event.Search.class)).isEmpty();
+    assertThat(machine.events(Event.Held.class).getLast().relay()).isEqualTo(found.get(3));
+    assertThat(machine.events(Event.Refused.class)).as("who has refused comes last").hasSize(1);
+    assertThat(machine.events(Event.Search.class)).isEmpty();
 
     machine.handle(new In.PeerDown<>(found.get(2)));
-    machine.pass(10_000);
-    assertThat(machine.seen(Event.Search.class)).isNotEmpty();
+    machine.advance(10_000);
+    assertThat(machine.events(Event.Search.class)).isNotEmpty();
   }
 
   private static long questionIn(List<Out<RelayMessage, Timer, Event>> effects) {
