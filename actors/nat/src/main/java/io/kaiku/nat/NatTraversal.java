@@ -5,7 +5,6 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.nat.address.actor.AddressModule;
-import io.kaiku.nat.address.actor.NatSettings;
 import io.kaiku.nat.address.actor.StunClient;
 import io.kaiku.nat.autonat.actor.AutonatClientModule;
 import io.kaiku.nat.autonat.actor.AutonatServerModule;
@@ -50,17 +49,25 @@ public final class NatTraversal {
   public NatTraversal(
       Config kaiku, BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
     settings = NatSettings.parse(kaiku);
-    address = addIf(true, new AddressModule(settings, identify));
-    dcutr = addIf(settings.punches(), new DcutrModule(settings, address::look));
-    portMapping = addIf(settings.mapsPorts(), new PortMappingModule(settings.withPrivate()));
+    boolean allowPrivate = settings.allowPrivate();
+    address =
+        addIf(
+            true,
+            new AddressModule(
+                settings.minObservers(), allowPrivate, settings.stunServers(), identify));
+    dcutr =
+        addIf(
+            settings.holePunching(),
+            new DcutrModule(settings.openerTtl(), allowPrivate, address::refreshPorts));
+    portMapping = addIf(settings.portMapping(), new PortMappingModule(allowPrivate));
 
     RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
-    addIf(true, new RelayClientModule(relay, settings.withPrivate()));
-    relayService = addIf(relay.serves(), new RelayServiceModule(relay));
+    addIf(true, new RelayClientModule(relay, allowPrivate));
+    relayService = addIf(relay.serviceEnabled(), new RelayServiceModule(relay));
 
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
-    addIf(autonat.asks(), new AutonatClientModule(autonat));
-    addIf(autonat.serves(), new AutonatServerModule(autonat));
+    addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));
+    addIf(autonat.serverEnabled(), new AutonatServerModule(autonat));
   }
 
   private <M extends ProtocolModule<?>> M addIf(boolean isEnabled, M module) {
@@ -77,7 +84,7 @@ public final class NatTraversal {
 
   /** Records the address at which the remote end of a connection observes this peer. */
   public void onObservedAddress(Connection connection, Multiaddr observed) {
-    address.observed(connection, observed);
+    address.onObservedAddress(connection, observed);
   }
 
   /** Returns the external address and NAT type of each listening port. */
@@ -113,6 +120,6 @@ public final class NatTraversal {
    * @throws java.util.concurrent.CompletionException if the name of a server cannot be resolved
    */
   public NatDiagnosis diagnose(NameResolver resolver, Duration lifetime) {
-    return StunClient.run(resolver, settings.stunServers(), lifetime);
+    return StunClient.diagnose(resolver, settings.stunServers(), lifetime);
   }
 }

@@ -21,39 +21,42 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Makes a {@link NatDiagnosis} on real sockets, over IPv4. */
+/** Runs the tests of a {@link NatDiagnosis} on blocking IPv4 sockets. */
 public final class StunClient implements NatDiagnosis.Sockets {
   private final Map<Integer, DatagramSocket> sockets = new HashMap<>();
 
   private StunClient() {}
 
   /**
-   * Runs the tests; blocks for some seconds, and for {@code lifetime}.
+   * Runs the tests. Blocks for several seconds plus {@code lifetime}.
    *
    * @throws java.util.concurrent.CompletionException if the name of a server cannot be resolved
    */
-  public static NatDiagnosis run(NameResolver names, List<Multiaddr> servers, Duration lifetime) {
-    List<Multiaddr> found =
+  public static NatDiagnosis diagnose(
+      NameResolver resolver, List<Multiaddr> servers, Duration lifetime) {
+    List<Multiaddr> resolved =
         servers.stream()
-            .flatMap(server -> resolve(names, server, true).toCompletableFuture().join().stream())
+            .flatMap(
+                server -> resolve(resolver, server, true).toCompletableFuture().join().stream())
             .toList();
-    StunClient tests = new StunClient();
+    StunClient client = new StunClient();
     try {
-      return NatDiagnosis.of(found, lifetime, tests, new SecureRandom());
+      return NatDiagnosis.of(resolved, lifetime, client, new SecureRandom());
     } finally {
-      tests.sockets.values().forEach(DatagramSocket::close);
+      client.sockets.values().forEach(DatagramSocket::close);
     }
   }
 
-  /** An address of a server, of IPv4 or else of IPv6. */
+  /** Resolves a server to an IPv4 address if {@code ip4}, and otherwise to an IPv6 address. */
   static CompletionStage<Optional<Multiaddr>> resolve(
-      NameResolver names, Multiaddr server, boolean ip4) {
+      NameResolver resolver, Multiaddr server, boolean ip4) {
     CompletionStage<List<Multiaddr>> all =
         server.ip().isPresent()
             ? CompletableFuture.completedFuture(List.of(server))
-            : names.resolve(server, 16);
+            : resolver.resolve(server, 16);
     return all.thenApply(
-        found -> found.stream().filter(at -> at.has(Protocol.IP4) == ip4).findFirst());
+        resolved ->
+            resolved.stream().filter(address -> address.has(Protocol.IP4) == ip4).findFirst());
   }
 
   @Override
@@ -69,15 +72,15 @@ public final class StunClient implements NatDiagnosis.Sockets {
   @Override
   public Optional<StunMessage> exchange(
       int from, Multiaddr to, StunMessage.Request request, int at) {
-    var there = new InetSocketAddress(to.ip().orElseThrow(), Port.numberOf(to));
+    var destination = new InetSocketAddress(to.ip().orElseThrow(), Port.numberOf(to));
     try {
       return Udp.request(
           socket(from),
-          there,
+          destination,
           request.encoded(),
           socket(at),
           (sender, packet) ->
-              StunMessage.read(packet).filter(read -> read.id().equals(request.id())));
+              StunMessage.read(packet).filter(message -> message.id().equals(request.id())));
     } catch (IOException unreachable) {
       return Optional.empty();
     }

@@ -1,5 +1,5 @@
 /**
- * Finds out what this peer looks like from outside.
+ * The address detection actor and its STUN clients.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -12,337 +12,445 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.Port.Kind;
 import io.kaiku.reach.nat.Nat;
-import io.kaiku.reach.nat.Nat.Filtering;
-import io.kaiku.reach.nat.Nat.Mapping;
-import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumMap;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Finds out what the ports at which we listen look like from outside, and so what kind of NAT
- * stands before each (RFC 4787, 4.1 and 5).
+ * Collects the observations from which {@link NatClassifier} derives the external address and the
+ * NAT type of each listening port.
  *
- * <p>The mapping follows from what peers and STUN servers in different networks see. Where too few
- * have seen a port, some connected peers are dialed once more from it; those connections stay, and
- * keep the mapping alive. Whether the NAT counts its ports up is told by two dials from fresh
- * ports. The filtering follows from AutoNAT, whose dials come from a known host and an unknown
- * port.
+ * <p>The observers are connected peers and STUN servers. If too few have observed a port, the
+ * detector probes some connected peers by dialing them again from that port. These connections stay
+ * open and keep the mapping alive. Two more probes from fresh ports show whether a symmetric NAT
+ * assigns its ports sequentially.
  */
 public final class NatDetector
     implements Machine<NatDetector.Command, Void, NatDetector.Timer, NatDetector.Event> {
-  /** Observers that are sought for each port: two show the mapping, the third outvotes a liar. */
-  private static final int OBSERVERS = 3;
+  /** The observers wanted per port. Two reveal the mapping, and a third outvotes a liar. */
+  private static final int TARGET_OBSERVERS = 3;
 
-  /** More than a NAT counts up between two probes. */
-  private static final int FAR_PORTS = 64;
+  /** The observers that are queried per tick while they disagree on our IP address. */
+  private static final int MAX_QUERIES = 64;
+
+  /** A sequential NAT does not advance by more than this between two probes. */
+  private static final int MAX_PORT_GAP = 64;
 
   private static final long TICK_MS = 15_000;
-  private static final long PROBE_AGAIN_MS = 25_000;
-  private static final long PACE_AGAIN_MS = 600_000;
+  private static final long PROBE_RETRY_MS = 25_000;
+  private static final long SEQUENCE_TEST_INTERVAL_MS = 600_000;
 
-  /** How long a punch waits for a probe. */
-  private static final long PATIENCE_MS = 1_500;
+  /** The longest time that a hole punch waits for probes. */
+  private static final long REFRESH_TIMEOUT_MS = 1_500;
 
-  /** What the machine is told. */
+  /** An input from the actor. */
   public sealed interface Command {}
 
   /**
-   * What we know of ourselves.
+   * The addresses of the local peer have changed.
    *
-   * @param forwarded addresses that a router passes on to us: announced or mapped ones
-   * @param verdicts of AutoNAT
+   * @param forwarded the announced or mapped addresses that a gateway forwards to this peer
+   * @param reachability the results of AutoNAT
    */
-  public record Own(
-      List<Multiaddr> listeners, List<Multiaddr> forwarded, Map<Multiaddr, Boolean> verdicts)
+  public record SelfChanged(
+      List<Multiaddr> listeners, List<Multiaddr> forwarded, Map<Multiaddr, Boolean> reachability)
       implements Command {}
 
-  /** Where a connected peer listens, on the host that we are connected to; none: it is gone. */
-  public record Observer(PeerId peer, List<Multiaddr> addresses) implements Command {}
-
-  /** The other end of a connection, or a STUN server, says as what it sees our end. */
-  public record Seen(long connection, Multiaddr observer, Multiaddr local, Multiaddr claimed)
+  /**
+   * The state of a remote peer has changed.
+   *
+   * @param remoteAddresses one per open connection; empty if the peer has disconnected
+   */
+  public record PeerChanged(PeerId peer, boolean identified, List<Multiaddr> remoteAddresses)
       implements Command {}
 
-  /** Who has seen us is gone. */
-  public record Closed(long connection) implements Command {}
+  /** The response to {@link LookUpAddresses}. */
+  public record PeerAddresses(PeerId peer, List<Multiaddr> addresses) implements Command {}
 
-  /** A probe is over. */
-  public record Probed(Probe probe, Optional<Multiaddr> claimed) implements Command {}
+  /** The remote end of a connection has reported the address at which it observes our end. */
+  public record Observation(
+      long connectionId, Multiaddr observer, Multiaddr local, Multiaddr reported)
+      implements Command {}
 
-  /** Somebody is about to punch; answered by {@link Looked}. */
-  public record Look() implements Command {}
+  /** The connection of an earlier {@link Observation} has closed. */
+  public record ConnectionClosed(long connectionId) implements Command {}
 
-  /** Its timers. */
+  /** A STUN server has reported the external address of a listener. */
+  public record StunResponse(Multiaddr server, Multiaddr listener, Multiaddr reported)
+      implements Command {}
+
+  /** A probe has ended. The reported address is empty if it failed. */
+  public record ProbeResult(Probe probe, Optional<Multiaddr> reported) implements Command {}
+
+  /** Updates the port predictions before a hole punch. {@link Refreshed} follows. */
+  public record Refresh() implements Command {}
+
+  /** The timers of the detector. */
   public enum Timer {
     TICK,
-    PATIENCE
+    REFRESH_TIMEOUT
   }
 
-  /** What the machine asks for, and tells. */
+  /** An output to the actor. */
   public sealed interface Event {}
 
-  /** Dial, and ask as what we are seen. A connection from a fresh port is closed after that. */
-  public record Probe(long number, Dial dial, long beganMs) implements Event {
-    /** Whether it comes from another port than that of a listener. */
+  /** Requests the addresses of a peer from the peerstore. */
+  public record LookUpAddresses(PeerId peer) implements Event {}
+
+  /** Requests a dial, and an identify exchange on the new connection. */
+  public record Probe(long id, Dial dial, long startedMs) implements Event {
+    /** Returns whether it dials from a fresh port rather than from a listening port. */
     public boolean isFresh() {
       return dial.fromPort() == Dial.FRESH_PORT;
     }
-  }
 
-  /** Ask over this connection again: QUIC goes on when a NAT gives it another address. */
-  public record AskAgain(long connection) implements Event {}
-
-  /** Ask the STUN servers from this listener. */
-  public record AskStun(Multiaddr listener) implements Event {}
-
-  /** What became of a {@link Seen}. */
-  public record Counted(ObservedAddresses.Verdict verdict) implements Event {}
-
-  /**
-   * What is known has changed.
-   *
-   * @param agreed addresses on which enough observers agree to advertise them
-   * @param guessed those worth a test by AutoNAT
-   */
-  public record Known(List<Port> ports, List<Multiaddr> agreed, List<Multiaddr> guessed)
-      implements Event {}
-
-  /** What is {@link Known} is as fresh as it gets; answers every {@link Look} so far. */
-  public record Looked() implements Event {}
-
-  /** The probes of one kind of port. */
-  private static final class Probing {
-    final List<Probe> underWay = new ArrayList<>();
-    final Map<IpPrefix, Long> triedMs = new LinkedHashMap<>();
-
-    /** When we last began to find out whether ports count up, and the first two ports since. */
-    OptionalLong pacedMs = OptionalLong.empty();
-
-    final List<Integer> pace = new ArrayList<>();
-    int newest;
-
-    /** Whether a third port is awaited: two that are drawn at random may be close by chance. */
-    boolean doubted;
-
-    boolean countsUp() {
-      return pace.size() == 2 && Nat.countsUp(Collections.min(pace), Collections.max(pace));
+    /**
+     * Returns whether the connection stays open, which it does only if its observation counts as a
+     * vote. Other connections would accumulate, because the detector keeps probing for votes.
+     */
+    public boolean keepsConnection(Multiaddr reported, boolean allowPrivate) {
+      return !isFresh()
+          && Port.isOutside(reported, allowPrivate)
+          && Kind.of(reported).equals(Kind.of(dial.address()));
     }
   }
 
-  private final boolean withPrivate;
-  private final ObservedAddresses observed;
-  private final Map<PeerId, List<Multiaddr>> observers = new LinkedHashMap<>();
-  private final Map<Kind, Probing> probing = new EnumMap<>(Kind.class);
+  /** Requests a new observation, because a QUIC connection survives a change of its mapping. */
+  public record QueryObserver(long connectionId) implements Event {}
 
-  /** Remote peers cause probes, by coming and by punching. */
-  private final TokenBucket probes;
+  /** Requests that the STUN servers are queried from the port of a listener. */
+  public record QueryStunServers(Multiaddr listener) implements Event {}
 
-  private Own own = new Own(List.of(), List.of(), Collections.emptyMap());
-  private Known known = new Known(List.of(), List.of(), List.of());
-  private long numbers;
-  private boolean ticking;
-  private boolean looking;
-  private long lookedMs;
+  /** Reports whether an observation was counted. */
+  public record ObservationHandled(ObservedAddresses.Result result) implements Event {}
+
+  /** A port has been fully classified, or its NAT type or external IP address has changed. */
+  public record NatDetected(Port port) implements Event {}
 
   /**
-   * Nobody has seen us yet.
+   * The external addresses have changed.
    *
-   * @param minObservers networks that must agree before an address is advertised untested
-   * @param withPrivate whether the network between NATs is a private one
+   * @param confirmed the addresses on which enough observers agree to advertise them
+   * @param unconfirmed the addresses that are advertised only after AutoNAT has reached them
    */
-  public NatDetector(int minObservers, boolean withPrivate, long nowMs) {
-    this.withPrivate = withPrivate;
-    this.observed = new ObservedAddresses(minObservers, withPrivate);
-    this.probes = new TokenBucket(32, 1, nowMs);
+  public record ExternalAddresses(
+      List<Port> ports, List<Multiaddr> confirmed, List<Multiaddr> unconfirmed) implements Event {}
+
+  /** The probes have ended or timed out. This completes every earlier {@link Refresh}. */
+  public record Refreshed() implements Event {}
+
+  /** The probes of one kind of port. */
+  private static final class ProbeState {
+    final List<Probe> pending = new ArrayList<>();
+    final Map<IpPrefix, Long> lastProbedMs = new LinkedHashMap<>();
+
+    /** When the latest test for sequential ports started. */
+    OptionalLong sequenceTestMs = OptionalLong.empty();
+
+    /** The first two external ports that this test has found. */
+    final List<Integer> samples = new ArrayList<>();
+
+    int latestPort;
+
+    /** Whether a third sample is needed, because two random ports can be close by chance. */
+    boolean needsThirdSample;
+
+    boolean isSequential() {
+      return samples.size() == 2
+          && Nat.countsUp(Collections.min(samples), Collections.max(samples));
+    }
+
+    /** Returns the predicted external port of the next flow, or 0 if there is no prediction. */
+    int nextPort() {
+      return isSequential() ? latestPort + 1 : 0;
+    }
+  }
+
+  private final boolean allowPrivate;
+  private final ObservedAddresses observed;
+
+  /** The remote addresses of the identified peers that are connected from outside the NAT. */
+  private final Map<PeerId, List<Multiaddr>> externalPeers = new LinkedHashMap<>();
+
+  /** The listen addresses at which these peers can be probed. */
+  private final Map<PeerId, List<Multiaddr>> probeTargets = new LinkedHashMap<>();
+
+  private final Map<Kind, ProbeState> probeStates = new EnumMap<>(Kind.class);
+
+  /** Limits the probes, which remote peers can trigger by connecting or by starting a punch. */
+  private final TokenBucket probeLimit;
+
+  private SelfChanged self = new SelfChanged(List.of(), List.of(), Collections.emptyMap());
+  private ExternalAddresses published = new ExternalAddresses(List.of(), List.of(), List.of());
+  private long lastProbeId;
+  private boolean isTicking;
+  private boolean isRefreshing;
+  private long refreshStartedMs;
+
+  /**
+   * Creates a detector without observations.
+   *
+   * @param minObservers the observer groups that must agree before an address is advertised
+   *     untested
+   * @param allowPrivate whether the network between the NATs is private
+   */
+  public NatDetector(int minObservers, boolean allowPrivate, long nowMs) {
+    this.allowPrivate = allowPrivate;
+    this.observed = new ObservedAddresses(minObservers, allowPrivate);
+    this.probeLimit = new TokenBucket(32, 1, nowMs);
   }
 
   @Override
   public void handle(In<Command, Void, Timer> in, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, Void, Timer>(Seen seen) -> {
-        var verdict =
-            observed.observe(seen.connection, seen.observer, seen.local, seen.claimed, nowMs);
-        out.emit(new Counted(verdict));
-        if (verdict != ObservedAddresses.Verdict.COUNTED) {
-          return;
-        }
-      }
-      case In.Do<Command, Void, Timer>(Closed(long connection)) -> {
-        observed.closed(connection, nowMs);
-        return;
-      }
-      case In.Do<Command, Void, Timer>(Own changed) -> become(changed, out);
-      case In.Do<Command, Void, Timer>(Observer(var peer, var addresses)) ->
-          observers.compute(peer, (same, before) -> addresses.isEmpty() ? null : addresses);
-      case In.Do<Command, Void, Timer>(Probed probed) -> probed(probed, nowMs, out);
-      case In.Do<Command, Void, Timer>(Look look) -> look(nowMs, out);
+      case In.Do<Command, Void, Timer>(Command command) -> onCommand(command, nowMs, out);
       case In.Fired<Command, Void, Timer>(Timer timer) -> {
         if (timer == Timer.TICK) {
-          tick(out);
+          onTick(out);
         }
+        update(nowMs, out);
       }
       default -> throw in.unexpected();
     }
-    tell(nowMs, out);
-    for (Kind kind : Kind.values()) {
-      listener(kind).ifPresent(listener -> seek(kind, listener, nowMs, out));
-    }
-    if (looking && !isWorthWaiting(nowMs)) {
-      looking = false;
-      out.emit(new Looked());
+  }
+
+  private void onCommand(Command command, long nowMs, Outbox<Void, Timer, Event> out) {
+    switch (command) {
+      case SelfChanged changed -> {
+        onSelfChanged(changed, out);
+        update(nowMs, out);
+      }
+      case PeerChanged changed -> onPeerChanged(changed, nowMs, out);
+      case PeerAddresses(var peer, var addresses) -> onPeerAddresses(peer, addresses, nowMs, out);
+      case Observation observation -> onObservation(observation, nowMs, out);
+      case ConnectionClosed(long id) -> observed.onClosed(id, nowMs);
+      case StunResponse(var server, var listener, var reported) -> {
+        // A server votes like a connection that has just closed. Real ids are not negative.
+        long id = -1 - Integer.toUnsignedLong(Objects.hash(listener, server));
+        onObservation(new Observation(id, server, listener, reported), nowMs, out);
+        observed.onClosed(id, nowMs);
+      }
+      case ProbeResult result -> {
+        onProbeResult(result, nowMs, out);
+        update(nowMs, out);
+      }
+      case Refresh() -> {
+        refresh(nowMs, out);
+        update(nowMs, out);
+      }
     }
   }
 
-  private void become(Own changed, Outbox<Void, Timer, Event> out) {
-    boolean moved = !changed.listeners.equals(own.listeners);
-    own = changed;
-    observed.listeners(own.listeners);
-    if (moved) {
-      askStun(out);
+  /** Publishes changed addresses, starts the probes that are due, and completes a refresh. */
+  private void update(long nowMs, Outbox<Void, Timer, Event> out) {
+    publish(nowMs, out);
+    for (Kind kind : Kind.values()) {
+      listener(kind).ifPresent(listener -> startProbes(kind, listener, nowMs, out));
     }
-    if (!ticking) {
-      ticking = true;
+    if (isRefreshing && !shouldAwaitProbes(nowMs)) {
+      isRefreshing = false;
+      out.emit(new Refreshed());
+    }
+  }
+
+  private void onSelfChanged(SelfChanged changed, Outbox<Void, Timer, Event> out) {
+    boolean listenersChanged = !changed.listeners.equals(self.listeners);
+    self = changed;
+    observed.setListeners(self.listeners);
+    if (listenersChanged) {
+      queryStunServers(out);
+    }
+    if (!isTicking) {
+      isTicking = true;
       out.after(TICK_MS, Timer.TICK);
     }
   }
 
-  /** Observers are asked again in turn; many of them while they disagree on our host. */
-  private void tick(Outbox<Void, Timer, Event> out) {
+  // Observers
+
+  private void onPeerChanged(PeerChanged changed, long nowMs, Outbox<Void, Timer, Event> out) {
+    List<Multiaddr> external =
+        changed.remoteAddresses.stream()
+            .filter(address -> Port.isOutside(address, allowPrivate))
+            .toList();
+    if (changed.identified && !external.isEmpty()) {
+      externalPeers.put(changed.peer, external);
+      out.emit(new LookUpAddresses(changed.peer));
+    } else if (externalPeers.remove(changed.peer) != null) {
+      probeTargets.remove(changed.peer);
+      update(nowMs, out);
+    }
+  }
+
+  /** Keeps only addresses of the host that a peer is connected from, whatever it advertises. */
+  private void onPeerAddresses(
+      PeerId peer, List<Multiaddr> advertised, long nowMs, Outbox<Void, Timer, Event> out) {
+    List<Multiaddr> connected = externalPeers.get(peer);
+    if (connected == null) {
+      return;
+    }
+    List<Multiaddr> targets =
+        advertised.stream()
+            .filter(address -> Kind.of(address).isPresent())
+            .filter(address -> connected.stream().map(Multiaddr::ip).anyMatch(address.ip()::equals))
+            .toList();
+    probeTargets.compute(peer, (key, previous) -> targets.isEmpty() ? null : targets);
+    update(nowMs, out);
+  }
+
+  private void onObservation(Observation seen, long nowMs, Outbox<Void, Timer, Event> out) {
+    var result =
+        observed.observe(seen.connectionId, seen.observer, seen.local, seen.reported, nowMs);
+    out.emit(new ObservationHandled(result));
+    if (result == ObservedAddresses.Result.COUNTED) {
+      update(nowMs, out);
+    }
+  }
+
+  /** Queries the observers again in rotation, and more of them while they disagree. */
+  private void onTick(Outbox<Void, Timer, Event> out) {
     boolean disagree =
-        known.ports.stream()
+        published.ports.stream()
             .anyMatch(port -> port.sightings().stream().map(Multiaddr::ip).distinct().count() > 1);
-    observed.behindNat().stream()
-        .limit(disagree ? 64 : OBSERVERS)
-        .forEach(connection -> out.emit(new AskAgain(connection)));
-    askStun(out);
+    observed.translatedConnections().stream()
+        .limit(disagree ? MAX_QUERIES : TARGET_OBSERVERS)
+        .forEach(connectionId -> out.emit(new QueryObserver(connectionId)));
+    queryStunServers(out);
     out.after(TICK_MS, Timer.TICK);
   }
 
-  private void askStun(Outbox<Void, Timer, Event> out) {
+  private void queryStunServers(Outbox<Void, Timer, Event> out) {
     Stream.of(Kind.QUIC4, Kind.QUIC6)
         .flatMap(kind -> listener(kind).stream())
-        .forEach(listener -> out.emit(new AskStun(listener)));
+        .forEach(listener -> out.emit(new QueryStunServers(listener)));
   }
 
-  // Probes.
+  // Probes
 
-  private void seek(Kind kind, Multiaddr listener, long nowMs, Outbox<Void, Timer, Event> out) {
+  private void startProbes(
+      Kind kind, Multiaddr listener, long nowMs, Outbox<Void, Timer, Event> out) {
     if (listener.scope() == AddressScope.PUBLIC) {
       return;
     }
-    Probing state = probing(kind);
-    Set<IpPrefix> seenBy = observed.watching(listener);
-    state.triedMs.values().removeIf(thenMs -> nowMs - thenMs >= PROBE_AGAIN_MS);
-    // Where this kind is blocked, a few observers are enough to try.
-    for (Iterator<Dial> dials = dials(kind).iterator();
-        seenBy.size() + state.underWay.size() < OBSERVERS
-            && state.triedMs.size() < 2 * OBSERVERS
+    ProbeState state = probeState(kind);
+    Set<IpPrefix> groups = observed.connectedGroups(listener);
+    state.lastProbedMs.values().removeIf(probedMs -> nowMs - probedMs >= PROBE_RETRY_MS);
+    // Only a few peers are tried per retry interval, because the transport may be blocked.
+    for (Iterator<Dial> dials = probeDials(kind).iterator();
+        groups.size() + state.pending.size() < TARGET_OBSERVERS
+            && state.lastProbedMs.size() < 2 * TARGET_OBSERVERS
             && dials.hasNext(); ) {
       Dial dial = dials.next();
-      if (!seenBy.contains(groupOf(dial))
-          && state.triedMs.putIfAbsent(groupOf(dial), nowMs) == null) {
+      if (!groups.contains(groupOf(dial))
+          && state.lastProbedMs.putIfAbsent(groupOf(dial), nowMs) == null) {
         probe(kind, dial.from(Port.numberOf(listener)), nowMs, out);
       }
     }
-    boolean due = state.pacedMs.isEmpty() || nowMs - state.pacedMs.getAsLong() >= PACE_AGAIN_MS;
-    if (due && known.ports.stream().anyMatch(port -> port.kind() == kind && varies(port))) {
-      trusted(kind, listener)
+    boolean isTestDue =
+        state.sequenceTestMs.isEmpty()
+            || nowMs - state.sequenceTestMs.getAsLong() >= SEQUENCE_TEST_INTERVAL_MS;
+    if (isTestDue
+        && published.ports.stream().anyMatch(port -> port.kind() == kind && mayBeSymmetric(port))) {
+      freshDial(kind, listener)
           .ifPresent(
               dial -> {
-                state.pacedMs = OptionalLong.of(nowMs);
-                state.pace.clear();
+                state.sequenceTestMs = OptionalLong.of(nowMs);
+                state.samples.clear();
                 probe(kind, dial, nowMs, out);
                 probe(kind, dial, nowMs, out);
               });
     }
   }
 
-  /** Every flow of every host moves the counter of a NAT, so it is read just before a punch. */
-  private void look(long nowMs, Outbox<Void, Timer, Event> out) {
-    if (looking) {
+  /** Samples the port counter of a sequential NAT, which every flow of every host advances. */
+  private void refresh(long nowMs, Outbox<Void, Timer, Event> out) {
+    if (isRefreshing) {
       return;
     }
-    looking = true;
-    lookedMs = nowMs;
-    out.after(PATIENCE_MS, Timer.PATIENCE);
-    for (Port port : known.ports) {
+    isRefreshing = true;
+    refreshStartedMs = nowMs;
+    out.after(REFRESH_TIMEOUT_MS, Timer.REFRESH_TIMEOUT);
+    for (Port port : published.ports) {
       if (port.next() != 0) {
-        trusted(port.kind(), port.listener())
+        freshDial(port.kind(), port.listener())
             .ifPresent(dial -> probe(port.kind(), dial, nowMs, out));
       }
     }
   }
 
-  private boolean isWorthWaiting(long nowMs) {
-    return nowMs - lookedMs < PATIENCE_MS
-        && probing.values().stream()
-            .flatMap(state -> state.underWay.stream())
-            .anyMatch(probe -> nowMs - probe.beganMs < PATIENCE_MS);
+  private boolean shouldAwaitProbes(long nowMs) {
+    return nowMs - refreshStartedMs < REFRESH_TIMEOUT_MS
+        && probeStates.values().stream()
+            .flatMap(state -> state.pending.stream())
+            .anyMatch(probe -> nowMs - probe.startedMs < REFRESH_TIMEOUT_MS);
   }
 
   private void probe(Kind kind, Dial dial, long nowMs, Outbox<Void, Timer, Event> out) {
-    if (probes.take(nowMs)) {
-      Probe probe = new Probe(++numbers, dial, nowMs);
-      probing(kind).underWay.add(probe);
+    if (probeLimit.take(nowMs)) {
+      Probe probe = new Probe(++lastProbeId, dial, nowMs);
+      probeState(kind).pending.add(probe);
       out.emit(probe);
     }
   }
 
-  private void probed(Probed probed, long nowMs, Outbox<Void, Timer, Event> out) {
-    Kind kind = Kind.of(probed.probe.dial.address()).orElseThrow();
-    Probing state = probing(kind);
-    state.underWay.remove(probed.probe);
-    if (!probed.probe.isFresh()) {
+  private void onProbeResult(ProbeResult result, long nowMs, Outbox<Void, Timer, Event> out) {
+    Probe probe = result.probe;
+    Kind kind = Kind.of(probe.dial.address()).orElseThrow();
+    ProbeState state = probeState(kind);
+    state.pending.remove(probe);
+    if (!probe.isFresh()) {
       return;
     }
-    Optional<Integer> number = probed.claimed.filter(kind::has).map(Port::numberOf);
-    if (number.isPresent()) {
-      state.newest = number.get();
-      if (state.pace.size() < 2) {
-        state.pace.add(state.newest);
-        state.newest = Collections.max(state.pace);
-        state.doubted = state.countsUp() && state.newest - Collections.min(state.pace) > 1;
-        if (state.doubted) {
-          probe(kind, probed.probe.dial, nowMs, out);
+    Optional<Integer> port = result.reported.filter(kind::has).map(Port::numberOf);
+    if (port.isPresent()) {
+      state.latestPort = port.get();
+      if (state.samples.size() < 2) {
+        state.samples.add(state.latestPort);
+        state.latestPort = Collections.max(state.samples);
+        state.needsThirdSample =
+            state.isSequential() && state.latestPort - Collections.min(state.samples) > 1;
+        if (state.needsThirdSample) {
+          probe(kind, probe.dial, nowMs, out);
         }
-      } else if (state.doubted) {
-        state.doubted = false;
-        if (Math.abs(state.newest - state.pace.getFirst()) > FAR_PORTS) {
-          state.pace.set(1, state.newest);
+      } else if (state.needsThirdSample) {
+        state.needsThirdSample = false;
+        if (Math.abs(state.latestPort - state.samples.getFirst()) > MAX_PORT_GAP) {
+          state.samples.set(1, state.latestPort);
         }
       }
-    } else if (state.pace.size() < 2) {
-      state.pacedMs = OptionalLong.of(probed.probe.beganMs - PACE_AGAIN_MS + PROBE_AGAIN_MS);
+    } else if (state.samples.size() < 2) {
+      // Backdates the failed test, so that it is repeated after the shorter retry interval.
+      state.sequenceTestMs =
+          OptionalLong.of(probe.startedMs - SEQUENCE_TEST_INTERVAL_MS + PROBE_RETRY_MS);
     }
   }
 
-  /** The longest connected observers first. */
-  private Stream<Dial> dials(Kind kind) {
-    return observers.entrySet().stream()
+  /** Returns one dial per peer that can be probed, the longest connected first. */
+  private Stream<Dial> probeDials(Kind kind) {
+    return probeTargets.entrySet().stream()
         .flatMap(
-            each ->
-                each.getValue().stream()
+            target ->
+                target.getValue().stream()
                     .filter(kind::has)
                     .limit(1)
-                    .map(address -> Dial.to(address).expecting(each.getKey())));
+                    .map(address -> Dial.to(address).expecting(target.getKey())));
   }
 
-  /** A dial from a fresh port to an observer that has answered before. */
-  private Optional<Dial> trusted(Kind kind, Multiaddr listener) {
-    Set<IpPrefix> seenBy = observed.sightings(listener).keySet();
-    return dials(kind)
-        .filter(dial -> seenBy.contains(groupOf(dial)))
+  /** Returns a dial from a fresh port to an observer that has responded before. */
+  private Optional<Dial> freshDial(Kind kind, Multiaddr listener) {
+    Set<IpPrefix> groups = observed.sightings(listener).keySet();
+    return probeDials(kind)
+        .filter(dial -> groups.contains(groupOf(dial)))
         .findFirst()
         .map(dial -> dial.from(Dial.FRESH_PORT));
   }
@@ -351,113 +459,66 @@ public final class NatDetector
     return ObservedAddresses.groupOf(dial.address().ip().orElseThrow());
   }
 
-  private Probing probing(Kind kind) {
-    return probing.computeIfAbsent(kind, first -> new Probing());
+  private static boolean mayBeSymmetric(Port port) {
+    return !port.sightings().isEmpty() && !port.nat().isStable();
   }
 
-  // The diagnosis.
+  private ProbeState probeState(Kind kind) {
+    return probeStates.computeIfAbsent(kind, key -> new ProbeState());
+  }
 
-  private void tell(long nowMs, Outbox<Void, Timer, Event> out) {
-    List<Multiaddr> agreed = new ArrayList<>(observed.advertised(nowMs));
-    List<Multiaddr> guessed = new ArrayList<>();
+  // Results
+
+  private void publish(long nowMs, Outbox<Void, Timer, Event> out) {
+    List<Multiaddr> confirmed = new ArrayList<>(observed.confirmed(nowMs));
+    List<Multiaddr> unconfirmed = new ArrayList<>();
     List<Port> ports = new ArrayList<>();
+    var classifier = new NatClassifier(self.forwarded, self.reachability);
     for (Kind kind : Kind.values()) {
-      Optional<Multiaddr> listener = listener(kind);
-      Optional<Port> seen = listener.flatMap(at -> diagnosed(kind, at));
-      Optional<Port> forwarded = listener.flatMap(at -> forwarded(kind, at));
+      Multiaddr listener = listener(kind).orElse(null);
+      if (listener == null) {
+        continue;
+      }
+      List<Multiaddr> sightings = List.copyOf(observed.sightings(listener).values());
+      Optional<Port> seen =
+          classifier.observedPort(listener, sightings, probeState(kind).nextPort());
+      Optional<Port> forwarded = classifier.forwardedPort(kind, listener, allowPrivate);
       seen.ifPresent(ports::add);
-      seen.filter(port -> 2 * port.agreeing() > port.sightings().size())
-          .ifPresent(port -> guessed.add(port.address()));
+      seen.filter(port -> 2 * port.agreeing() > sightings.size())
+          .ifPresent(port -> unconfirmed.add(port.address()));
       if (!forwarded.map(Port::address).equals(seen.map(Port::address))) {
         forwarded.ifPresent(ports::add);
       }
     }
-    agreed.removeAll(own.listeners);
-    Stream.of(agreed, own.listeners, own.forwarded).forEach(guessed::removeAll);
-    Known now = new Known(List.copyOf(ports), List.copyOf(agreed), List.copyOf(guessed));
-    if (!now.equals(known)) {
-      known = now;
-      out.emit(now);
+    confirmed.removeAll(self.listeners);
+    Stream.of(confirmed, self.listeners, self.forwarded).forEach(unconfirmed::removeAll);
+    var current =
+        new ExternalAddresses(List.copyOf(ports), List.copyOf(confirmed), List.copyOf(unconfirmed));
+    if (!current.equals(published)) {
+      ports.stream().filter(this::isNewlyDetected).forEach(port -> out.emit(new NatDetected(port)));
+      published = current;
+      out.emit(current);
     }
   }
 
-  /** Of several interfaces the one that most observers have seen, else a public one. */
+  private boolean isNewlyDetected(Port port) {
+    return port.nat().filtering() != Nat.Filtering.UNKNOWN
+        && published.ports.stream()
+            .noneMatch(
+                old ->
+                    old.kind() == port.kind()
+                        && old.nat().equals(port.nat())
+                        && old.address().ip().equals(port.address().ip()));
+  }
+
+  /** Returns the listen address with the most observers. A public one wins a tie. */
   private Optional<Multiaddr> listener(Kind kind) {
-    return own.listeners.stream()
-        .filter(at -> kind.has(at) && (withPrivate || at.scope() != AddressScope.LOOPBACK))
+    return self.listeners.stream()
+        .filter(
+            address ->
+                kind.has(address) && (allowPrivate || address.scope() != AddressScope.LOOPBACK))
         .max(
-            Comparator.<Multiaddr>comparingInt(at -> observed.sightings(at).size())
-                .thenComparing(at -> at.scope() == AddressScope.PUBLIC));
-  }
-
-  private Optional<Port> forwarded(Kind kind, Multiaddr listener) {
-    Nat open = new Nat(Mapping.UNKNOWN, Filtering.ENDPOINT_INDEPENDENT);
-    return own.forwarded.stream()
-        .filter(at -> kind.has(at) && Port.isOutside(at, withPrivate))
-        .filter(at -> own.verdicts.getOrDefault(at, true))
-        .findFirst()
-        .map(at -> new Port(listener, at, open, 0, List.of()));
-  }
-
-  private Optional<Port> diagnosed(Kind kind, Multiaddr listener) {
-    List<Multiaddr> sightings = List.copyOf(observed.sightings(listener).values());
-    if (sightings.isEmpty() && listener.scope() != AddressScope.PUBLIC) {
-      return Optional.empty();
-    }
-    Multiaddr address = sightings.isEmpty() ? listener : likeliest(sightings);
-    Probing state = probing(kind);
-    boolean keepsPort = Port.numberOf(address) == Port.numberOf(listener);
-    int agreeing = Collections.frequency(sightings, address);
-    Mapping mapping;
-    if (address.equals(listener)) {
-      mapping = Mapping.NONE;
-    } else if (2 * agreeing > sightings.size() && (agreeing > 1 || keepsPort)) {
-      mapping = Mapping.ENDPOINT_INDEPENDENT;
-    } else if (sightings.stream().filter(seen -> seen.ip().equals(address.ip())).distinct().count()
-        < 2) {
-      mapping = Mapping.UNKNOWN;
-    } else {
-      mapping = state.countsUp() ? Mapping.SEQUENTIAL : Mapping.ENDPOINT_DEPENDENT;
-    }
-    boolean predicted =
-        state.countsUp() && (mapping == Mapping.SEQUENTIAL || mapping == Mapping.UNKNOWN);
-    Nat nat = new Nat(mapping, filtering(address, mapping));
-    return Optional.of(
-        new Port(listener, address, nat, predicted ? state.newest + 1 : 0, sightings));
-  }
-
-  /** The host that most see, and its port that most see; of equals the newest. */
-  private static Multiaddr likeliest(List<Multiaddr> sightings) {
-    Map<Optional<InetAddress>, Integer> hosts = new HashMap<>();
-    Map<Multiaddr, Integer> addresses = new HashMap<>();
-    for (Multiaddr seen : sightings) {
-      hosts.merge(seen.ip(), 1, Integer::sum);
-      addresses.merge(seen, 1, Integer::sum);
-    }
-    return Collections.max(
-        sightings.reversed(),
-        Comparator.<Multiaddr>comparingInt(seen -> hosts.getOrDefault(seen.ip(), 0))
-            .thenComparingInt(seen -> addresses.getOrDefault(seen, 0)));
-  }
-
-  /** AutoNAT cannot tell a full cone from a restricted one; the stricter is assumed. */
-  private Filtering filtering(Multiaddr address, Mapping mapping) {
-    if (mapping == Mapping.SEQUENTIAL || mapping == Mapping.ENDPOINT_DEPENDENT) {
-      return Filtering.PORT_DEPENDENT;
-    }
-    Boolean reached = own.verdicts.get(address);
-    if (reached == null) {
-      return Filtering.UNKNOWN;
-    }
-    if (!reached) {
-      return Filtering.PORT_DEPENDENT;
-    }
-    return mapping == Mapping.NONE || own.forwarded.contains(address)
-        ? Filtering.ENDPOINT_INDEPENDENT
-        : Filtering.ADDRESS_DEPENDENT;
-  }
-
-  private static boolean varies(Port port) {
-    return !port.sightings().isEmpty() && !port.nat().isStable();
+            Comparator.<Multiaddr>comparingInt(address -> observed.sightings(address).size())
+                .thenComparing(address -> address.scope() == AddressScope.PUBLIC));
   }
 }

@@ -18,197 +18,196 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Counts as which public addresses other peers see our listeners, and believes what several groups
- * of observers agree on (libp2p specs: identify, "observedAddr"; go-libp2p's observed address
- * manager).
+ * Counts the external addresses at which remote peers observe our listeners, and confirms those on
+ * which several observer groups agree (libp2p specs: identify, {@code observedAddr}; go-libp2p's
+ * observed address manager).
  *
- * <p>An observer is an IPv4 address or an IPv6 /56. Each connection has one vote, which it may
- * change; claims that nobody could use are refused whoever makes them. Confined to one thread.
+ * <p>An observer group is an IPv4 address or an IPv6 /56. Each connection has one vote, which it
+ * may change. An address that remote peers could not dial is rejected, however many observers
+ * report it. Not thread-safe.
  */
 public final class ObservedAddresses {
-  /** Addresses that one of our listeners may have; those with most observers count. */
+  /** The confirmed addresses per listener. Those with the most observer groups are chosen. */
   private static final int MAX_PER_LISTENER = 3;
 
-  /** Connections of one group of observers that are listened to, and of all. */
-  private static final int MAX_PER_OBSERVER = 8;
+  private static final int MAX_VOTES_PER_GROUP = 8;
+  private static final int MAX_VOTES = 1_024;
 
-  private static final int MAX_OBSERVATIONS = 1_024;
-
-  /** Groups that a diagnosis is made of. */
+  /** The number of observer groups on which the classification of a NAT is based. */
   private static final int MAX_SIGHTINGS = 16;
 
   /**
-   * How long a vote outlives its connection: a short cut does not change our addresses, and a new
-   * address of ours takes the place of the old one within that time.
+   * How long a vote counts after its connection has closed. A brief outage then does not change the
+   * advertised addresses, and an outdated address is still dropped within this time.
    */
   private static final long RETENTION_MS = 35_000;
 
-  private static final int IP4_GROUP = 32;
-  private static final int IP6_GROUP = 56;
+  private static final int IP4_GROUP_BITS = 32;
+  private static final int IP6_GROUP_BITS = 56;
   private static final IpPrefix NAT64 =
       IpPrefix.of(Multiaddr.of("/ip6/64:ff9b::").ip().orElseThrow(), 96);
 
-  /** What became of a claim; the names fit counters. */
-  public enum Verdict {
-    /** It counts. */
+  /** How an observation was handled. The names appear in the counters {@code observed.*}. */
+  public enum Result {
+    /** It was counted as a new or changed vote. */
     COUNTED,
-    /** The same connection said the same before. */
+    /** The same connection has reported the same address before. */
     REPEATED,
-    /** It came over a relay, whose address it would be. */
+    /** It arrived through a relay, so it would be the relay's address. */
     RELAYED,
-    /** Our end of the connection is none of our listeners, so nobody else could use the address. */
+    /** The local end of the connection is not a listener, so remote peers could not dial it. */
     NOT_A_LISTENER,
-    /** It is not an address that everybody could reach: private, loopback, multicast, port 0. */
+    /** The address is not publicly reachable: private, loopback, multicast, NAT64 or port 0. */
     NOT_PUBLIC,
-    /** It is of another family or transport than our end of the connection. */
+    /** The address has another IP version or transport than the local end of the connection. */
     OTHER_KIND,
-    /** This observer, or all of them, have said enough. */
+    /** The limit of votes, for this observer group or in total, has been reached. */
     TOO_MANY
   }
 
   private final int minObservers;
-  private final boolean withPrivate;
+  private final boolean allowPrivate;
   private final Map<Long, Vote> votes = new LinkedHashMap<>();
   private final Map<IpPrefix, Integer> votesByGroup = new LinkedHashMap<>();
   private final Map<Multiaddr, Endpoint> listeners = new LinkedHashMap<>();
 
   /**
-   * Nobody has seen us yet.
+   * Creates an instance without observations.
    *
-   * @param minObservers groups of observers that must agree before an address counts
-   * @param withPrivate whether private addresses count, too
+   * @param minObservers the number of observer groups that must agree to confirm an address
+   * @param allowPrivate whether private addresses are counted too
    */
-  public ObservedAddresses(int minObservers, boolean withPrivate) {
-    this.withPrivate = withPrivate;
+  public ObservedAddresses(int minObservers, boolean allowPrivate) {
+    this.allowPrivate = allowPrivate;
     this.minObservers = minObservers;
   }
 
-  /** Says where we listen now; unspecified addresses stand for every interface. */
-  public void listeners(List<Multiaddr> addresses) {
+  /** Replaces the listen addresses. An unspecified IP address matches every interface. */
+  public void setListeners(List<Multiaddr> addresses) {
     listeners.clear();
-    addresses.forEach(each -> Endpoint.of(each).ifPresent(bound -> listeners.put(each, bound)));
+    addresses.forEach(
+        address -> Endpoint.of(address).ifPresent(bound -> listeners.put(address, bound)));
   }
 
   /**
-   * Takes a claim of a peer over a connection of its own (identify, {@code observedAddr}).
+   * Records the address that the remote end of a connection has reported.
    *
-   * @param connection unique among the connections of the process
-   * @param observer the address of the other end
-   * @param local our end
-   * @param claimed what the other end sees us as
+   * @param connectionId unique within the process
+   * @param observer the remote address of the connection
+   * @param local the local address of the connection
+   * @param reported our address as the remote end observes it
    */
-  public Verdict observe(
-      long connection, Multiaddr observer, Multiaddr local, Multiaddr claimed, long nowMs) {
-    if (observer.has(Protocol.P2P_CIRCUIT) || claimed.has(Protocol.P2P_CIRCUIT)) {
-      return Verdict.RELAYED;
+  public Result observe(
+      long connectionId, Multiaddr observer, Multiaddr local, Multiaddr reported, long nowMs) {
+    if (observer.has(Protocol.P2P_CIRCUIT) || reported.has(Protocol.P2P_CIRCUIT)) {
+      return Result.RELAYED;
     }
-    Optional<Endpoint> end = Endpoint.of(local).filter(this::isListener);
-    if (end.isEmpty()) {
-      return Verdict.NOT_A_LISTENER;
+    Optional<Endpoint> internal = Endpoint.of(local).filter(this::isListener);
+    if (internal.isEmpty()) {
+      return Result.NOT_A_LISTENER;
     }
-    Optional<Endpoint> seen = Endpoint.of(claimed);
-    if (seen.isPresent() && !seen.get().isOutside(withPrivate)) {
-      return Verdict.NOT_PUBLIC;
+    Optional<Endpoint> external = Endpoint.of(reported);
+    if (external.isPresent() && !external.get().isDialable(allowPrivate)) {
+      return Result.NOT_PUBLIC;
     }
     Optional<InetAddress> ip = observer.ip();
-    if (seen.filter(end.get()::isLike).isEmpty() || ip.isEmpty()) {
-      return Verdict.OTHER_KIND;
+    if (external.filter(internal.get()::hasSameProtocols).isEmpty() || ip.isEmpty()) {
+      return Result.OTHER_KIND;
     }
-    return count(connection, new Vote(groupOf(ip.get()), end.get(), seen.get(), true, 0), nowMs);
+    return count(
+        connectionId, new Vote(groupOf(ip.get()), internal.get(), external.get(), true, 0), nowMs);
   }
 
-  /** A connection is gone: its vote holds a little longer. */
-  public void closed(long connection, long nowMs) {
-    votes.computeIfPresent(connection, (id, vote) -> vote.until(nowMs + RETENTION_MS));
+  /** Starts the retention period of the vote of a closed connection. */
+  public void onClosed(long connectionId, long nowMs) {
+    votes.computeIfPresent(connectionId, (id, vote) -> vote.expiringAt(nowMs + RETENTION_MS));
   }
 
-  /**
-   * The addresses that enough observers agree on, for every listener those with most of them first.
-   */
-  public List<Multiaddr> advertised(long nowMs) {
+  /** Returns the confirmed addresses. Those of one listener are ordered by their votes. */
+  public List<Multiaddr> confirmed(long nowMs) {
     expire(nowMs);
-    Set<Multiaddr> advertised = new LinkedHashSet<>();
+    Set<Multiaddr> confirmed = new LinkedHashSet<>();
     listeners.forEach(
         (listener, bound) ->
-            agreedOn(bound).forEach(agreed -> advertised.add(agreed.with(listener))));
-    return List.copyOf(advertised);
+            confirmedFor(bound)
+                .forEach(external -> confirmed.add(external.withSuffixOf(listener))));
+    return List.copyOf(confirmed);
   }
 
-  /** What each group of observers has said last of a listener, the newest last. */
+  /** Returns the latest address that each group has reported for a listener, newest last. */
   Map<IpPrefix, Multiaddr> sightings(Multiaddr listener) {
     Endpoint bound = listeners.get(listener);
-    Map<IpPrefix, Multiaddr> seen = new LinkedHashMap<>();
+    Map<IpPrefix, Multiaddr> sightings = new LinkedHashMap<>();
     for (Vote vote : votes.values()) {
-      boolean room = seen.size() < MAX_SIGHTINGS || seen.containsKey(vote.group);
-      if (room && bound != null && vote.local.isAt(bound)) {
-        seen.remove(vote.group);
-        seen.put(vote.group, vote.claimed.with(listener));
+      boolean fits = sightings.size() < MAX_SIGHTINGS || sightings.containsKey(vote.group);
+      if (fits && bound != null && vote.local.belongsTo(bound)) {
+        sightings.remove(vote.group);
+        sightings.put(vote.group, vote.reported.withSuffixOf(listener));
       }
     }
-    return seen;
+    return sightings;
   }
 
-  /** The groups that see a listener over a connection that is still open. */
-  Set<IpPrefix> watching(Multiaddr listener) {
+  /** Returns the groups that observe a listener over a connection that is still open. */
+  Set<IpPrefix> connectedGroups(Multiaddr listener) {
     Endpoint bound = listeners.get(listener);
     return votes.values().stream()
-        .filter(vote -> vote.open && bound != null && vote.local.isAt(bound))
+        .filter(vote -> vote.open && bound != null && vote.local.belongsTo(bound))
         .map(Vote::group)
         .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
-  /** The open connections that see us elsewhere than where we are, the oldest vote first. */
-  List<Long> behindNat() {
+  /** Returns the ids of the open connections whose address is translated, oldest vote first. */
+  List<Long> translatedConnections() {
     return votes.entrySet().stream()
         .filter(
-            each -> each.getValue().open && !each.getValue().claimed.equals(each.getValue().local))
+            entry ->
+                entry.getValue().open && !entry.getValue().reported.equals(entry.getValue().local))
         .map(Map.Entry::getKey)
         .toList();
   }
 
-  /** How many connections have a vote. */
+  /** Returns the number of votes. */
   public int size() {
     return votes.size();
   }
 
-  private Verdict count(long connection, Vote vote, long nowMs) {
-    Vote before = votes.get(connection);
-    if (before != null && before.claimed.equals(vote.claimed)) {
-      votes.remove(connection); // so that it is the newest
-      votes.put(connection, vote);
-      return Verdict.REPEATED;
+  private Result count(long connectionId, Vote vote, long nowMs) {
+    Vote previous = votes.get(connectionId);
+    if (previous != null && previous.reported.equals(vote.reported)) {
+      votes.remove(connectionId); // moves the vote to the end of the order
+      votes.put(connectionId, vote);
+      return Result.REPEATED;
     }
-    if (before != null) {
-      forget(before);
-      votes.remove(connection);
+    if (previous != null) {
+      releaseGroupSlot(previous);
+      votes.remove(connectionId);
     }
-    if (votes.size() >= MAX_OBSERVATIONS) {
+    if (votes.size() >= MAX_VOTES) {
       expire(nowMs);
     }
-    boolean full =
-        votes.size() >= MAX_OBSERVATIONS
-            || votesByGroup.getOrDefault(vote.group, 0) >= MAX_PER_OBSERVER;
-    if (full) {
-      return Verdict.TOO_MANY;
+    if (votes.size() >= MAX_VOTES
+        || votesByGroup.getOrDefault(vote.group, 0) >= MAX_VOTES_PER_GROUP) {
+      return Result.TOO_MANY;
     }
-    votes.put(connection, vote);
+    votes.put(connectionId, vote);
     votesByGroup.merge(vote.group, 1, Integer::sum);
-    return Verdict.COUNTED;
+    return Result.COUNTED;
   }
 
-  private List<Endpoint> agreedOn(Endpoint listener) {
+  private List<Endpoint> confirmedFor(Endpoint listener) {
     Map<Endpoint, Set<IpPrefix>> groups = new LinkedHashMap<>();
     for (Vote vote : votes.values()) {
-      if (vote.local.isAt(listener)) {
-        groups.computeIfAbsent(vote.claimed, none -> new LinkedHashSet<>()).add(vote.group);
+      if (vote.local.belongsTo(listener)) {
+        groups.computeIfAbsent(vote.reported, key -> new LinkedHashSet<>()).add(vote.group);
       }
     }
-    List<Map.Entry<Endpoint, Set<IpPrefix>>> agreed = new ArrayList<>(groups.entrySet());
-    agreed.removeIf(entry -> entry.getValue().size() < minObservers);
-    agreed.sort(
+    List<Map.Entry<Endpoint, Set<IpPrefix>>> confirmed = new ArrayList<>(groups.entrySet());
+    confirmed.removeIf(entry -> entry.getValue().size() < minObservers);
+    confirmed.sort(
         Comparator.<Map.Entry<Endpoint, Set<IpPrefix>>>comparingInt(e -> -e.getValue().size())
             .thenComparing(entry -> entry.getKey().address()));
-    return agreed.stream().limit(MAX_PER_LISTENER).map(Map.Entry::getKey).toList();
+    return confirmed.stream().limit(MAX_PER_LISTENER).map(Map.Entry::getKey).toList();
   }
 
   private void expire(long nowMs) {
@@ -218,36 +217,36 @@ public final class ObservedAddresses {
             vote -> {
               boolean expired = vote.isExpired(nowMs);
               if (expired) {
-                forget(vote);
+                releaseGroupSlot(vote);
               }
               return expired;
             });
   }
 
-  private void forget(Vote vote) {
+  private void releaseGroupSlot(Vote vote) {
     votesByGroup.computeIfPresent(vote.group, (group, n) -> n == 1 ? null : n - 1);
   }
 
   private boolean isListener(Endpoint local) {
-    return listeners.values().stream().anyMatch(local::isAt);
+    return listeners.values().stream().anyMatch(local::belongsTo);
   }
 
   static IpPrefix groupOf(InetAddress ip) {
-    return IpPrefix.of(ip, ip instanceof Inet4Address ? IP4_GROUP : IP6_GROUP);
+    return IpPrefix.of(ip, ip instanceof Inet4Address ? IP4_GROUP_BITS : IP6_GROUP_BITS);
   }
 
   private record Vote(
-      IpPrefix group, Endpoint local, Endpoint claimed, boolean open, long untilMs) {
-    Vote until(long timeMs) {
-      return new Vote(group, local, claimed, false, timeMs);
+      IpPrefix group, Endpoint local, Endpoint reported, boolean open, long expiresAtMs) {
+    Vote expiringAt(long timeMs) {
+      return new Vote(group, local, reported, false, timeMs);
     }
 
     boolean isExpired(long nowMs) {
-      return !open && nowMs - untilMs >= 0;
+      return !open && nowMs - expiresAtMs >= 0;
     }
   }
 
-  /** The first two steps of an address, IP and TCP or UDP, apart from what runs over them. */
+  /** The IP address and the TCP or UDP port of a multiaddr (go-libp2p's "thin waist"). */
   private record Endpoint(Component ip, Component transport) {
 
     static Optional<Endpoint> of(Multiaddr address) {
@@ -261,13 +260,13 @@ public final class ObservedAddresses {
       return fits ? Optional.of(new Endpoint(parts.get(0), parts.get(1))) : Optional.empty();
     }
 
-    boolean isLike(Endpoint other) {
+    boolean hasSameProtocols(Endpoint other) {
       return ip.protocol() == other.ip.protocol()
           && transport.protocol() == other.transport.protocol();
     }
 
-    boolean isOutside(boolean withPrivate) {
-      return Port.isOutside(address(), withPrivate)
+    boolean isDialable(boolean allowPrivate) {
+      return Port.isOutside(address(), allowPrivate)
           && transport.port() != 0
           && !NAT64.contains(ip.ip());
     }
@@ -276,15 +275,15 @@ public final class ObservedAddresses {
       return Multiaddr.of(List.of(ip, transport));
     }
 
-    /** This endpoint with what a listener runs over its own. */
-    Multiaddr with(Multiaddr listener) {
+    /** Appends the protocols that follow the port in a listen address, such as {@code quic-v1}. */
+    Multiaddr withSuffixOf(Multiaddr listener) {
       List<Component> parts = listener.components();
       return address().encapsulate(Multiaddr.of(parts.subList(2, parts.size())));
     }
 
-    /** Whether a connection that ends here may have come to this listener. */
-    boolean isAt(Endpoint listener) {
-      return isLike(listener)
+    /** Returns whether a connection with this local endpoint uses the port of a listener. */
+    boolean belongsTo(Endpoint listener) {
+      return hasSameProtocols(listener)
           && transport.equals(listener.transport)
           && (ip.equals(listener.ip) || listener.ip.ip().isAnyLocalAddress());
     }

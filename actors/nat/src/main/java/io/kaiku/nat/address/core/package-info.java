@@ -1,4 +1,8 @@
-/** nat.address.core. */
+/**
+ * Detects the external address of each listening port and the type of its NAT.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
 @NullMarked
 package io.kaiku.nat.address.core;
 

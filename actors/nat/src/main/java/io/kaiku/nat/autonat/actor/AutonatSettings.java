@@ -5,40 +5,43 @@ import io.kaiku.nat.autonat.core.AutonatServer;
 import io.kaiku.node.carrier.Requests;
 
 /**
- * How peers find out where they are reached; every value is explained in {@code reference.conf}
- * under {@code kaiku.autonat}.
- *
- * @param asks whether we have others dial us
- * @param serves whether we dial others
- * @param grants of what we do for them
- * @param requests how questions are bounded
+ * The settings of the AutoNAT client and server. {@code reference.conf} explains them under {@code
+ * kaiku.autonat}.
  */
 public record AutonatSettings(
-    boolean asks, boolean serves, AutonatServer.Grants grants, Requests.Bounds requests) {
+    boolean clientEnabled,
+    boolean serverEnabled,
+    boolean allowPrivate,
+    AutonatServer.RateLimits rateLimits,
+    Requests.Bounds requests) {
 
-  /** Checks the values. */
+  /** Validates the values. */
   public AutonatSettings {
-    if (grants.perMinute() < 1 || grants.perPeer() < 1 || grants.atOnce() < 1) {
-      throw new IllegalArgumentException("kaiku.autonat.serve needs at least 1 dial of each kind");
+    if (rateLimits.perMinute() < 1
+        || rateLimits.perMinutePerPeer() < 1
+        || rateLimits.concurrentPerPeer() < 1) {
+      throw new IllegalArgumentException(
+          "kaiku.autonat.serve: dials-per-minute, dials-per-minute-and-peer and dials-at-once must"
+              + " be positive");
     }
   }
 
   /**
-   * Reads the settings below {@code kaiku.autonat}.
+   * Parses the settings below {@code kaiku.autonat}.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static AutonatSettings parse(Config autonat) {
     Config serve = autonat.getConfig("serve");
     return new AutonatSettings(
         autonat.getBoolean("mode"),
         serve.getBoolean("mode"),
-        new AutonatServer.Grants(
+        autonat.getBoolean("private-addresses"),
+        new AutonatServer.RateLimits(
             serve.getInt("dials-per-minute"),
             serve.getInt("dials-per-minute-and-peer"),
-            serve.getInt("dials-at-once"),
-            autonat.getBoolean("private-addresses")),
+            serve.getInt("dials-at-once")),
         Requests.Bounds.parse(autonat, "kaiku.autonat"));
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Having others find out where they reach us, and doing the same for them.
+ * The actors {@code autonat/client} and {@code autonat/server}.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

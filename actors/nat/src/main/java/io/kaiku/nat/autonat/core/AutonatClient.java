@@ -12,6 +12,7 @@ import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.nat.autonat.core.AutonatMessage.Outcome;
 import io.kaiku.nat.autonat.core.AutonatMessage.Request;
 import io.kaiku.nat.autonat.core.AutonatMessage.Response;
+import io.kaiku.reach.Port;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -27,187 +28,213 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
 /**
- * Finds out at which of our addresses others reach us: has several hosts dial each, and again later
- * (libp2p specs: autonat/autonat-v2.md).
+ * The AutoNAT client: has several servers dial each local address, and repeats the tests
+ * periodically (libp2p specs: autonat/autonat-v2.md).
  *
- * <p>The belief in an address is a Beta posterior over the last word of each host. A word fades
- * with its age, and counts a fifth if a newer one came from the same network.
+ * <p>The reachability of an address is a Beta posterior over the latest vote of each server host.
+ * The weight of a vote decays with its age, and is a fifth if a newer vote came from the same
+ * network.
  */
 public final class AutonatClient
     implements Machine<
-        AutonatClient.Own, AutonatMessage, AutonatClient.Look, AutonatClient.Reached> {
-  /** Hosts that are asked about an address, if there are so many. */
-  private static final int ENOUGH = 3;
+        AutonatClient.SetAddresses,
+        AutonatMessage,
+        AutonatClient.Tick,
+        AutonatClient.ReachabilityChanged> {
+  /** The number of server hosts that test an address, if that many are connected. */
+  private static final int TARGET_VOTES = 3;
 
-  /** Questions that servers take of one peer at a time. */
-  private static final int AT_ONCE = 2;
+  /** The number of concurrent requests that servers accept from one peer. */
+  private static final int MAX_REQUESTS_PER_SERVER = 2;
 
   private static final int MAX_ADDRESSES = 16;
-  private static final long LOOK_MS = 10_000;
+  private static final long TICK_MS = 10_000;
 
-  /** After a server was busy; it counts by the minute. */
-  private static final long BUSY_MS = 30_000;
+  /** The delay after a rejected or failed request. Servers limit requests per minute. */
+  private static final long BACKOFF_MS = 30_000;
 
-  /** After this a word is old, and the host is asked again or another in its place. */
-  private static final long AGAIN_MS = 600_000;
+  /** The age at which a vote is replaced by a new test, with the same server or another. */
+  private static final long RETEST_MS = 600_000;
 
   private static final double HALF_LIFE_MS = 3_600_000;
 
-  /** These are our addresses that others may reach. */
-  public record Own(List<Multiaddr> addresses) {}
+  /** Replaces the local addresses. Those that cannot be outside a NAT are not tested. */
+  public record SetAddresses(List<Multiaddr> addresses) {}
 
-  /** It is time to look whether anything is to be asked. */
-  public record Look() {}
+  /** The periodic timer that starts the tests that are due. */
+  public record Tick() {}
 
-  /** The verdict on an address is new, or another. */
-  public record Reached(Multiaddr address, Odds odds, Map<Multiaddr, Boolean> addresses) {}
+  /**
+   * An address has its first result, or a different one.
+   *
+   * @param results the reachability of every address that has a result
+   */
+  public record ReachabilityChanged(
+      Multiaddr address, Odds odds, Map<Multiaddr, Boolean> results) {}
 
-  private record Word(boolean reached, long atMs) {}
+  private record Vote(boolean reachable, long timeMs) {}
 
-  private record Asked(Multiaddr address, PeerId peer, InetAddress host) {}
+  private record PendingTest(Multiaddr address, PeerId server, InetAddress host) {}
 
   private static final class Server {
     final InetAddress host;
 
-    /** Addresses that it does not dial, such as those of QUIC. */
+    /** The addresses that the server has refused to dial, for example because it lacks QUIC. */
     final Set<Multiaddr> refused = new LinkedHashSet<>();
 
-    long freeAtMs;
+    long availableAtMs;
 
     Server(InetAddress host, long nowMs) {
       this.host = host;
-      this.freeAtMs = nowMs;
+      this.availableAtMs = nowMs;
     }
   }
 
+  private final boolean allowPrivate;
   private final RandomGenerator random;
 
-  /** What hosts have said of each address, the newest last. */
-  private final Map<Multiaddr, LinkedHashMap<InetAddress, Word>> words = new TreeMap<>();
+  /** The latest vote of each server host on each address, newest last. */
+  private final Map<Multiaddr, LinkedHashMap<InetAddress, Vote>> votesByAddress = new TreeMap<>();
 
   private final Map<PeerId, Server> servers = new LinkedHashMap<>();
-  private final Map<Long, Asked> asked = new LinkedHashMap<>();
-  private final Map<Multiaddr, Boolean> verdicts = new TreeMap<>();
-  private long exchanges;
-  private boolean looking;
+  private final Map<Long, PendingTest> pending = new LinkedHashMap<>();
+  private final Map<Multiaddr, Boolean> results = new TreeMap<>();
+  private long lastRequestId;
+  private boolean isTickScheduled;
 
-  /** Nothing is known yet. */
-  public AutonatClient(RandomGenerator random) {
+  /** Creates a client that tests private addresses only if {@code allowPrivate}. */
+  public AutonatClient(boolean allowPrivate, RandomGenerator random) {
+    this.allowPrivate = allowPrivate;
     this.random = random;
   }
 
   @Override
   public void handle(
-      In<Own, AutonatMessage, Look> in, long nowMs, Outbox<AutonatMessage, Look, Reached> out) {
+      In<SetAddresses, AutonatMessage, Tick> in,
+      long nowMs,
+      Outbox<AutonatMessage, Tick, ReachabilityChanged> out) {
     switch (in) {
-      case In.Do<Own, AutonatMessage, Look>(Own(var addresses)) -> {
-        List<Multiaddr> tested = addresses.stream().limit(MAX_ADDRESSES).toList();
-        words.keySet().retainAll(tested);
-        verdicts.keySet().retainAll(tested);
-        servers.values().forEach(server -> server.refused.retainAll(tested));
-        tested.forEach(each -> words.putIfAbsent(each, new LinkedHashMap<>()));
-      }
-      case In.PeerUp<Own, AutonatMessage, Look>(PeerId peer, var link) ->
+      case In.Do<SetAddresses, AutonatMessage, Tick>(SetAddresses(var addresses)) ->
+          setAddresses(addresses);
+      case In.PeerUp<SetAddresses, AutonatMessage, Tick>(PeerId peer, var link) ->
           link.address().ip().ifPresent(host -> servers.put(peer, new Server(host, nowMs)));
-      case In.PeerDown<Own, AutonatMessage, Look>(PeerId peer) -> servers.remove(peer);
-      case In.Fired<Own, AutonatMessage, Look> due -> looking = false;
-      case In.Answered<Own, AutonatMessage, Look>(long exchange, var answer) ->
-          answered(
-              exchange,
-              answer instanceof Response said ? said.outcome() : Outcome.FAILED,
-              nowMs,
-              out);
-      case In.Failed<Own, AutonatMessage, Look>(long exchange, var why) ->
-          answered(exchange, Outcome.FAILED, nowMs, out);
+      case In.PeerDown<SetAddresses, AutonatMessage, Tick>(PeerId peer) -> servers.remove(peer);
+      case In.Fired<SetAddresses, AutonatMessage, Tick> tick -> isTickScheduled = false;
+      case In.Answered<SetAddresses, AutonatMessage, Tick>(long requestId, var message) -> {
+        Outcome outcome =
+            message instanceof Response response ? response.outcome() : Outcome.INTERNAL_ERROR;
+        onOutcome(requestId, outcome, nowMs, out);
+      }
+      case In.Failed<SetAddresses, AutonatMessage, Tick>(long requestId, var reason) ->
+          onOutcome(requestId, Outcome.INTERNAL_ERROR, nowMs, out);
       default -> throw in.unexpected();
     }
-    words.forEach((address, said) -> ask(address, said, nowMs, out));
-    if (!looking && !words.isEmpty()) {
-      looking = true;
-      out.after(LOOK_MS, new Look());
+    votesByAddress.forEach((address, votes) -> startTests(address, votes, nowMs, out));
+    if (!isTickScheduled && !votesByAddress.isEmpty()) {
+      isTickScheduled = true;
+      out.after(TICK_MS, new Tick());
     }
   }
 
-  private void ask(
+  private void setAddresses(List<Multiaddr> addresses) {
+    List<Multiaddr> tested =
+        addresses.stream()
+            .filter(address -> Port.isOutside(address, allowPrivate))
+            .limit(MAX_ADDRESSES)
+            .toList();
+    votesByAddress.keySet().retainAll(tested);
+    results.keySet().retainAll(tested);
+    servers.values().forEach(server -> server.refused.retainAll(tested));
+    tested.forEach(address -> votesByAddress.putIfAbsent(address, new LinkedHashMap<>()));
+  }
+
+  /** Sends requests to random servers until enough hosts have a recent or a pending vote. */
+  private void startTests(
       Multiaddr address,
-      Map<InetAddress, Word> said,
+      Map<InetAddress, Vote> votes,
       long nowMs,
-      Outbox<AutonatMessage, Look, Reached> out) {
+      Outbox<AutonatMessage, Tick, ReachabilityChanged> out) {
     Set<InetAddress> hosts = new LinkedHashSet<>();
-    said.entrySet().stream()
-        .filter(word -> nowMs - word.getValue().atMs < AGAIN_MS)
-        .forEach(word -> hosts.add(word.getKey()));
-    underWay(address).forEach(question -> hosts.add(question.host));
-    if (hosts.size() >= ENOUGH) {
+    votes.entrySet().stream()
+        .filter(vote -> nowMs - vote.getValue().timeMs < RETEST_MS)
+        .forEach(vote -> hosts.add(vote.getKey()));
+    pendingTests(address).forEach(test -> hosts.add(test.host));
+    if (hosts.size() >= TARGET_VOTES) {
       return;
     }
     var shuffled = new ArrayList<>(servers.entrySet());
     Collections.shuffle(shuffled, random);
-    for (var each : shuffled) {
-      Server server = each.getValue();
-      if (hosts.size() < ENOUGH
-          && isFree(each.getKey(), server, nowMs)
+    for (var entry : shuffled) {
+      Server server = entry.getValue();
+      if (hosts.size() < TARGET_VOTES
+          && isAvailable(entry.getKey(), server, nowMs)
           && canTest(server, address)
           && hosts.add(server.host)) {
-        asked.put(++exchanges, new Asked(address, each.getKey(), server.host));
-        out.ask(each.getKey(), exchanges, new Request(List.of(address), random.nextLong()));
+        pending.put(++lastRequestId, new PendingTest(address, entry.getKey(), server.host));
+        out.ask(entry.getKey(), lastRequestId, new Request(List.of(address), random.nextLong()));
       }
     }
   }
 
-  private boolean isFree(PeerId peer, Server server, long nowMs) {
-    return nowMs - server.freeAtMs >= 0
-        && asked.values().stream().filter(question -> question.peer.equals(peer)).count() < AT_ONCE;
+  private boolean isAvailable(PeerId peer, Server server, long nowMs) {
+    return nowMs - server.availableAtMs >= 0
+        && pending.values().stream().filter(test -> test.server.equals(peer)).count()
+            < MAX_REQUESTS_PER_SERVER;
   }
 
-  /** A neighbour in our own network says nothing about the way from outside. */
+  /** Requires a public server for a public address, because a local one does not cross the NAT. */
   private static boolean canTest(Server server, Multiaddr address) {
-    boolean outside = Multiaddr.of(server.host, Protocol.TCP, 1).scope() == AddressScope.PUBLIC;
-    return !server.refused.contains(address) && (outside || address.scope() != AddressScope.PUBLIC);
+    boolean isPublic = Multiaddr.of(server.host, Protocol.TCP, 1).scope() == AddressScope.PUBLIC;
+    return !server.refused.contains(address)
+        && (isPublic || address.scope() != AddressScope.PUBLIC);
   }
 
-  private void answered(
-      long exchange, Outcome outcome, long nowMs, Outbox<AutonatMessage, Look, Reached> out) {
-    Asked question = Objects.requireNonNull(asked.remove(exchange));
-    Server server = servers.getOrDefault(question.peer, new Server(question.host, nowMs));
-    LinkedHashMap<InetAddress, Word> said = words.get(question.address);
-    if (said == null) {
+  private void onOutcome(
+      long requestId,
+      Outcome outcome,
+      long nowMs,
+      Outbox<AutonatMessage, Tick, ReachabilityChanged> out) {
+    PendingTest test = Objects.requireNonNull(pending.remove(requestId));
+    Server server = servers.getOrDefault(test.server, new Server(test.host, nowMs));
+    LinkedHashMap<InetAddress, Vote> votes = votesByAddress.get(test.address);
+    if (votes == null) {
       return;
     }
     switch (outcome) {
-      case REACHED, NOT_REACHED ->
-          said.putLast(question.host, new Word(outcome == Outcome.REACHED, nowMs));
-      case REFUSED -> server.refused.add(question.address);
-      case REJECTED, NOT_TAKEN, FAILED -> server.freeAtMs = nowMs + BUSY_MS;
+      case OK, DIAL_ERROR -> votes.putLast(test.host, new Vote(outcome == Outcome.OK, nowMs));
+      case DIAL_REFUSED -> server.refused.add(test.address);
+      case REQUEST_REJECTED, DIAL_BACK_ERROR, INTERNAL_ERROR ->
+          server.availableAtMs = nowMs + BACKOFF_MS;
     }
-    if (said.size() > ENOUGH) {
-      said.pollFirstEntry();
+    if (votes.size() > TARGET_VOTES) {
+      votes.pollFirstEntry();
     }
-    // A liar is quick to say no, and a yes comes with our nonce.
-    Odds odds = odds(said, nowMs);
-    boolean reached = odds.mean() > 0.45;
+    // A success is backed by our nonce, whereas a lying server can report a failure at once. A tie
+    // therefore counts as reachable, and a negative result waits for the pending tests.
+    Odds odds = odds(votes, nowMs);
+    boolean reachable = odds.mean() > 0.45;
     boolean settled =
-        !said.isEmpty() && (reached || underWay(question.address).findAny().isEmpty());
-    if (settled && !Objects.equals(verdicts.put(question.address, reached), reached)) {
-      out.emit(new Reached(question.address, odds, new TreeMap<>(verdicts)));
+        !votes.isEmpty() && (reachable || pendingTests(test.address).findAny().isEmpty());
+    if (settled && !Objects.equals(results.put(test.address, reachable), reachable)) {
+      out.emit(new ReachabilityChanged(test.address, odds, new TreeMap<>(results)));
     }
   }
 
-  private static Odds odds(SequencedMap<InetAddress, Word> said, long nowMs) {
+  private static Odds odds(SequencedMap<InetAddress, Vote> votes, long nowMs) {
     Set<IpPrefix> networks = new LinkedHashSet<>();
-    double yes = 0;
-    double no = 0;
-    for (var each : said.reversed().entrySet()) {
-      Word word = each.getValue();
-      double weight = networks.add(IpPrefix.siteOf(each.getKey())) ? 1 : 0.2;
-      weight *= StrictMath.pow(0.5, (nowMs - word.atMs) / HALF_LIFE_MS);
-      yes += word.reached ? weight : 0;
-      no += word.reached ? 0 : weight;
+    double successes = 0;
+    double failures = 0;
+    for (var entry : votes.reversed().entrySet()) {
+      Vote vote = entry.getValue();
+      double weight = networks.add(IpPrefix.siteOf(entry.getKey())) ? 1 : 0.2;
+      weight *= StrictMath.pow(0.5, (nowMs - vote.timeMs) / HALF_LIFE_MS);
+      successes += vote.reachable ? weight : 0;
+      failures += vote.reachable ? 0 : weight;
     }
-    return new Odds(0.5 + yes, 0.5 + no, yes, no, 0);
+    return new Odds(0.5 + successes, 0.5 + failures, successes, failures, 0);
   }
 
-  private Stream<Asked> underWay(Multiaddr address) {
-    return asked.values().stream().filter(question -> question.address.equals(address));
+  private Stream<PendingTest> pendingTests(Multiaddr address) {
+    return pending.values().stream().filter(test -> test.address.equals(address));
   }
 }

@@ -16,65 +16,76 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What is said when a peer asks another to dial it (libp2p specs: autonat/autonat-v2.md); {@link
- * AutonatV1} writes the same in the first version.
+ * A message between an AutoNAT client and server, with the codec of version 2 (libp2p specs:
+ * autonat/autonat-v2.md). {@link AutonatV1} is the codec of version 1.
  */
 public sealed interface AutonatMessage {
-  /** On which is asked. */
-  String REQUEST = "/libp2p/autonat/2/dial-request";
-
-  /** Which the one who dials back opens. */
-  String DIAL_BACK = "/libp2p/autonat/2/dial-back";
-
-  /** The longest message, in bytes; most data comes in pieces of 4,096. */
-  int MAX_BYTES = 8_192;
-
-  /** The most addresses of a question that are looked at. */
-  int MAX_ADDRESSES = 50;
+  /** The id of the protocol on which a client requests a dial. */
+  String DIAL_REQUEST = "/libp2p/autonat/2/dial-request";
 
   /**
-   * Dial me at the first of these addresses that you would.
+   * The id of the protocol on which a server sends the nonce, over the connection it has dialed.
+   */
+  String DIAL_BACK = "/libp2p/autonat/2/dial-back";
+
+  /** The protocol ids for dial requests, the preferred version first. */
+  List<String> REQUEST_PROTOCOLS = List.of(DIAL_REQUEST, AutonatV1.ID);
+
+  /** The maximum size of a message. */
+  int MAX_BYTES = 8_192;
+
+  /** The maximum number of addresses in a request. */
+  int MAX_ADDRESSES = 50;
+
+  /** The maximum size of the data in one {@link DataResponse}. */
+  int MAX_CHUNK_BYTES = 4_096;
+
+  /** The most dial data that a server may request. */
+  int MAX_DIAL_DATA_BYTES = 100_000;
+
+  /**
+   * Requests a dial of the first address that the server is willing to dial.
    *
-   * @param nonce by which the one who dials is known
+   * @param nonce identifies the resulting dial-back
    */
   record Request(List<Multiaddr> addresses, long nonce) implements AutonatMessage {}
 
-  /** Dial me at all of these addresses of my host: the question of the first version. */
-  record AnyOf(List<Multiaddr> addresses) implements AutonatMessage {}
+  /** The request of version 1, to dial several addresses of the client's own host. */
+  record RequestV1(List<Multiaddr> addresses) implements AutonatMessage {}
 
-  /** You were reached there: the good answer of the first version. */
-  record ReachedAt(Multiaddr address) implements AutonatMessage {}
+  /** The successful response of version 1, with the address that was reached. */
+  record SuccessV1(Multiaddr address) implements AutonatMessage {}
 
-  /** First show that you do not have somebody else dialed for nothing: send so many bytes. */
-  record DataWanted(int index, long bytes) implements AutonatMessage {}
+  /** Requires data from the client before another host is dialed, to prevent amplification. */
+  record DataRequest(int addressIndex, long bytes) implements AutonatMessage {}
 
-  /** Some of these bytes; as many as they are. */
-  record Data(int bytes) implements AutonatMessage {}
+  /** A chunk of the requested dial data, of which only the size matters. */
+  record DataResponse(int bytes) implements AutonatMessage {}
 
   /**
-   * The one who asks has shown it; nothing of this is on the wire.
+   * A local request from the carrier, which has received all dial data. It is not sent on the wire.
    *
-   * @param question the {@link Request} to which {@link DataWanted} was the answer
+   * @param requestId the id of the {@link Request} that was answered with a {@link DataRequest}
    */
-  record Paid(long question) implements AutonatMessage {}
+  record DataComplete(long requestId) implements AutonatMessage {}
 
-  /** What came of it, at the address with this index in the question. */
-  record Response(Outcome outcome, int index) implements AutonatMessage {}
+  /** The result for the address at an index of the request. */
+  record Response(Outcome outcome, int addressIndex) implements AutonatMessage {}
 
-  /** How a question was answered. */
+  /** The valid combinations of the spec's response status and dial status. */
   enum Outcome {
-    /** We were reached. */
-    REACHED(200, 200),
-    /** Nobody answered at the address. */
-    NOT_REACHED(200, 100),
-    /** Somebody answered and did not take the nonce. */
-    NOT_TAKEN(200, 101),
-    /** It dials none of the addresses. */
-    REFUSED(101, 0),
-    /** It has too much to do. */
-    REJECTED(100, 0),
-    /** It could not. */
-    FAILED(0, 0);
+    /** The server connected and delivered the nonce. */
+    OK(200, 200),
+    /** The server could not connect. */
+    DIAL_ERROR(200, 100),
+    /** The server connected but could not deliver the nonce. */
+    DIAL_BACK_ERROR(200, 101),
+    /** The server is unable or unwilling to dial any of the addresses. */
+    DIAL_REFUSED(101, 0),
+    /** The request exceeded the server's rate limit. */
+    REQUEST_REJECTED(100, 0),
+    /** The request failed for any other reason. */
+    INTERNAL_ERROR(0, 0);
 
     private final int status;
     private final int dialStatus;
@@ -90,22 +101,22 @@ public sealed interface AutonatMessage {
           return outcome;
         }
       }
-      return FAILED;
+      return INTERNAL_ERROR;
     }
   }
 
-  /** As it stands on the wire. */
-  default Bytes encoded() {
+  /** Encodes this message for {@link #DIAL_REQUEST}. */
+  default Bytes encode() {
     DialMessage.Builder message = DialMessage.newBuilder();
     switch (this) {
       case Request(var addresses, long nonce) -> {
         DialRequest.Builder request = DialRequest.newBuilder().setNonce(nonce);
-        addresses.forEach(each -> request.addAddrs(ProtoBytes.toByteString(each.bytes())));
+        addresses.forEach(address -> request.addAddrs(ProtoBytes.toByteString(address.bytes())));
         message.setRequest(request);
       }
-      case DataWanted(int index, long bytes) ->
+      case DataRequest(int index, long bytes) ->
           message.setDataRequest(DialDataRequest.newBuilder().setAddrIdx(index).setNumBytes(bytes));
-      case Data(int bytes) ->
+      case DataResponse(int bytes) ->
           message.setDataResponse(
               DialDataResponse.newBuilder()
                   .setData(ProtoBytes.toByteString(Bytes.wrap(new byte[bytes]))));
@@ -115,19 +126,19 @@ public sealed interface AutonatMessage {
                   .setStatus(outcome.status)
                   .setAddrIdx(index)
                   .setDialStatus(outcome.dialStatus));
-      default -> throw new IllegalStateException("it is no message of AutoNAT v2: " + this);
+      default -> throw new IllegalStateException("not an AutoNAT v2 message: " + this);
     }
     return ProtoBytes.encode(message.build());
   }
 
-  /** Reads a message of {@link #REQUEST}; addresses of kinds that we do not know are left out. */
+  /** Decodes a message of {@link #DIAL_REQUEST}. */
   static AutonatMessage decode(Bytes bytes) throws MalformedException {
-    DialMessage message = Limits.MESSAGE.parse(bytes, DialMessage.parser());
+    DialMessage message = Schema.MESSAGE.parse(bytes, DialMessage.parser());
     return switch (message.getMessageCase()) {
       case REQUEST -> {
         List<Multiaddr> addresses = new ArrayList<>();
         for (var address : message.getRequest().getAddrsList()) {
-          addresses.add(known(ProtoBytes.fromByteString(address)));
+          addresses.add(addressOrEmpty(ProtoBytes.fromByteString(address)));
         }
         yield new Request(addresses, message.getRequest().getNonce());
       }
@@ -137,41 +148,41 @@ public sealed interface AutonatMessage {
             Outcome.of(response.getStatus(), response.getDialStatus()), response.getAddrIdx());
       }
       case DATA_REQUEST -> {
-        DialDataRequest wanted = message.getDataRequest();
-        yield new DataWanted(wanted.getAddrIdx(), wanted.getNumBytes());
+        DialDataRequest request = message.getDataRequest();
+        yield new DataRequest(request.getAddrIdx(), request.getNumBytes());
       }
-      case DATA_RESPONSE -> new Data(message.getDataResponse().getData().size());
-      case MESSAGE_NOT_SET -> throw new MalformedException("a message of AutoNAT without content");
+      case DATA_RESPONSE -> new DataResponse(message.getDataResponse().getData().size());
+      case MESSAGE_NOT_SET -> throw new MalformedException("the AutoNAT message is empty");
     };
   }
 
-  /** Empty stands for one that we do not understand, so that the others keep their index. */
-  static Multiaddr known(Bytes address) {
+  /** Decodes an unsupported address as an empty one, so that later addresses keep their index. */
+  static Multiaddr addressOrEmpty(Bytes address) {
     try {
       return Multiaddr.fromBytes(address);
-    } catch (MalformedException unknown) {
+    } catch (MalformedException unsupported) {
       return Multiaddr.EMPTY;
     }
   }
 
-  /** What the one who dials back says first. */
-  static Bytes nonce(long nonce) {
+  /** Encodes the server's message on {@link #DIAL_BACK}. */
+  static Bytes encodeDialBack(long nonce) {
     return ProtoBytes.encode(DialBack.newBuilder().setNonce(nonce).build());
   }
 
-  /** Reads it. */
-  static long nonceOf(Bytes bytes) throws MalformedException {
-    return Limits.DIAL_BACK.parse(bytes, DialBack.parser()).getNonce();
+  /** Decodes the server's message on {@link #DIAL_BACK} and returns its nonce. */
+  static long decodeDialBack(Bytes bytes) throws MalformedException {
+    return Schema.DIAL_BACK.parse(bytes, DialBack.parser()).getNonce();
   }
 
-  /** With which it is answered. */
-  static Bytes taken() {
+  /** Encodes the client's acknowledgement of a nonce. */
+  static Bytes encodeDialBackResponse() {
     return ProtoBytes.encode(DialBackResponse.getDefaultInstance());
   }
 
-  /** What the messages consist of. */
-  final class Limits {
-    static final ProtoLimits MESSAGE =
+  /** The size limits of the protobuf messages. */
+  final class Schema {
+    private static final ProtoLimits MESSAGE =
         ProtoLimits.message("Message")
             .maxBytes(MAX_BYTES)
             .nested(
@@ -193,12 +204,15 @@ public sealed interface AutonatMessage {
                 3, ProtoLimits.message("DialDataRequest").maxBytes(64).scalar(1).scalar(2).build())
             .nested(
                 4,
-                ProtoLimits.message("DialDataResponse").maxBytes(MAX_BYTES).bytes(1, 4_096).build())
+                ProtoLimits.message("DialDataResponse")
+                    .maxBytes(MAX_BYTES)
+                    .bytes(1, MAX_CHUNK_BYTES)
+                    .build())
             .build();
 
-    static final ProtoLimits DIAL_BACK =
+    private static final ProtoLimits DIAL_BACK =
         ProtoLimits.message("DialBack").maxBytes(64).scalar(1).build();
 
-    private Limits() {}
+    private Schema() {}
   }
 }

@@ -6,14 +6,10 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.nat.autonat.core.AutonatMessage.DataWanted;
 import io.kaiku.nat.autonat.core.AutonatMessage.Outcome;
-import io.kaiku.nat.autonat.core.AutonatMessage.Paid;
-import io.kaiku.nat.autonat.core.AutonatMessage.Request;
 import io.kaiku.nat.autonat.core.AutonatMessage.Response;
 import io.kaiku.reach.Port;
 import java.net.InetAddress;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,169 +19,207 @@ import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 
 /**
- * Dials others when they ask for it, so that they know where they can be reached (libp2p specs:
- * autonat/autonat-v2.md). It is of no use against third parties: who has another host dialed sends
- * more than that costs, and few dials are made for anybody.
+ * The AutoNAT server: dials the addresses of a client and reports whether they are reachable
+ * (libp2p specs: autonat/autonat-v2.md, autonat-v1.md). To prevent attacks on third parties it
+ * rate-limits all requests, and dials another host only after the client has sent more data than a
+ * dial costs.
  */
 public final class AutonatServer
-    implements Machine<AutonatServer.Dialed, AutonatMessage, Void, AutonatServer.Dial> {
-  private static final long MINUTE_MS = 60_000;
-  private static final int LEAST_BYTES = 30_000;
-  private static final int MOST_BYTES = 100_000;
+    implements Machine<AutonatServer.DialResult, AutonatMessage, Void, AutonatServer.StartDial> {
+  private static final long WINDOW_MS = 60_000;
+  private static final int MIN_DIAL_DATA_BYTES = 30_000;
 
-  /** Addresses that are dialed for one question of the first version. */
-  private static final int MOST_AT_ONCE = 4;
+  /** The number of addresses that are dialed for one request of version 1. */
+  private static final int MAX_V1_DIALS = 4;
 
-  /**
-   * What is granted.
-   *
-   * @param perMinute dials a minute
-   * @param perPeer of these, for one peer
-   * @param atOnce questions of one peer that are dialed for at a time
-   * @param isLocal whether private addresses are dialed, too
-   */
-  public record Grants(int perMinute, int perPeer, int atOnce, boolean isLocal) {}
+  /** The limits on dial requests. */
+  public record RateLimits(int perMinute, int perMinutePerPeer, int concurrentPerPeer) {}
 
   /**
-   * Dial these; to be answered by {@link Dialed}.
+   * Requests a dial-back, whose outcome must be reported by a {@link DialResult}.
    *
-   * @param nonce to say at the one address of the second version; empty in the first
+   * @param nonce the nonce to deliver in version 2; empty in version 1
    */
-  public record Dial(
-      long question, int index, PeerId peer, List<Multiaddr> addresses, OptionalLong nonce) {}
+  public record StartDial(long requestId, PeerId peer, Multiaddr address, OptionalLong nonce) {}
 
-  /** What came of a {@link Dial}. */
-  public record Dialed(long question, AutonatMessage answer) {}
+  /** The outcome of a {@link StartDial}. */
+  public record DialResult(StartDial dial, Outcome outcome) {}
 
-  private final Grants grants;
+  /** The addresses that were selected from a request. */
+  private record Selection(int addressIndex, List<Multiaddr> addresses, OptionalLong nonce) {}
+
+  /** A request whose dials are in progress. */
+  private static final class ActiveRequest {
+    final PeerId peer;
+    final int addressIndex;
+    int pendingDials;
+    Outcome outcome = Outcome.DIAL_REFUSED;
+
+    ActiveRequest(PeerId peer, Selection selection) {
+      this.peer = peer;
+      this.addressIndex = selection.addressIndex;
+      this.pendingDials = selection.addresses.size();
+    }
+  }
+
+  private final RateLimits limits;
+  private final boolean allowPrivate;
   private final RandomGenerator random;
-  private final Map<PeerId, Optional<InetAddress>> connected = new LinkedHashMap<>();
-  private final Map<PeerId, Integer> askedThisMinute = new LinkedHashMap<>();
+  private final Map<PeerId, Optional<InetAddress>> clientIps = new LinkedHashMap<>();
+  private final Map<PeerId, Integer> requestsInWindowByPeer = new LinkedHashMap<>();
 
-  /** Dials that have to be paid first, the newest of them. */
-  private final Map<Long, Dial> unpaid = new LinkedHashMap<>();
+  /** The requests that wait for dial data, by id. The oldest is evicted when the map is full. */
+  private final Map<Long, Selection> awaitingData = new LinkedHashMap<>();
 
-  private final Map<Long, PeerId> dialing = new LinkedHashMap<>();
-  private long minuteBeganMs;
-  private int thisMinute;
+  private final Map<Long, ActiveRequest> active = new LinkedHashMap<>();
+  private long windowStartMs;
+  private int requestsInWindow;
 
-  /** Nobody has asked yet. */
-  public AutonatServer(Grants grants, RandomGenerator random, long nowMs) {
-    this.grants = grants;
+  /** Creates a server that dials private addresses only if {@code allowPrivate}. */
+  public AutonatServer(
+      RateLimits limits, boolean allowPrivate, RandomGenerator random, long nowMs) {
+    this.limits = limits;
+    this.allowPrivate = allowPrivate;
     this.random = random;
-    this.minuteBeganMs = nowMs;
+    this.windowStartMs = nowMs;
   }
 
   @Override
   public void handle(
-      In<Dialed, AutonatMessage, Void> in, long nowMs, Outbox<AutonatMessage, Void, Dial> out) {
+      In<DialResult, AutonatMessage, Void> in,
+      long nowMs,
+      Outbox<AutonatMessage, Void, StartDial> out) {
     switch (in) {
-      case In.PeerUp<Dialed, AutonatMessage, Void>(PeerId peer, var link) ->
-          connected.put(peer, link.address().ip());
-      case In.PeerDown<Dialed, AutonatMessage, Void>(PeerId peer) -> connected.remove(peer);
-      case In.Asked<Dialed, AutonatMessage, Void>(PeerId from, long question, var wish) -> {
-        switch (wish) {
-          case Request(var addresses, long nonce) ->
-              asked(from, question, addresses, nonce, nowMs, out);
-          case AutonatMessage.AnyOf(var addresses) ->
-              askedForAny(from, question, addresses, nowMs, out);
-          case Paid(long before) -> {
-            Dial paid = unpaid.remove(before);
-            if (paid != null) {
-              dial(new Dial(question, paid.index(), from, paid.addresses(), paid.nonce()), out);
+      case In.PeerUp<DialResult, AutonatMessage, Void>(PeerId peer, var link) ->
+          clientIps.put(peer, link.address().ip());
+      case In.PeerDown<DialResult, AutonatMessage, Void>(PeerId peer) -> clientIps.remove(peer);
+      case In.Asked<DialResult, AutonatMessage, Void>(PeerId from, long requestId, var message) -> {
+        switch (message) {
+          case AutonatMessage.Request request -> onRequest(from, requestId, request, nowMs, out);
+          case AutonatMessage.RequestV1(var addresses) ->
+              onRequestV1(from, requestId, addresses, nowMs, out);
+          case AutonatMessage.DataComplete(long originalId) -> {
+            Selection selection = awaitingData.remove(originalId);
+            if (selection != null) {
+              dial(from, requestId, selection, out);
             }
           }
-          default -> out.reply(question, new Response(Outcome.FAILED, 0));
+          default -> out.reply(requestId, new Response(Outcome.INTERNAL_ERROR, 0));
         }
       }
-      case In.Do<Dialed, AutonatMessage, Void>(Dialed(long question, var answer)) -> {
-        dialing.remove(question);
-        out.reply(question, answer);
-      }
-      case In.Received<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
-      case In.Fired<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
-      case In.Unreachable<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
-      case In.Answered<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
-      case In.Failed<Dialed, AutonatMessage, Void> other -> throw other.unexpected();
+      case In.Do<DialResult, AutonatMessage, Void>(DialResult result) -> onDialResult(result, out);
+      default -> throw in.unexpected();
     }
   }
 
-  private void asked(
+  private void onRequest(
       PeerId from,
-      long question,
-      List<Multiaddr> addresses,
-      long nonce,
+      long requestId,
+      AutonatMessage.Request request,
       long nowMs,
-      Outbox<AutonatMessage, Void, Dial> out) {
-    if (!mayAsk(from, nowMs)) {
-      out.reply(question, new Response(Outcome.REJECTED, 0));
+      Outbox<AutonatMessage, Void, StartDial> out) {
+    if (!tryAcquire(from, nowMs)) {
+      out.reply(requestId, new Response(Outcome.REQUEST_REJECTED, 0));
       return;
     }
-    for (int index = 0; index < addresses.size(); index++) {
-      Multiaddr address = addresses.get(index);
-      if (isDialed(address)) {
-        Dial dial = new Dial(question, index, from, List.of(address), OptionalLong.of(nonce));
-        if (address.ip().equals(connected.getOrDefault(from, Optional.empty()))) {
-          dial(dial, out);
+    for (int index = 0; index < request.addresses().size(); index++) {
+      Multiaddr address = request.addresses().get(index);
+      if (isDialable(address)) {
+        Selection selection =
+            new Selection(index, List.of(address), OptionalLong.of(request.nonce()));
+        if (address.ip().equals(clientIps.getOrDefault(from, Optional.empty()))) {
+          dial(from, requestId, selection, out);
         } else {
-          unpaid.put(question, dial);
-          if (unpaid.size() > grants.perMinute()) {
-            unpaid.remove(unpaid.keySet().iterator().next());
+          awaitingData.put(requestId, selection);
+          if (awaitingData.size() > limits.perMinute) {
+            awaitingData.remove(awaitingData.keySet().iterator().next());
           }
-          out.reply(question, new DataWanted(index, random.nextInt(LEAST_BYTES, MOST_BYTES)));
+          int bytes = random.nextInt(MIN_DIAL_DATA_BYTES, AutonatMessage.MAX_DIAL_DATA_BYTES);
+          out.reply(requestId, new AutonatMessage.DataRequest(index, bytes));
         }
         return;
       }
     }
-    out.reply(question, new Response(Outcome.REFUSED, 0));
+    out.reply(requestId, new Response(Outcome.DIAL_REFUSED, 0));
   }
 
-  private void askedForAny(
+  private void onRequestV1(
       PeerId from,
-      long question,
+      long requestId,
       List<Multiaddr> addresses,
       long nowMs,
-      Outbox<AutonatMessage, Void, Dial> out) {
-    List<Multiaddr> dialed =
+      Outbox<AutonatMessage, Void, StartDial> out) {
+    List<Multiaddr> selected =
         addresses.stream()
-            .filter(at -> isDialed(at) && at.ip().equals(connected.get(from)))
-            .sorted(Comparator.comparing(at -> Port.Kind.of(at).isEmpty()))
-            .limit(MOST_AT_ONCE)
+            .filter(address -> isDialable(address) && address.ip().equals(clientIps.get(from)))
+            .sorted(Comparator.comparing(address -> Port.Kind.of(address).isEmpty()))
+            .limit(MAX_V1_DIALS)
             .toList();
-    if (!dialed.isEmpty() && mayAsk(from, nowMs)) {
-      dial(new Dial(question, 0, from, dialed, OptionalLong.empty()), out);
+    if (!selected.isEmpty() && tryAcquire(from, nowMs)) {
+      dial(from, requestId, new Selection(0, selected, OptionalLong.empty()), out);
     } else {
-      out.reply(question, new Response(Outcome.REFUSED, 0));
+      out.reply(requestId, new Response(Outcome.DIAL_REFUSED, 0));
     }
   }
 
-  private boolean mayAsk(PeerId peer, long nowMs) {
-    if (nowMs - minuteBeganMs >= MINUTE_MS) {
-      minuteBeganMs = nowMs;
-      thisMinute = 0;
-      askedThisMinute.clear();
+  /** Counts a request against the limits of the current minute, unless they are exhausted. */
+  private boolean tryAcquire(PeerId peer, long nowMs) {
+    if (nowMs - windowStartMs >= WINDOW_MS) {
+      windowStartMs = nowMs;
+      requestsInWindow = 0;
+      requestsInWindowByPeer.clear();
     }
-    if (thisMinute >= grants.perMinute()
-        || askedThisMinute.getOrDefault(peer, 0) >= grants.perPeer()) {
+    if (requestsInWindow >= limits.perMinute
+        || requestsInWindowByPeer.getOrDefault(peer, 0) >= limits.perMinutePerPeer) {
       return false;
     }
-    thisMinute++;
-    askedThisMinute.merge(peer, 1, Integer::sum);
+    requestsInWindow++;
+    requestsInWindowByPeer.merge(peer, 1, Integer::sum);
     return true;
   }
 
-  /** An address of a name would be another one by the time that it is dialed. */
-  private boolean isDialed(Multiaddr address) {
-    return Port.isOutside(address, grants.isLocal())
+  /** Excludes DNS names, which could resolve to another host by the time of the dial. */
+  private boolean isDialable(Multiaddr address) {
+    return Port.isOutside(address, allowPrivate)
         && (address.has(Protocol.TCP) || address.has(Protocol.QUIC_V1));
   }
 
-  private void dial(Dial dial, Outbox<AutonatMessage, Void, Dial> out) {
-    if (Collections.frequency(dialing.values(), dial.peer()) >= grants.atOnce()) {
-      out.reply(dial.question(), new Response(Outcome.REJECTED, 0));
+  private void dial(
+      PeerId peer,
+      long requestId,
+      Selection selection,
+      Outbox<AutonatMessage, Void, StartDial> out) {
+    if (active.values().stream().filter(request -> request.peer.equals(peer)).count()
+        >= limits.concurrentPerPeer) {
+      out.reply(requestId, new Response(Outcome.REQUEST_REJECTED, 0));
     } else {
-      dialing.put(dial.question(), dial.peer());
-      out.emit(dial);
+      active.put(requestId, new ActiveRequest(peer, selection));
+      selection.addresses.forEach(
+          address -> out.emit(new StartDial(requestId, peer, address, selection.nonce)));
+    }
+  }
+
+  /**
+   * Responds at the first success of version 1, and otherwise after the last dial. The response is
+   * a refusal only if no address was dialed.
+   */
+  private void onDialResult(DialResult result, Outbox<AutonatMessage, Void, StartDial> out) {
+    long requestId = result.dial.requestId;
+    ActiveRequest request = active.get(requestId);
+    if (request == null) {
+      return;
+    }
+    if (request.outcome == Outcome.DIAL_REFUSED) {
+      request.outcome = result.outcome;
+    }
+    boolean isV1Success = result.outcome == Outcome.OK && result.dial.nonce.isEmpty();
+    if (--request.pendingDials == 0 || isV1Success) {
+      active.remove(requestId);
+      out.reply(
+          requestId,
+          isV1Success
+              ? new AutonatMessage.SuccessV1(result.dial.address)
+              : new Response(request.outcome, request.addressIndex));
     }
   }
 }

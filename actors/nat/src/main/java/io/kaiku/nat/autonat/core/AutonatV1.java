@@ -16,11 +16,11 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The first version of AutoNAT on the wire (libp2p specs: autonat/autonat-v1.md). It has neither a
- * nonce nor a way to pay, so nothing is dialed but the host that asks.
+ * The codec of AutoNAT v1 (libp2p specs: autonat/autonat-v1.md). This version has neither a nonce
+ * nor dial data, so a server dials only the client's own host.
  */
 public final class AutonatV1 {
-  /** Its protocol. */
+  /** The protocol id. */
   public static final String ID = "/libp2p/autonat/1.0.0";
 
   private static final int OK = 0;
@@ -47,8 +47,8 @@ public final class AutonatV1 {
 
   private AutonatV1() {}
 
-  /** Asks to be dialed at one address. */
-  public static Bytes question(PeerId self, Multiaddr address) {
+  /** Encodes a request to dial one address. */
+  public static Bytes encodeRequest(PeerId self, Multiaddr address) {
     var peer =
         MessageV1.Peer.newBuilder()
             .setId(ProtoBytes.toByteString(self.bytes()))
@@ -60,47 +60,55 @@ public final class AutonatV1 {
             .build());
   }
 
-  /** Reads a question. As in go and rust, the host that it came from replaces those it names. */
-  public static AutonatMessage readQuestion(Bytes bytes, PeerId from, Multiaddr at)
+  /**
+   * Decodes a request. Like go-libp2p and rust-libp2p, it replaces the IP of each address with the
+   * one that the request came from.
+   */
+  public static AutonatMessage decodeRequest(Bytes bytes, PeerId from, Multiaddr source)
       throws MalformedException {
     MessageV1.Peer peer = LIMITS.parse(bytes, MessageV1.parser()).getDial().getPeer();
     if (!ProtoBytes.fromByteString(peer.getId()).equals(from.bytes())) {
-      throw new MalformedException("it asks to dial another peer than itself");
+      throw new MalformedException("the AutoNAT request names a peer other than its sender");
     }
     Set<Multiaddr> addresses = new LinkedHashSet<>();
-    for (var each : peer.getAddrsList()) {
-      Multiaddr named = AutonatMessage.known(ProtoBytes.fromByteString(each)).withoutPeerId();
+    for (var encoded : peer.getAddrsList()) {
+      Multiaddr named =
+          AutonatMessage.addressOrEmpty(ProtoBytes.fromByteString(encoded)).withoutPeerId();
       List<Component> parts = new ArrayList<>(named.components());
-      if (each.size() < Multiaddr.MAX_SIZE / 2 && named.ip().isPresent() && at.ip().isPresent()) {
-        parts.set(0, at.components().getFirst());
+      if (encoded.size() < Multiaddr.MAX_SIZE / 2
+          && named.ip().isPresent()
+          && source.ip().isPresent()) {
+        parts.set(0, source.components().getFirst());
         addresses.add(Multiaddr.of(parts));
       }
     }
-    return new AutonatMessage.AnyOf(List.copyOf(addresses));
+    return new AutonatMessage.RequestV1(List.copyOf(addresses));
   }
 
-  /** Writes an answer. */
-  public static Bytes answer(AutonatMessage answer) {
+  /** Encodes a response. */
+  public static Bytes encodeResponse(AutonatMessage message) {
     var response = MessageV1.Response.newBuilder();
-    if (answer instanceof AutonatMessage.ReachedAt(Multiaddr address)) {
+    if (message instanceof AutonatMessage.SuccessV1(Multiaddr address)) {
       response.setStatus(OK).setAddr(ProtoBytes.toByteString(address.bytes()));
     } else {
-      boolean dialed = answer instanceof Response said && said.outcome() == Outcome.NOT_REACHED;
+      boolean dialed = message instanceof Response result && result.outcome() == Outcome.DIAL_ERROR;
       response.setStatus(dialed ? DIAL_ERROR : DIAL_REFUSED);
     }
     return ProtoBytes.encode(MessageV1.newBuilder().setType(1).setResponse(response).build());
   }
 
-  /** Reads the answer for an address; that another one was reached says nothing of it. */
-  public static AutonatMessage readAnswer(Bytes bytes, Multiaddr asked) throws MalformedException {
+  /** Decodes the response for an address. A success at any other address counts as a refusal. */
+  public static AutonatMessage decodeResponse(Bytes bytes, Multiaddr requested)
+      throws MalformedException {
     MessageV1.Response response = LIMITS.parse(bytes, MessageV1.parser()).getResponse();
-    Multiaddr reached = AutonatMessage.known(ProtoBytes.fromByteString(response.getAddr()));
+    Multiaddr reached =
+        AutonatMessage.addressOrEmpty(ProtoBytes.fromByteString(response.getAddr()));
     Outcome outcome =
         switch (response.getStatus()) {
-          case OK -> reached.withoutPeerId().equals(asked) ? Outcome.REACHED : Outcome.REFUSED;
-          case DIAL_ERROR -> Outcome.NOT_REACHED;
-          case DIAL_REFUSED -> Outcome.REJECTED;
-          default -> Outcome.FAILED;
+          case OK -> reached.withoutPeerId().equals(requested) ? Outcome.OK : Outcome.DIAL_REFUSED;
+          case DIAL_ERROR -> Outcome.DIAL_ERROR;
+          case DIAL_REFUSED -> Outcome.REQUEST_REJECTED;
+          default -> Outcome.INTERNAL_ERROR;
         };
     return new Response(outcome, 0);
   }

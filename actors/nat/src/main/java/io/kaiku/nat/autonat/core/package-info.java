@@ -1,5 +1,5 @@
 /**
- * At which addresses others reach us, as they find out by dialing them.
+ * The state machines and codecs of AutoNAT v2 and v1 (libp2p specs: autonat).
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -1,5 +1,5 @@
 /**
- * The actors of hole punching.
+ * The hole punching actor, which has a child for each attempt.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

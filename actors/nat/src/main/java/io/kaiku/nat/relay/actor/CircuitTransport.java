@@ -19,31 +19,30 @@ import io.kaiku.nat.relay.core.CircuitLimit;
 import io.kaiku.nat.relay.core.RelayMessage;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.protocol.ProtocolContext;
-import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import java.io.IOException;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connections at {@code …/p2p/RELAY/p2p-circuit}: the relay is asked to call the peer, and what
- * then goes through it is upgraded like a socket (libp2p specs: relay/circuit-v2.md).
+ * The transport for {@code …/p2p/RELAY/p2p-circuit} addresses (libp2p specs: relay/circuit-v2.md).
+ * It dials with the hop protocol and accepts with the stop protocol. The resulting stream is then
+ * secured and multiplexed like a socket.
  */
 final class CircuitTransport implements Transport {
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
 
   private final ProtocolContext context;
-  private final Circuits circuits;
-  private final long deadlineMs;
+  private final Circuits upgrader;
+  private final long timeoutMs;
 
-  CircuitTransport(ProtocolContext context, Circuits circuits, long deadlineMs) {
+  CircuitTransport(ProtocolContext context, Circuits upgrader, long timeoutMs) {
     this.context = context;
-    this.circuits = circuits;
-    this.deadlineMs = deadlineMs;
+    this.upgrader = upgrader;
+    this.timeoutMs = timeoutMs;
   }
 
   @Override
@@ -69,137 +68,132 @@ final class CircuitTransport implements Transport {
   @Override
   public PendingDial dial(Dial dial) {
     Multiaddr relay = dial.address().decapsulate(Protocol.P2P_CIRCUIT);
-    Calling calling = new Calling(dial);
+    CircuitDial pending = new CircuitDial(dial);
     if (relay.peerId().isEmpty() || dial.expected().isEmpty() || relay.has(Protocol.P2P_CIRCUIT)) {
-      calling.fail("it must be …/p2p/RELAY/p2p-circuit/p2p/PEER, with one relay");
+      pending.fail(
+          new IOException(
+              "the address must be …/p2p/RELAY/p2p-circuit/p2p/PEER, with exactly one relay"));
     } else {
-      calling.begin(relay, relay.peerId().get(), dial.expected().get());
+      pending.start(relay, relay.peerId().get(), dial.expected().get());
     }
-    return calling;
+    return pending;
   }
 
-  /** Circuits end with the connections that carry them. */
+  /** Does nothing, because circuits end with the connections that carry them. */
   @Override
   public CompletionStage<Void> close() {
     return CompletableFuture.completedFuture(null);
   }
 
-  /** A relay has somebody who wants to talk to us. */
-  void called(Substream substream) {
-    FramedStream opening = new FramedStream(substream, RelayMessage.MAX_BYTES);
-    Registration deadline = endLater(opening);
+  /** Handles an inbound stop stream. */
+  void accept(Substream substream) {
+    FramedStream stream = framed(substream);
     var unused =
-        opening
+        stream
             .read()
             .whenComplete(
-                (bytes, cause) -> {
-                  deadline.close();
-                  if (cause == null) {
-                    answer(opening, bytes);
-                  } else {
-                    opening.reset(ErrorCode.PROTOCOL_VIOLATION);
+                (request, failure) -> {
+                  stream.clearDeadline();
+                  if (failure != null || !tryAccept(stream, request)) {
+                    stream.reset(ErrorCode.PROTOCOL_VIOLATION);
                   }
                 });
   }
 
-  private void answer(FramedStream opening, Bytes bytes) {
-    Connection relay = opening.connection();
+  private boolean tryAccept(FramedStream stream, Bytes request) {
+    Connection relay = stream.connection();
     try {
       if (!relay.relayed()
-          && RelayMessage.ofStop(bytes) instanceof RelayMessage.Call(PeerId from, var limit)) {
-        opening.write(new RelayMessage.Joined(CircuitLimit.NONE, 0).stop());
+          && RelayMessage.decodeStop(request) instanceof RelayMessage.StopConnect connect) {
+        stream.write(new RelayMessage.Connected(CircuitLimit.NONE, 0).encodeStop());
         Multiaddr remote =
             relay.remoteAddress().withPeerId(relay.remotePeer()).encapsulate(CIRCUIT);
         context.tools().counters().count("relay.called");
-        circuits.accept(opening, remote, limit.isLimited(), context.swarm().intake());
-        return;
+        upgrader.accept(stream, remote, connect.limit().isLimited(), context.swarm().intake());
+        return true;
       }
     } catch (MalformedException malformed) {
       context.tools().log().note("relay.malformed", relay.remotePeer(), malformed::getMessage);
     }
-    opening.reset(ErrorCode.PROTOCOL_VIOLATION);
+    return false;
   }
 
-  private Registration endLater(FramedStream opening) {
-    return opening.deadline(context.tools().alarms(), deadlineMs);
+  private FramedStream framed(Substream substream) {
+    FramedStream stream = new FramedStream(substream, RelayMessage.MAX_BYTES);
+    var unused = stream.deadline(context.tools().alarms(), timeoutMs);
+    return stream;
   }
 
-  private final class Calling implements PendingDial {
+  /** Connects to the relay, requests a circuit and upgrades it. */
+  private final class CircuitDial implements PendingDial {
     private final Dial dial;
     private final CompletableFuture<Connection> result = new CompletableFuture<>();
-    private volatile @Nullable FramedStream opening;
+    private volatile @Nullable FramedStream hopStream;
 
-    Calling(Dial dial) {
+    CircuitDial(Dial dial) {
       this.dial = dial;
     }
 
-    void begin(Multiaddr at, PeerId relay, PeerId target) {
-      boolean isKnown = at.withoutPeerId().isEmpty();
-      CompletionStage<Connection> way =
-          isKnown ? context.swarm().dial(relay) : context.swarm().dial(at);
+    void start(Multiaddr relayAddress, PeerId relay, PeerId destination) {
+      CompletionStage<Connection> toRelay =
+          relayAddress.withoutPeerId().isEmpty()
+              ? context.swarm().dial(relay)
+              : context.swarm().dial(relayAddress);
       var unused =
-          way.thenCompose(there -> context.swarm().openConnected(relay, List.of(RelayMessage.HOP)))
-              .thenCompose(substream -> ask(substream, target))
-              .thenCompose(this::upgrade)
+          toRelay
+              .thenCompose(
+                  connected -> context.swarm().openConnected(relay, List.of(RelayMessage.HOP)))
+              .thenCompose(substream -> requestCircuit(framed(substream), destination))
               .whenComplete(
-                  (connection, cause) -> {
-                    if (cause != null) {
-                      fail(SwarmException.causeOf(cause));
+                  (connection, failure) -> {
+                    if (failure != null) {
+                      fail(SwarmException.causeOf(failure));
                     } else if (!result.complete(connection)) {
-                      connection.close(ErrorCode.NO_ERROR, "the dial had ended before");
+                      connection.close(ErrorCode.NO_ERROR, "the dial was cancelled");
                     }
                   });
     }
 
-    private CompletionStage<Bytes> ask(Substream substream, PeerId target) {
-      FramedStream asking = new FramedStream(substream, RelayMessage.MAX_BYTES);
-      opening = asking;
-      Registration deadline = endLater(asking);
+    private CompletionStage<Connection> requestCircuit(FramedStream stream, PeerId destination) {
+      hopStream = stream;
       if (result.isDone()) {
-        asking.reset(ErrorCode.NO_ERROR);
+        stream.reset(ErrorCode.NO_ERROR);
       }
-      asking.write(new RelayMessage.Connect(target).hop(0));
-      return asking.read().whenComplete((bytes, cause) -> deadline.close());
+      stream.write(new RelayMessage.HopConnect(destination).encodeHop(0));
+      return stream
+          .read(bytes -> RelayMessage.decodeHop(bytes, 0))
+          .thenCompose(
+              response -> {
+                stream.clearDeadline();
+                if (response instanceof RelayMessage.Connected connected) {
+                  return upgrader.dial(stream, dial, connected.limit().isLimited()).connection();
+                }
+                stream.reset(ErrorCode.NO_ERROR);
+                return CompletableFuture.failedFuture(new IOException(describe(response)));
+              });
     }
 
-    private CompletionStage<Connection> upgrade(Bytes bytes) {
-      FramedStream asked = Objects.requireNonNull(opening);
-      try {
-        RelayMessage answer = RelayMessage.ofHop(bytes, 0);
-        if (answer instanceof RelayMessage.Joined(CircuitLimit limit, long way)) {
-          return circuits.dial(asked, dial, limit.isLimited()).connection();
-        }
-        asked.reset(ErrorCode.NO_ERROR);
-        return CompletableFuture.failedFuture(new IOException(reason(answer)));
-      } catch (MalformedException malformed) {
-        asked.reset(ErrorCode.PROTOCOL_VIOLATION);
-        return CompletableFuture.failedFuture(malformed);
-      }
-    }
-
-    private static String reason(RelayMessage answer) {
-      if (!(answer instanceof RelayMessage.Refused(RelayMessage.Status status))) {
-        return "the relay answered " + answer;
+    private static String describe(RelayMessage response) {
+      if (!(response instanceof RelayMessage.Refused(RelayMessage.Status status))) {
+        return "the relay responded with " + response;
       }
       return switch (status) {
         case NO_RESERVATION ->
-            "the relay has no reservation for that peer, which must name it in kaiku.relay.via";
-        case CONNECTION_FAILED -> "the relay did not reach that peer";
-        case RESOURCE_LIMIT_EXCEEDED -> "the relay has too many circuits of one of the peers";
-        case PERMISSION_DENIED -> "the relay does not allow it";
+            "the relay has no reservation for that peer; add the relay to that peer's"
+                + " kaiku.relay.via";
+        case CONNECTION_FAILED -> "the relay could not connect to that peer";
+        case RESOURCE_LIMIT_EXCEEDED ->
+            "one of the two peers has reached the relay's circuit limit";
+        case PERMISSION_DENIED -> "the relay does not permit this circuit";
         case RESERVATION_REFUSED, MALFORMED_MESSAGE, UNEXPECTED_MESSAGE ->
-            "the relay answered " + status;
+            "the relay responded with " + status;
       };
     }
 
-    void fail(String why) {
-      fail(new IOException(why));
-    }
-
-    private void fail(Throwable cause) {
+    void fail(Throwable cause) {
       result.completeExceptionally(
-          cause instanceof TransportException same
-              ? same
+          cause instanceof TransportException
+              ? cause
               : new TransportException.Refused(dial.address(), cause));
     }
 
@@ -211,7 +205,7 @@ final class CircuitTransport implements Transport {
     @Override
     public void cancel() {
       if (result.completeExceptionally(new TransportException.Cancelled(dial.address()))) {
-        Optional.ofNullable(opening).ifPresent(one -> one.reset(ErrorCode.NO_ERROR));
+        Optional.ofNullable(hopStream).ifPresent(stream -> stream.reset(ErrorCode.NO_ERROR));
       }
     }
 

@@ -1,52 +1,87 @@
 package io.kaiku.nat.relay.actor;
 
-import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Observer;
+import io.kaiku.nat.relay.core.CircuitRelay;
 import io.kaiku.nat.relay.core.RelayMessage;
 import io.kaiku.node.protocol.Carrier;
-import io.kaiku.node.protocol.MachineModule;
+import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.protocol.ProtocolShell;
 import io.kaiku.reach.relay.RelayService;
 import java.util.List;
+import org.apache.pekko.actor.typed.Behavior;
 
-/**
- * A relay: leads peers that cannot be dialed to those who want to talk to them. Its actor is told
- * nothing. One instance serves one peer.
- */
-public final class RelayServiceModule extends MachineModule<Void, RelayMessage, Void, Void> {
+/** Runs a {@link CircuitRelay}. One instance serves one peer. */
+public final class RelayServiceModule implements ProtocolModule<Void> {
   private final RelaySettings settings;
   private volatile RelayService.Load load = new RelayService.Load(0, 0);
 
-  /** A module with these settings. */
+  /** Creates the module. */
   public RelayServiceModule(RelaySettings settings) {
-    super("relay", Void.class, List.of(RelayMessage.HOP));
     this.settings = settings;
   }
 
-  /** What it does for others now. */
+  /** Returns the current number of reservations and circuits. */
   public RelayService.Load load() {
     return load;
   }
 
   @Override
-  protected Machine<Void, RelayMessage, Void, Void> machine(ProtocolContext context) {
-    RelayService service = new RelayService(context.localPeer(), settings.grants());
-    return (in, nowMs, out) -> {
-      service.handle(in, nowMs, out);
-      load = service.load();
-    };
+  public String name() {
+    return "relay";
   }
 
   @Override
-  protected Carrier<RelayMessage> carrier() {
-    return new HopHandler(settings.requests());
-  }
-
-  /** Who is led somewhere need not be a relay. */
-  @Override
-  protected boolean isForAll() {
-    return true;
+  public String actorPath() {
+    return "relay/service";
   }
 
   @Override
-  protected void happened(Void nothing, Life<Void, RelayMessage> life) {}
+  public List<String> protocols() {
+    return List.of(RelayMessage.HOP);
+  }
+
+  @Override
+  public Behavior<Void> behavior(ProtocolContext context) {
+    return Incarnation.behavior(Void.class, context, Shell::new);
+  }
+
+  private final class Shell extends ProtocolShell<Void, RelayMessage, Void, Void> {
+    private final CircuitRelay machine =
+        new CircuitRelay(context.localPeer(), settings.resources());
+
+    Shell(Incarnation<Void, RelayMessage> incarnation) {
+      super(incarnation);
+    }
+
+    @Override
+    public CircuitRelay machine() {
+      return machine;
+    }
+
+    @Override
+    public Carrier<RelayMessage> carrier() {
+      return new HopCarrier(host(), settings.requests());
+    }
+
+    @Override
+    public List<String> protocols() {
+      return List.of(RelayMessage.HOP);
+    }
+
+    /** Includes all peers, because clients do not advertise the hop protocol. */
+    @Override
+    public boolean isForAll() {
+      return true;
+    }
+
+    @Override
+    public Observer<Void, RelayMessage, Void, Void> observer() {
+      return (in, effects, nowMs) -> load = machine.load();
+    }
+
+    @Override
+    public void emitted(Void none) {}
+  }
 }

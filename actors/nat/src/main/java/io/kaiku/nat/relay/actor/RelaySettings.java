@@ -5,68 +5,66 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.relay.core.CircuitLimit;
+import io.kaiku.nat.relay.core.CircuitRelay;
 import io.kaiku.node.carrier.Requests;
-import io.kaiku.reach.relay.RelayService;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
 /**
- * How relays are used; every value is explained in {@code reference.conf} under {@code
+ * The settings of the relay client and service. {@code reference.conf} explains them under {@code
  * kaiku.relay}.
  *
- * @param via relays through which others reach us; each ends in {@code /p2p/…}
- * @param find how many we find by ourselves while nobody can dial us
- * @param serves whether we are a relay
- * @param grants of the relay that we are
- * @param requests how what is asked of relays is bounded
+ * @param staticRelays each address ends in {@code /p2p/…}
+ * @param autoRelays the number of relays to discover while the peer is not publicly reachable
  */
 public record RelaySettings(
-    List<Multiaddr> via,
-    int find,
-    boolean serves,
-    RelayService.Grants grants,
+    List<Multiaddr> staticRelays,
+    int autoRelays,
+    boolean serviceEnabled,
+    CircuitRelay.Resources resources,
     Requests.Bounds requests) {
 
-  /** Checks the values. */
+  /** Validates the values. */
   public RelaySettings {
-    via = List.copyOf(via);
-    if (find < 0 || find > 8) {
-      throw new IllegalArgumentException("kaiku.relay.find must be 0 to 8, not " + find);
+    staticRelays = List.copyOf(staticRelays);
+    if (autoRelays < 0 || autoRelays > 8) {
+      throw new IllegalArgumentException("kaiku.relay.find must be 0 to 8, not " + autoRelays);
     }
-    for (Multiaddr relay : via) {
+    for (Multiaddr relay : staticRelays) {
       if (relay.peerId().isEmpty()) {
         throw new IllegalArgumentException(
-            "kaiku.relay.via must end in /p2p/ and the PeerId of the relay, not as " + relay);
+            "kaiku.relay.via must end in /p2p/ and the PeerId of the relay, but is " + relay);
       }
     }
-    if (grants.reservations() < 1
-        || grants.perAddress() < 1
-        || grants.circuits() < 1
-        || grants.ttlSeconds() < 60) {
+    if (resources.maxReservations() < 1
+        || resources.maxReservationsPerIp() < 1
+        || resources.maxCircuitsPerPeer() < 1
+        || resources.ttlSeconds() < 60) {
       throw new IllegalArgumentException(
-          "kaiku.relay.serve needs at least 1 of each thing, and a ttl of a minute or more");
+          "kaiku.relay.serve: reservations, reservations-per-address and circuits-per-peer must be"
+              + " positive, and ttl must be at least one minute");
     }
-    if (grants.ipv6PrefixLength() < 1 || grants.ipv6PrefixLength() > 128) {
+    if (resources.ipv6PrefixLength() < 1 || resources.ipv6PrefixLength() > 128) {
       throw new IllegalArgumentException(
           "kaiku.relay.serve.ipv6-prefix-length must be 1 to 128, not "
-              + grants.ipv6PrefixLength());
+              + resources.ipv6PrefixLength());
     }
   }
 
   /**
-   * Reads the settings below {@code kaiku.relay}.
+   * Parses the settings below {@code kaiku.relay}.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static RelaySettings parse(Config relay) {
     Config serve = relay.getConfig("serve");
     try {
-      List<Multiaddr> via = new ArrayList<>();
+      List<Multiaddr> staticRelays = new ArrayList<>();
       for (String text : relay.getStringList("via")) {
-        via.add(Multiaddr.parse(text));
+        staticRelays.add(Multiaddr.parse(text));
       }
       Set<PeerId> trusted = new LinkedHashSet<>();
       for (String text : serve.getStringList("trusted")) {
@@ -76,10 +74,10 @@ public record RelaySettings(
           new CircuitLimit(
               serve.getDuration("max-duration").toSeconds(), serve.getBytes("max-bytes"));
       return new RelaySettings(
-          via,
+          staticRelays,
           relay.getInt("find"),
           serve.getBoolean("mode"),
-          new RelayService.Grants(
+          new CircuitRelay.Resources(
               serve.getInt("reservations"),
               serve.getInt("reservations-per-address"),
               serve.getInt("ipv6-prefix-length"),
@@ -91,5 +89,9 @@ public record RelaySettings(
     } catch (MalformedException e) {
       throw new IllegalArgumentException("kaiku.relay: " + e.getMessage(), e);
     }
+  }
+
+  List<PeerId> staticRelayIds() {
+    return staticRelays.stream().map(relay -> relay.peerId().orElseThrow()).distinct().toList();
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Relays: a peer that leads others to one another, and peers that are reached through it.
+ * The actors {@code relay/client} and {@code relay/service}, and the circuit transport.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -9,7 +9,10 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.reach.Port;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -17,95 +20,136 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
 /**
- * Keeps us within reach of others through relays (libp2p specs: relay/circuit-v2.md): has a
- * reservation with each that is named, and with the likeliest of those that are found; renews them
- * before they end, and asks again, or elsewhere, when one is refused or lost.
+ * The relay client's reservations (libp2p specs: relay/circuit-v2.md; go-libp2p's AutoRelay). It
+ * reserves with every static relay and, while the peer is not publicly reachable, with the most
+ * reliable of the discovered relays. It renews reservations before they expire, and retries or
+ * chooses another relay when one is refused or lost.
  */
 public final class AutoRelay
     implements Machine<AutoRelay.Command, RelayMessage, AutoRelay.Timer, AutoRelay.Event> {
-  /** A connection that broke is made anew at once, for others may be on their way. */
-  private static final long AT_ONCE_MS = 500;
+  /** A lost static relay is redialed quickly, because remote peers may be dialing through it. */
+  private static final long RECONNECT_MS = 500;
 
-  private static final long FIRST_PAUSE_MS = 5_000;
-  private static final long LONGEST_PAUSE_MS = 300_000;
-  private static final long SOONEST_RENEWAL_MS = 5_000;
-  private static final long LATEST_RENEWAL_MS = 1_800_000;
+  private static final long INITIAL_BACKOFF_MS = 5_000;
+  private static final long MAX_BACKOFF_MS = 300_000;
+  private static final long MIN_RENEWAL_MS = 5_000;
+  private static final long MAX_RENEWAL_MS = 1_800_000;
+  private static final int MAX_DIALS_PER_SEARCH = 3;
 
-  /** What the machine is told. */
+  /** An input from the actor. */
   public sealed interface Command {}
 
-  /** Have reservations with these relays, and with found ones until there are {@code least}. */
-  public record Keep(List<PeerId> relays, int least) implements Command {}
+  /** Reserves with the static relays, and with discovered ones up to a total of {@code target}. */
+  public record SetTarget(List<PeerId> staticRelays, int target) implements Command {
+    /**
+     * Returns the target for the current state of the local peer. A peer that does not listen wants
+     * no inbound connections. With static relays, one discovered relay serves as a fallback.
+     */
+    public static SetTarget of(
+        List<PeerId> staticRelays, int autoRelays, boolean isListening, boolean isPublic) {
+      int target = staticRelays.isEmpty() ? autoRelays : Math.min(1, autoRelays);
+      return new SetTarget(staticRelays, isListening && !isPublic ? target : 0);
+    }
+  }
 
-  /** A connected peer says that it is a relay. */
-  public record Found(PeerId relay) implements Command {}
+  /**
+   * The connections or protocols of a remote peer have changed.
+   *
+   * @param remoteAddresses one per open connection; empty if the peer has disconnected
+   * @param dialedAddresses those of the outbound connections
+   */
+  public record PeerChanged(
+      PeerId peer,
+      List<String> protocols,
+      List<Multiaddr> remoteAddresses,
+      List<Multiaddr> dialedAddresses)
+      implements Command {}
 
-  /** Its timers. */
+  /** A disconnected peer in the peerstore. Its protocols are empty if it was never identified. */
+  public record Candidate(PeerId peer, List<String> protocols, List<Multiaddr> addresses) {}
+
+  /** The response to {@link FindCandidates}. */
+  public record CandidatesFound(List<Candidate> candidates) implements Command {}
+
+  /** The timers of the machine. */
   public sealed interface Timer {}
 
-  /** It is time to ask the relay again that is still at this turn. */
-  private record Again(long turn) implements Timer {}
+  /** Ends the backoff of a relay, or renews its reservation. */
+  private record RelayTimer(long stepId) implements Timer {}
 
-  private record SearchDue() implements Timer {}
+  private record SearchTimer() implements Timer {}
 
-  /** What has become of a reservation. */
-  public sealed interface Event {
-    /** Others reach us through the relay, which has said where it is itself. */
-    record Held(PeerId relay, List<Multiaddr> addresses, CircuitLimit limit) implements Event {}
+  /** An output to the actor. */
+  public sealed interface Event {}
 
-    /** They do not any more. */
-    record Lost(PeerId relay) implements Event {}
+  /** A reservation was granted or renewed. The addresses are those of all reservations. */
+  public record ReservationHeld(PeerId relay, List<Multiaddr> circuitAddresses) implements Event {}
 
-    /** The relay has none for us, or cannot be reached. */
-    record Refused(PeerId relay, String why) implements Event {}
+  /** A reservation was lost or given up. The addresses are those of the remaining ones. */
+  public record ReservationLost(PeerId relay, List<Multiaddr> circuitAddresses) implements Event {}
 
-    /** The connected relays are too few: meet other peers. */
-    record Search() implements Event {}
-  }
+  /** A relay has refused a reservation or could not be reached. */
+  public record ReservationFailed(PeerId relay, String reason) implements Event {}
+
+  /** Requests the disconnected peers from the peerstore, because too few relays are connected. */
+  public record FindCandidates() implements Event {}
+
+  /** Requests a dial of a peer that may be a relay. A failure is not reported back. */
+  public record DialCandidate(PeerId peer) implements Event {}
 
   private static final class Relay {
     final PeerId peer;
-    boolean held;
+    boolean isReserved;
 
-    /** Whether it is dialed or asked now, and whether it is left alone. */
-    boolean tried;
+    /** Whether a dial or a reservation request is in progress. */
+    boolean isPending;
 
-    boolean resting;
+    boolean isBackingOff;
 
-    /** Names its newest question or timer. */
-    long turn;
+    /** Identifies the latest request or timer; earlier ones are ignored. */
+    long stepId;
 
-    long askedMs;
-    long pauseMs = FIRST_PAUSE_MS;
+    long requestedMs;
+    long backoffMs = INITIAL_BACKOFF_MS;
 
     Relay(PeerId peer) {
       this.peer = peer;
     }
   }
 
+  private final boolean allowPrivate;
   private final Beliefs beliefs;
+  private final RandomGenerator random;
+
+  /** The latest state of every connected peer. */
+  private final Map<PeerId, PeerChanged> peers = new LinkedHashMap<>();
+
+  /** The peers with a direct connection. */
   private final Set<PeerId> connected = new LinkedHashSet<>();
 
-  /** Those that are named, and those that are found and connected. */
+  /** The static relays, and the discovered relays that are connected. */
   private final Map<PeerId, Relay> relays = new LinkedHashMap<>();
 
-  private Keep keep = new Keep(List.of(), 0);
-  private long turns;
-  private long searchMs = FIRST_PAUSE_MS;
-  private long searchedMs;
-  private boolean searching;
+  private final CircuitAddresses addresses = new CircuitAddresses();
+  private SetTarget wanted = new SetTarget(List.of(), 0);
+  private long lastStepId;
+  private long searchIntervalMs = INITIAL_BACKOFF_MS;
+  private long lastSearchMs;
+  private boolean isSearchScheduled;
 
-  /** When the input that is being handled came, and where its effects go. */
+  // The time and the outbox of the input that is being handled
   private long nowMs;
-
   private Outbox<RelayMessage, Timer, Event> out = new Outbox<>();
 
-  /** Nothing is reserved yet. */
-  public AutoRelay(Beliefs beliefs) {
+  /** Creates a client that discovers relays at private addresses only if {@code allowPrivate}. */
+  public AutoRelay(boolean allowPrivate, Beliefs beliefs, RandomGenerator random) {
+    this.allowPrivate = allowPrivate;
     this.beliefs = beliefs;
+    this.random = random;
   }
 
   @Override
@@ -116,163 +160,211 @@ public final class AutoRelay
     nowMs = timeMs;
     out = effects;
     switch (in) {
-      case In.Do<Command, RelayMessage, Timer>(Keep wanted) -> {
-        keep = wanted;
-        keep.relays.forEach(peer -> relays.computeIfAbsent(peer, Relay::new));
+      case In.Do<Command, RelayMessage, Timer>(SetTarget target) -> {
+        wanted = target;
+        wanted.staticRelays.forEach(peer -> relays.computeIfAbsent(peer, Relay::new));
       }
-      case In.Do<Command, RelayMessage, Timer>(Found(PeerId peer)) -> {
-        if (connected.contains(peer)) {
-          relays.computeIfAbsent(peer, Relay::new);
-        }
+      case In.Do<Command, RelayMessage, Timer>(PeerChanged state) -> {
+        peers.compute(
+            state.peer, (key, previous) -> state.remoteAddresses.isEmpty() ? null : state);
+        addIfRelay(state.peer);
       }
+      case In.Do<Command, RelayMessage, Timer>(CandidatesFound(var candidates)) ->
+          dialSome(candidates);
       case In.PeerUp<Command, RelayMessage, Timer>(PeerId peer, var link) -> {
         connected.add(peer);
-        relay(peer).ifPresent(this::tryNow);
+        find(peer).ifPresent(this::reserve);
+        addIfRelay(peer);
       }
       case In.PeerDown<Command, RelayMessage, Timer>(PeerId peer) -> {
         connected.remove(peer);
-        relay(peer).ifPresent(this::gone);
+        find(peer).ifPresent(this::onDisconnected);
       }
-      case In.Fired<Command, RelayMessage, Timer>(Again again) ->
-          at(again.turn).ifPresent(this::due);
-      case In.Fired<Command, RelayMessage, Timer>(SearchDue due) -> search();
-      case In.Unreachable<Command, RelayMessage, Timer>(PeerId peer, var why) ->
-          relay(peer)
+      case In.Fired<Command, RelayMessage, Timer>(RelayTimer(long stepId)) ->
+          findByStep(stepId).ifPresent(this::onTimer);
+      case In.Fired<Command, RelayMessage, Timer>(SearchTimer timer) -> searchIfDue();
+      case In.Unreachable<Command, RelayMessage, Timer>(PeerId peer, var reason) ->
+          find(peer)
               .filter(relay -> !connected.contains(peer))
-              .ifPresent(relay -> failed(relay, why.detail()));
-      case In.Answered<Command, RelayMessage, Timer>(long turn, RelayMessage answer) ->
-          at(turn).ifPresent(relay -> answered(relay, answer));
-      case In.Failed<Command, RelayMessage, Timer>(long turn, var why) ->
-          at(turn).ifPresent(relay -> failed(relay, why.detail()));
+              .ifPresent(relay -> onFailure(relay, reason.detail()));
+      case In.Answered<Command, RelayMessage, Timer>(long stepId, RelayMessage response) ->
+          findByStep(stepId).ifPresent(relay -> onResponse(relay, response));
+      case In.Failed<Command, RelayMessage, Timer>(long stepId, var reason) ->
+          findByStep(stepId).ifPresent(relay -> onFailure(relay, reason.detail()));
       default -> throw in.unexpected();
     }
-    balance();
+    reconcile();
   }
 
-  /** Asks those that are wanted, and lets go of found ones that are not. */
-  private void balance() {
-    idle().filter(this::isNamed).forEach(this::tryNow);
+  /** Requests the missing reservations, and gives up surplus ones with discovered relays. */
+  private void reconcile() {
+    idleRelays().filter(this::isStatic).forEach(this::reserve);
     int missing = missing();
     if (missing > 0) {
-      idle()
+      idleRelays()
           .sorted(Comparator.comparingDouble(relay -> -odds(relay).mean()))
           .limit(missing)
-          .forEach(this::tryNow);
+          .forEach(this::reserve);
     }
-    long surplus = relays.values().stream().filter(relay -> relay.held).count() - keep.least;
+    long surplus =
+        relays.values().stream().filter(relay -> relay.isReserved).count() - wanted.target;
     relays.values().stream()
-        .filter(relay -> relay.held && !isNamed(relay))
+        .filter(relay -> relay.isReserved && !isStatic(relay))
         .limit(Math.max(0, surplus))
         .forEach(this::release);
-    if (missing() > 0 && !searching) {
-      searching = true;
-      out.after(FIRST_PAUSE_MS, new SearchDue());
+    if (missing() > 0 && !isSearchScheduled) {
+      isSearchScheduled = true;
+      out.after(INITIAL_BACKOFF_MS, new SearchTimer());
     }
   }
 
-  /** Looks often, and searches less and less often. */
-  private void search() {
-    searching = false;
-    if (missing() > 0 && nowMs - searchedMs >= searchMs) {
-      searchedMs = nowMs;
-      searchMs = Math.min(searchMs + FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
-      out.emit(new Event.Search());
+  // Discovery
+
+  private void addIfRelay(PeerId peer) {
+    PeerChanged state = peers.get(peer);
+    if (connected.contains(peer)
+        && state != null
+        && state.protocols.contains(RelayMessage.HOP)
+        && anyExternal(state.remoteAddresses)) {
+      relays.computeIfAbsent(peer, Relay::new);
     }
   }
 
-  /** Renewing is asking again. */
-  private void due(Relay relay) {
-    relay.resting = false;
-    if (relay.held) {
-      tryNow(relay);
+  /** Searches with a linear backoff. A peer without external connections needs no relay. */
+  private void searchIfDue() {
+    isSearchScheduled = false;
+    if (missing() > 0 && nowMs - lastSearchMs >= searchIntervalMs) {
+      lastSearchMs = nowMs;
+      searchIntervalMs = Math.min(searchIntervalMs + INITIAL_BACKOFF_MS, MAX_BACKOFF_MS);
+      if (peers.values().stream().anyMatch(state -> anyExternal(state.remoteAddresses))) {
+        out.emit(new FindCandidates());
+      }
     }
   }
 
-  private void tryNow(Relay relay) {
-    relay.tried = true;
-    relay.resting = false;
-    relay.turn = ++turns;
-    relay.askedMs = nowMs;
+  /**
+   * Dials known relays first, but leaves at least one dial for a peer that was never identified.
+   */
+  private void dialSome(List<Candidate> candidates) {
+    List<Candidate> external = new ArrayList<>(candidates);
+    external.removeIf(candidate -> !anyExternal(candidate.addresses));
+    Collections.shuffle(external, random);
+    Stream.concat(
+            external.stream()
+                .filter(candidate -> candidate.protocols.contains(RelayMessage.HOP))
+                .limit(MAX_DIALS_PER_SEARCH - 1),
+            external.stream().filter(candidate -> candidate.protocols.isEmpty()))
+        .limit(MAX_DIALS_PER_SEARCH)
+        .forEach(candidate -> out.emit(new DialCandidate(candidate.peer)));
+  }
+
+  private boolean anyExternal(List<Multiaddr> peerAddresses) {
+    return peerAddresses.stream().anyMatch(address -> Port.isOutside(address, allowPrivate));
+  }
+
+  // Reservations
+
+  private void onTimer(Relay relay) {
+    relay.isBackingOff = false;
+    if (relay.isReserved) {
+      reserve(relay);
+    }
+  }
+
+  /** Requests or renews a reservation, or first dials a relay that is not connected. */
+  private void reserve(Relay relay) {
+    relay.isPending = true;
+    relay.isBackingOff = false;
+    relay.stepId = ++lastStepId;
+    relay.requestedMs = nowMs;
     if (connected.contains(relay.peer)) {
       beliefs.decided(relay.peer, new Beliefs.Decision(nowMs, "reserve with it", odds(relay)));
-      out.ask(relay.peer, relay.turn, new RelayMessage.Reserve());
+      out.ask(relay.peer, relay.stepId, new RelayMessage.Reserve());
     } else {
       out.dial(relay.peer);
     }
   }
 
-  private void answered(Relay relay, RelayMessage answer) {
-    if (answer instanceof RelayMessage.Reserved reserved) {
-      relay.tried = false;
-      relay.held = true;
-      relay.pauseMs = FIRST_PAUSE_MS;
-      beliefs.succeeded(question(relay), nowMs - relay.askedMs, nowMs);
-      out.emit(new Event.Held(relay.peer, reserved.addresses(), reserved.limit()));
-      later(relay, Math.clamp(reserved.ttlSeconds() * 500, SOONEST_RENEWAL_MS, LATEST_RENEWAL_MS));
+  private void onResponse(Relay relay, RelayMessage response) {
+    if (response instanceof RelayMessage.Reserved reserved) {
+      relay.isPending = false;
+      relay.isReserved = true;
+      relay.backoffMs = INITIAL_BACKOFF_MS;
+      beliefs.succeeded(successModel(relay), nowMs - relay.requestedMs, nowMs);
+      PeerChanged state = peers.get(relay.peer);
+      addresses.put(
+          relay.peer, state == null ? List.of() : state.dialedAddresses, reserved.addresses());
+      out.emit(new ReservationHeld(relay.peer, addresses.all()));
+      schedule(relay, Math.clamp(reserved.ttlSeconds() * 500, MIN_RENEWAL_MS, MAX_RENEWAL_MS));
     } else {
-      failed(relay, "it answered " + answer);
+      Object detail = response instanceof RelayMessage.Refused(var status) ? status : response;
+      onFailure(relay, "the relay responded with " + detail);
     }
   }
 
-  private void failed(Relay relay, String why) {
+  private void onFailure(Relay relay, String reason) {
     release(relay);
-    beliefs.failed(question(relay), 1, nowMs);
-    out.emit(new Event.Refused(relay.peer, why));
-    relay.resting = true;
-    later(relay, relay.pauseMs);
-    relay.pauseMs = Math.min(2 * relay.pauseMs, LONGEST_PAUSE_MS);
+    beliefs.failed(successModel(relay), 1, nowMs);
+    out.emit(new ReservationFailed(relay.peer, reason));
+    relay.isBackingOff = true;
+    schedule(relay, relay.backoffMs);
+    relay.backoffMs = Math.min(2 * relay.backoffMs, MAX_BACKOFF_MS);
   }
 
-  private void gone(Relay relay) {
+  private void onDisconnected(Relay relay) {
     release(relay);
-    if (isNamed(relay)) {
-      relay.resting = true;
-      later(relay, AT_ONCE_MS);
+    if (isStatic(relay)) {
+      relay.isBackingOff = true;
+      schedule(relay, RECONNECT_MS);
     } else {
       relays.remove(relay.peer);
     }
   }
 
   private void release(Relay relay) {
-    relay.tried = false;
-    relay.turn = ++turns;
-    if (relay.held) {
-      relay.held = false;
-      searchMs = FIRST_PAUSE_MS;
-      out.emit(new Event.Lost(relay.peer));
+    relay.isPending = false;
+    relay.stepId = ++lastStepId;
+    if (relay.isReserved) {
+      relay.isReserved = false;
+      searchIntervalMs = INITIAL_BACKOFF_MS;
+      addresses.remove(relay.peer);
+      out.emit(new ReservationLost(relay.peer, addresses.all()));
     }
   }
 
-  private void later(Relay relay, long delayMs) {
-    relay.turn = ++turns;
-    out.after(delayMs, new Again(relay.turn));
+  private void schedule(Relay relay, long delayMs) {
+    relay.stepId = ++lastStepId;
+    out.after(delayMs, new RelayTimer(relay.stepId));
   }
 
   private int missing() {
-    return keep.least - (int) relays.values().stream().filter(one -> one.held || one.tried).count();
+    return wanted.target
+        - (int)
+            relays.values().stream().filter(relay -> relay.isReserved || relay.isPending).count();
   }
 
-  private Stream<Relay> idle() {
-    return relays.values().stream().filter(relay -> !relay.held && !relay.tried && !relay.resting);
+  private Stream<Relay> idleRelays() {
+    return relays.values().stream()
+        .filter(relay -> !relay.isReserved && !relay.isPending && !relay.isBackingOff);
   }
 
-  private boolean isNamed(Relay relay) {
-    return keep.relays.contains(relay.peer);
+  private boolean isStatic(Relay relay) {
+    return wanted.staticRelays.contains(relay.peer);
   }
 
-  private Optional<Relay> relay(PeerId peer) {
+  private Optional<Relay> find(PeerId peer) {
     return Optional.ofNullable(relays.get(peer));
   }
 
-  private Optional<Relay> at(long turn) {
-    return relays.values().stream().filter(relay -> relay.turn == turn).findFirst();
+  private Optional<Relay> findByStep(long stepId) {
+    return relays.values().stream().filter(relay -> relay.stepId == stepId).findFirst();
   }
 
   private Odds odds(Relay relay) {
-    return beliefs.odds(question(relay), nowMs);
+    return beliefs.odds(successModel(relay), nowMs);
   }
 
-  private static Question question(Relay relay) {
+  private static Question successModel(Relay relay) {
     return new Question(
         0.8,
         List.of(

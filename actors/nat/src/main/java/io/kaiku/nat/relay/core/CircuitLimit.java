@@ -4,29 +4,28 @@ import io.kaiku.nat.proto.Limit;
 import java.util.Optional;
 
 /**
- * What a relay allows a circuit.
+ * The limits that a relay applies to a circuit.
  *
- * @param seconds from its beginning to its end; 0: as long as it likes
- * @param bytes each way; 0: as many as it likes
+ * @param seconds the maximum duration, or 0 for no limit
+ * @param bytes the maximum number of bytes in each direction, or 0 for no limit
  */
 public record CircuitLimit(long seconds, long bytes) {
   /** No limit. */
   public static final CircuitLimit NONE = new CircuitLimit(0, 0);
 
-  /** Whether there is one. */
+  /** Returns whether the duration or the number of bytes is limited. */
   public boolean isLimited() {
     return seconds > 0 || bytes > 0;
   }
 
-  Optional<Limit> proto() {
+  Optional<Limit> toProto() {
     return isLimited()
         ? Optional.of(Limit.newBuilder().setDuration((int) seconds).setData(bytes).build())
         : Optional.empty();
   }
 
-  static CircuitLimit of(boolean there, Limit limit) {
-    return there
-        ? new CircuitLimit(Integer.toUnsignedLong(limit.getDuration()), limit.getData())
-        : NONE;
+  /** Converts a limit. The default instance of an absent field yields {@link #NONE}. */
+  static CircuitLimit fromProto(Limit limit) {
+    return new CircuitLimit(Integer.toUnsignedLong(limit.getDuration()), limit.getData());
   }
 }

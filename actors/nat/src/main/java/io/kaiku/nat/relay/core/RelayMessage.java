@@ -13,60 +13,60 @@ import io.kaiku.nat.proto.StopMessage;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What relays and their users say to one another (libp2p specs: relay/circuit-v2.md). */
+/** A message of the hop or the stop protocol (libp2p specs: relay/circuit-v2.md). */
 public sealed interface RelayMessage {
-  /** What relays serve. */
+  /** The id of the protocol by which clients send requests to a relay. */
   String HOP = "/libp2p/circuit/relay/0.2.0/hop";
 
-  /** What those serve that relays lead to. */
+  /** The id of the protocol by which a relay connects to the destination of a circuit. */
   String STOP = "/libp2p/circuit/relay/0.2.0/stop";
 
-  /** The longest message, in bytes. */
+  /** The maximum size of a message. */
   int MAX_BYTES = 4_096;
 
-  /** To a relay: lead others to me. */
+  /** Requests or renews a reservation. */
   record Reserve() implements RelayMessage {}
 
-  /** To a relay: lead me to this peer. */
-  record Connect(PeerId target) implements RelayMessage {}
+  /** Requests a circuit to a peer that has a reservation. */
+  record HopConnect(PeerId destination) implements RelayMessage {}
 
-  /** From a relay: this peer wants to talk to you. */
-  record Call(PeerId from, CircuitLimit limit) implements RelayMessage {}
+  /** Requests that the destination accepts a circuit. */
+  record StopConnect(PeerId source, CircuitLimit limit) implements RelayMessage {}
 
   /**
-   * The answer to {@link Reserve}.
+   * The successful response to {@link Reserve}.
    *
-   * @param ttlSeconds after which it ends; on the wire stands when
-   * @param addresses of the relay
+   * @param ttlSeconds the remaining lifetime; the wire format has the absolute expiry time
+   * @param addresses the relay's own addresses
    * @param voucher signed by the relay; may be empty
-   * @param limit of each circuit
    */
   record Reserved(long ttlSeconds, List<Multiaddr> addresses, Bytes voucher, CircuitLimit limit)
       implements RelayMessage {}
 
   /**
-   * The answer to {@link Connect} and {@link Call}: what follows comes from the other peer.
+   * The successful response to {@link HopConnect} or {@link StopConnect}. All later bytes on the
+   * stream belong to the circuit.
    *
-   * @param way names the substream to the one who was called, inside the relay
+   * @param streamId identifies the stop stream within the relay; it is not sent
    */
-  record Joined(CircuitLimit limit, long way) implements RelayMessage {}
+  record Connected(CircuitLimit limit, long streamId) implements RelayMessage {}
 
-  /** The answer to any question that is not granted. */
+  /** The error response to any request. */
   record Refused(Status status) implements RelayMessage {}
 
   /**
-   * Tell who has asked that it is led to the other, and do so; nothing of this is on the wire. The
-   * answer is {@link Ended}.
+   * A local request to the carrier: respond to the source, and splice its stream with that of the
+   * destination. The response is {@link CircuitClosed}. Neither is sent on the wire.
    *
-   * @param question the {@link Connect} that it began with
-   * @param way of {@link Joined}
+   * @param requestId the id of the {@link HopConnect} request
+   * @param streamId the id from {@link Connected}
    */
-  record Join(long question, long way, CircuitLimit limit) implements RelayMessage {}
+  record Splice(long requestId, long streamId, CircuitLimit limit) implements RelayMessage {}
 
-  /** A circuit is over. */
-  record Ended() implements RelayMessage {}
+  /** Both streams of a circuit have ended. */
+  record CircuitClosed() implements RelayMessage {}
 
-  /** Why not. */
+  /** The error codes of the spec. */
   enum Status {
     RESERVATION_REFUSED(200),
     RESOURCE_LIMIT_EXCEEDED(201),
@@ -92,67 +92,61 @@ public sealed interface RelayMessage {
     }
   }
 
-  /**
-   * As {@link #HOP} has it.
-   *
-   * @param nowSeconds since 1970
-   */
-  default Bytes hop(long nowSeconds) {
+  /** Encodes this message for the hop protocol, given the current Unix time. */
+  default Bytes encodeHop(long nowSeconds) {
     HopMessage.Builder message = HopMessage.newBuilder();
     switch (this) {
-      case Reserve() -> message.setType(0);
-      case Connect(PeerId target) -> message.setType(1).setPeer(protoOf(target));
+      case Reserve() -> message.setType(Schema.HOP_RESERVE);
+      case HopConnect(PeerId destination) ->
+          message.setType(Schema.HOP_CONNECT).setPeer(toProto(destination));
       case Reserved(long ttl, var addresses, Bytes voucher, CircuitLimit limit) -> {
         var reservation = Reservation.newBuilder().setExpire(nowSeconds + ttl);
-        addresses.forEach(each -> reservation.addAddrs(ProtoBytes.toByteString(each.bytes())));
+        addresses.forEach(
+            address -> reservation.addAddrs(ProtoBytes.toByteString(address.bytes())));
         if (!voucher.isEmpty()) {
           reservation.setVoucher(ProtoBytes.toByteString(voucher));
         }
-        message.setType(2).setStatus(Codes.OK).setReservation(reservation);
-        limit.proto().ifPresent(message::setLimit);
+        message.setType(Schema.HOP_STATUS).setStatus(Schema.OK).setReservation(reservation);
+        limit.toProto().ifPresent(message::setLimit);
       }
-      case Joined(CircuitLimit limit, long way) -> {
-        message.setType(2).setStatus(Codes.OK);
-        limit.proto().ifPresent(message::setLimit);
+      case Connected connected -> {
+        message.setType(Schema.HOP_STATUS).setStatus(Schema.OK);
+        connected.limit.toProto().ifPresent(message::setLimit);
       }
-      case Refused(Status status) -> message.setType(2).setStatus(status.code);
-      default -> throw new IllegalStateException("another protocol has " + this);
+      case Refused(Status status) -> message.setType(Schema.HOP_STATUS).setStatus(status.code);
+      default -> throw new IllegalStateException("not a hop message: " + this);
     }
     return ProtoBytes.encode(message.build());
   }
 
-  /** As {@link #STOP} has it. */
-  default Bytes stop() {
+  /** Encodes this message for the stop protocol. */
+  default Bytes encodeStop() {
     StopMessage.Builder message = StopMessage.newBuilder();
     switch (this) {
-      case Call(PeerId from, CircuitLimit limit) -> {
-        message.setType(0).setPeer(protoOf(from));
-        limit.proto().ifPresent(message::setLimit);
+      case StopConnect(PeerId source, CircuitLimit limit) -> {
+        message.setType(Schema.STOP_CONNECT).setPeer(toProto(source));
+        limit.toProto().ifPresent(message::setLimit);
       }
-      case Joined joined -> message.setType(1).setStatus(Codes.OK);
-      case Refused(Status status) -> message.setType(1).setStatus(status.code);
-      default -> throw new IllegalStateException("another protocol has " + this);
+      case Connected connected -> message.setType(Schema.STOP_STATUS).setStatus(Schema.OK);
+      case Refused(Status status) -> message.setType(Schema.STOP_STATUS).setStatus(status.code);
+      default -> throw new IllegalStateException("not a stop message: " + this);
     }
     return ProtoBytes.encode(message.build());
   }
 
-  /**
-   * Reads a message of {@link #HOP}.
-   *
-   * @param nowSeconds since 1970
-   */
-  static RelayMessage ofHop(Bytes bytes, long nowSeconds) throws MalformedException {
-    HopMessage message = Codes.HOP.parse(bytes, HopMessage.parser());
+  /** Decodes a message of the hop protocol, given the current Unix time. */
+  static RelayMessage decodeHop(Bytes bytes, long nowSeconds) throws MalformedException {
+    HopMessage message = Schema.HOP.parse(bytes, HopMessage.parser());
     return switch (message.hasType() ? message.getType() : -1) {
-      case 0 -> new Reserve();
-      case 1 -> new Connect(peerOf(message.getPeer()));
-      case 2 -> {
-        CircuitLimit limit = CircuitLimit.of(message.hasLimit(), message.getLimit());
-        if (message.getStatus() != Codes.OK) {
+      case Schema.HOP_RESERVE -> new Reserve();
+      case Schema.HOP_CONNECT -> new HopConnect(fromProto(message.getPeer()));
+      case Schema.HOP_STATUS -> {
+        CircuitLimit limit = CircuitLimit.fromProto(message.getLimit());
+        if (message.getStatus() != Schema.OK) {
           yield new Refused(Status.of(message.getStatus()));
         }
         if (!message.hasReservation()) {
-          yield new Joined(limit, 0);
+          yield new Connected(limit, 0);
         }
         var reservation = message.getReservation();
         List<Multiaddr> addresses = new ArrayList<>();
@@ -162,36 +156,40 @@ public sealed interface RelayMessage {
         Bytes voucher = ProtoBytes.fromByteString(reservation.getVoucher());
         yield new Reserved(reservation.getExpire() - nowSeconds, addresses, voucher, limit);
       }
-      default -> throw new MalformedException("a message to a relay of an unknown type");
+      default -> throw new MalformedException("the hop message has no known type");
     };
   }
 
-  /** Reads a message of {@link #STOP}. */
-  static RelayMessage ofStop(Bytes bytes) throws MalformedException {
-    StopMessage message = Codes.STOP.parse(bytes, StopMessage.parser());
-    CircuitLimit limit = CircuitLimit.of(message.hasLimit(), message.getLimit());
+  /** Decodes a message of the stop protocol. */
+  static RelayMessage decodeStop(Bytes bytes) throws MalformedException {
+    StopMessage message = Schema.STOP.parse(bytes, StopMessage.parser());
+    CircuitLimit limit = CircuitLimit.fromProto(message.getLimit());
     return switch (message.hasType() ? message.getType() : -1) {
-      case 0 -> new Call(peerOf(message.getPeer()), limit);
-      case 1 ->
-          message.getStatus() == Codes.OK
-              ? new Joined(limit, 0)
+      case Schema.STOP_CONNECT -> new StopConnect(fromProto(message.getPeer()), limit);
+      case Schema.STOP_STATUS ->
+          message.getStatus() == Schema.OK
+              ? new Connected(limit, 0)
               : new Refused(Status.of(message.getStatus()));
-      default -> throw new MalformedException("a message from a relay of an unknown type");
+      default -> throw new MalformedException("the stop message has no known type");
     };
   }
 
-  private static RelayedPeer protoOf(PeerId peer) {
+  private static RelayedPeer toProto(PeerId peer) {
     return RelayedPeer.newBuilder().setId(ProtoBytes.toByteString(peer.bytes())).build();
   }
 
-  private static PeerId peerOf(RelayedPeer peer) throws MalformedException {
+  private static PeerId fromProto(RelayedPeer peer) throws MalformedException {
     return PeerId.fromBytes(ProtoBytes.fromByteString(peer.getId()));
   }
 
-  /** What the messages consist of. */
-  final class Codes {
-    static final int OK = 100;
-
+  /** The enum values and size limits of the protobuf messages. */
+  final class Schema {
+    private static final int HOP_RESERVE = 0;
+    private static final int HOP_CONNECT = 1;
+    private static final int HOP_STATUS = 2;
+    private static final int STOP_CONNECT = 0;
+    private static final int STOP_STATUS = 1;
+    private static final int OK = 100;
     private static final int MAX_ADDRESSES = 64;
 
     private static final ProtoLimits PEER =
@@ -204,7 +202,7 @@ public sealed interface RelayMessage {
     private static final ProtoLimits LIMIT =
         ProtoLimits.message("Limit").maxBytes(64).scalar(1).scalar(2).build();
 
-    static final ProtoLimits HOP =
+    private static final ProtoLimits HOP =
         ProtoLimits.message("HopMessage")
             .maxBytes(MAX_BYTES)
             .scalar(1)
@@ -221,7 +219,7 @@ public sealed interface RelayMessage {
             .scalar(5)
             .build();
 
-    static final ProtoLimits STOP =
+    private static final ProtoLimits STOP =
         ProtoLimits.message("StopMessage")
             .maxBytes(MAX_BYTES)
             .scalar(1)
@@ -230,6 +228,6 @@ public sealed interface RelayMessage {
             .scalar(4)
             .build();
 
-    private Codes() {}
+    private Schema() {}
   }
 }

@@ -9,7 +9,7 @@ import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.nat.proto.ReservationVoucher;
 
-/** With which a relay signs that it has a reservation (libp2p specs: relay/circuit-v2.md). */
+/** Signs and verifies reservation vouchers (libp2p specs: relay/circuit-v2.md). */
 public final class Voucher {
   private static final String DOMAIN = "libp2p-relay-rsvp";
   private static final Bytes TYPE = Bytes.fromHex("0302");
@@ -24,11 +24,7 @@ public final class Voucher {
 
   private Voucher() {}
 
-  /**
-   * Signs one.
-   *
-   * @param expiresAtSeconds since 1970
-   */
+  /** Returns a signed voucher that expires at a Unix time. */
   public static Bytes sign(Identity relay, PeerId peer, long expiresAtSeconds) {
     ReservationVoucher voucher =
         ReservationVoucher.newBuilder()
@@ -39,18 +35,18 @@ public final class Voucher {
     return SignedEnvelope.seal(relay, DOMAIN, TYPE, ProtoBytes.encode(voucher)).encoded();
   }
 
-  /** Refuses one that the relay has not signed for this peer, or that has ended. */
-  public static void check(Bytes voucher, PeerId relay, PeerId peer, long nowSeconds)
+  /** Throws unless the relay has signed the voucher for this peer and it has not expired. */
+  public static void verify(Bytes voucher, PeerId relay, PeerId peer, long nowSeconds)
       throws MalformedException {
     SignedEnvelope envelope = SignedEnvelope.open(voucher, DOMAIN);
-    ReservationVoucher said = LIMITS.parse(envelope.payload(), ReservationVoucher.parser());
+    ReservationVoucher payload = LIMITS.parse(envelope.payload(), ReservationVoucher.parser());
     if (!PeerId.of(envelope.signerKey()).equals(relay)
-        || !ProtoBytes.fromByteString(said.getRelay()).equals(relay.bytes())
-        || !ProtoBytes.fromByteString(said.getPeer()).equals(peer.bytes())) {
+        || !ProtoBytes.fromByteString(payload.getRelay()).equals(relay.bytes())
+        || !ProtoBytes.fromByteString(payload.getPeer()).equals(peer.bytes())) {
       throw new MalformedException("the voucher is not from this relay, or not for this peer");
     }
-    if (said.getExpiration() <= nowSeconds) {
-      throw new MalformedException("the voucher has ended; is the clock of the relay right?");
+    if (payload.getExpiration() <= nowSeconds) {
+      throw new MalformedException("the voucher has expired; check the clocks of both peers");
     }
   }
 }

@@ -3,140 +3,148 @@ package io.kaiku.nat.autonat.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.nat.MachineDriver;
-import io.kaiku.nat.autonat.core.AutonatClient.Look;
-import io.kaiku.nat.autonat.core.AutonatClient.Own;
-import io.kaiku.nat.autonat.core.AutonatClient.Reached;
+import io.kaiku.nat.autonat.core.AutonatClient.ReachabilityChanged;
+import io.kaiku.nat.autonat.core.AutonatClient.SetAddresses;
+import io.kaiku.nat.autonat.core.AutonatClient.Tick;
 import io.kaiku.nat.autonat.core.AutonatMessage.Outcome;
 import io.kaiku.nat.autonat.core.AutonatMessage.Request;
 import io.kaiku.nat.autonat.core.AutonatMessage.Response;
-import java.security.SecureRandom;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.function.Function;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Several hosts have to agree on an address, and one that lies is outvoted. */
+/** Tests how the client selects servers and weighs their votes. The servers respond at once. */
 class AutonatClientTest {
   private static final Multiaddr OPEN = Multiaddr.of("/ip4/8.8.8.8/tcp/4001");
-  private static final Multiaddr SHUT = Multiaddr.of("/ip4/8.8.8.8/udp/4001/quic-v1");
+  private static final Multiaddr BLOCKED = Multiaddr.of("/ip4/8.8.8.8/udp/4001/quic-v1");
 
-  private final MachineDriver<Own, AutonatMessage, Look, Reached> machine =
-      new MachineDriver<>(new AutonatClient(new SplittableRandom(1)));
+  private final MachineDriver<SetAddresses, AutonatMessage, Tick, ReachabilityChanged> client =
+      new MachineDriver<>(new AutonatClient(false, new SplittableRandom(1)));
   private final Map<PeerId, Function<Multiaddr, Outcome>> servers = new LinkedHashMap<>();
-  private final List<PeerId> asked = new ArrayList<>();
-  private Map<Multiaddr, Boolean> reached = Map.of();
+
+  @BeforeEach
+  void respondToRequests() {
+    client.environment =
+        effect -> {
+          if (effect
+              instanceof
+              Out.Ask<AutonatMessage, Tick, ReachabilityChanged>(
+                  var to,
+                  long id,
+                  Request request)) {
+            Outcome outcome = servers.get(to).apply(request.addresses().getFirst());
+            client.handle(new In.Answered<>(id, new Response(outcome, 0)));
+          }
+        };
+  }
 
   @Test
-  void threeHostsThatAgreeDecide() {
+  void threeHostsDecide() {
     for (int i = 1; i <= 5; i++) {
-      server("/ip4/9.9.9." + i + "/tcp/1", AutonatClientTest::truth);
+      addServer("/ip4/9.9.9." + i + "/tcp/1", AutonatClientTest::honest);
     }
-    run(new In.Do<>(new Own(List.of(OPEN, SHUT))), 30);
+    run(30, OPEN, BLOCKED);
 
-    assertThat(reached).containsOnly(Map.entry(OPEN, true), Map.entry(SHUT, false));
-    assertThat(asked).hasSize(6);
+    assertThat(results()).containsOnly(Map.entry(OPEN, true), Map.entry(BLOCKED, false));
+    assertThat(client.sent).hasSize(6);
   }
 
   @Test
   void oneHostIsEnoughIfThereIsNoOther() {
-    server("/ip4/9.9.9.1/tcp/1", AutonatClientTest::truth);
-    server("/ip4/9.9.9.1/tcp/2", AutonatClientTest::truth);
-    run(new In.Do<>(new Own(List.of(OPEN))), 30);
+    addServer("/ip4/9.9.9.1/tcp/1", AutonatClientTest::honest);
+    addServer("/ip4/9.9.9.1/tcp/2", AutonatClientTest::honest);
+    run(30, OPEN);
 
-    assertThat(reached).containsOnly(Map.entry(OPEN, true));
-    assertThat(asked).as("two peers of one host count for one").hasSize(1);
+    assertThat(results()).containsOnly(Map.entry(OPEN, true));
+    assertThat(client.sent).as("two peers on one host count as one").hasSize(1);
   }
 
   @Test
-  void whoDoesNotDialIsNotAskedAgain() {
-    server("/ip4/9.9.9.1/tcp/1", address -> Outcome.REFUSED);
-    server(
-        "/ip4/9.9.9.2/tcp/1", address -> address.equals(SHUT) ? Outcome.REFUSED : truth(address));
-    run(new In.Do<>(new Own(List.of(OPEN, SHUT))), 60);
+  void aRefusedAddressIsNotRequestedAgain() {
+    addServer("/ip4/9.9.9.1/tcp/1", address -> Outcome.DIAL_REFUSED);
+    addServer(
+        "/ip4/9.9.9.2/tcp/1",
+        address -> address.equals(BLOCKED) ? Outcome.DIAL_REFUSED : honest(address));
+    run(60, OPEN, BLOCKED);
 
-    assertThat(reached).containsOnly(Map.entry(OPEN, true));
-    assertThat(asked).as("each about each address").hasSize(4);
+    assertThat(results()).containsOnly(Map.entry(OPEN, true));
+    assertThat(client.sent).as("one request per server and address").hasSize(4);
   }
 
   @Test
-  void whoWasBusyIsAskedLater() {
-    server("/ip4/9.9.9.1/tcp/1", address -> asked.size() == 1 ? Outcome.REJECTED : truth(address));
-    run(new In.Do<>(new Own(List.of(OPEN))), 29);
-    assertThat(asked).hasSize(1);
-    run(new In.Do<>(new Own(List.of(OPEN))), 11);
-    assertThat(reached).containsOnly(Map.entry(OPEN, true));
+  void aRejectedRequestIsRetriedAfterABackoff() {
+    addServer(
+        "/ip4/9.9.9.1/tcp/1",
+        address -> client.sent.size() == 1 ? Outcome.REQUEST_REJECTED : honest(address));
+    run(29, OPEN);
+    assertThat(client.sent).hasSize(1);
+    run(11, OPEN);
+    assertThat(results()).containsOnly(Map.entry(OPEN, true));
   }
 
   @Test
-  void liarsOfOneNetworkDoNotHideUs() {
-    server("/ip4/6.6.6.1/tcp/1", address -> Outcome.NOT_REACHED);
-    server("/ip4/6.6.6.2/tcp/1", address -> Outcome.NOT_REACHED);
-    server("/ip4/9.9.9.1/tcp/1", AutonatClientTest::truth);
-    run(new In.Do<>(new Own(List.of(OPEN))), 30);
-    assertThat(machine.events).extracting(Reached::addresses).containsOnly(Map.of(OPEN, true));
+  void liarsFromOneNetworkDoNotOutvoteAnHonestServer() {
+    addServer("/ip4/6.6.6.1/tcp/1", address -> Outcome.DIAL_ERROR);
+    addServer("/ip4/6.6.6.2/tcp/1", address -> Outcome.DIAL_ERROR);
+    addServer("/ip4/9.9.9.1/tcp/1", AutonatClientTest::honest);
+    run(30, OPEN);
+    assertThat(client.events)
+        .extracting(ReachabilityChanged::results)
+        .containsOnly(Map.of(OPEN, true));
   }
 
   @Test
-  void aNeighbourIsNotAskedAboutTheWayFromOutside() {
-    server("/ip4/192.168.1.7/tcp/1", address -> Outcome.NOT_REACHED);
-    run(new In.Do<>(new Own(List.of(OPEN))), 30);
-    assertThat(asked).isEmpty();
+  void aPrivateServerDoesNotTestAPublicAddress() {
+    addServer("/ip4/192.168.1.7/tcp/1", address -> Outcome.DIAL_ERROR);
+    run(30, OPEN);
+    assertThat(client.sent).isEmpty();
   }
 
   @Test
-  void whatChangesIsNoticed() {
-    boolean[] works = {true};
+  void aPrivateAddressIsNotTested() {
+    addServer("/ip4/9.9.9.1/tcp/1", AutonatClientTest::honest);
+    run(30, Multiaddr.of("/ip4/192.168.1.2/tcp/4001"));
+    assertThat(client.sent).isEmpty();
+  }
+
+  @Test
+  void aChangeOfReachabilityIsDetected() {
+    Outcome[] outcome = {Outcome.OK};
     for (int i = 1; i <= 3; i++) {
-      server(
-          "/ip4/9.9.9." + i + "/tcp/1",
-          address -> works[0] ? Outcome.REACHED : Outcome.NOT_REACHED);
+      addServer("/ip4/9.9.9." + i + "/tcp/1", address -> outcome[0]);
     }
-    run(new In.Do<>(new Own(List.of(OPEN))), 30);
-    assertThat(reached).containsOnly(Map.entry(OPEN, true));
+    run(30, OPEN);
+    assertThat(results()).containsOnly(Map.entry(OPEN, true));
 
-    works[0] = false;
-    run(new In.Do<>(new Own(List.of(OPEN))), 4 * 3_600);
-    assertThat(reached).containsOnly(Map.entry(OPEN, false));
+    outcome[0] = Outcome.DIAL_ERROR;
+    run(4 * 3_600, OPEN);
+    assertThat(results()).containsOnly(Map.entry(OPEN, false));
   }
 
-  private static Outcome truth(Multiaddr address) {
-    return address.equals(OPEN) ? Outcome.REACHED : Outcome.NOT_REACHED;
+  private static Outcome honest(Multiaddr address) {
+    return address.equals(OPEN) ? Outcome.OK : Outcome.DIAL_ERROR;
   }
 
-  private void server(String address, Function<Multiaddr, Outcome> dials) {
-    PeerId peer = Identity.generate(KeyType.ED25519, new SecureRandom()).peerId();
-    servers.put(peer, dials);
-    PeerLink link = new PeerLink(Direction.OUTBOUND, "", false, Multiaddr.of(address));
-    run(new In.PeerUp<>(peer, link), 0);
+  private void addServer(String address, Function<Multiaddr, Outcome> behavior) {
+    PeerId peer = MachineDriver.newPeer();
+    servers.put(peer, behavior);
+    client.peerUp(peer, address);
   }
 
-  /** Goes on for so many seconds, in which servers answer at once. */
-  private void run(In<Own, AutonatMessage, Look> first, long seconds) {
-    machine.environment =
-        effect -> {
-          if (effect
-              instanceof
-              Out.Ask<AutonatMessage, Look, Reached>(var to, long exchange, Request question)) {
-            asked.add(to);
-            machine.handle(
-                new In.Answered<>(
-                    exchange,
-                    new Response(servers.get(to).apply(question.addresses().getFirst()), 0)));
-          }
-        };
-    machine.handle(first);
-    machine.advance(1_000 * seconds);
-    machine.events.forEach(event -> reached = event.addresses());
+  private void run(long seconds, Multiaddr... addresses) {
+    client.command(new SetAddresses(List.of(addresses)));
+    client.advance(1_000 * seconds);
+  }
+
+  private Map<Multiaddr, Boolean> results() {
+    return client.events.getLast().results();
   }
 }

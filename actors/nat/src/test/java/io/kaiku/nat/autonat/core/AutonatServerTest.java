@@ -3,136 +3,154 @@ package io.kaiku.nat.autonat.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
-import io.kaiku.nat.autonat.core.AutonatMessage.DataWanted;
+import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.autonat.core.AutonatMessage.DataComplete;
+import io.kaiku.nat.autonat.core.AutonatMessage.DataRequest;
 import io.kaiku.nat.autonat.core.AutonatMessage.Outcome;
-import io.kaiku.nat.autonat.core.AutonatMessage.Paid;
 import io.kaiku.nat.autonat.core.AutonatMessage.Request;
 import io.kaiku.nat.autonat.core.AutonatMessage.Response;
-import io.kaiku.nat.autonat.core.AutonatServer.Dial;
-import io.kaiku.nat.autonat.core.AutonatServer.Dialed;
-import java.security.SecureRandom;
-import java.util.ArrayList;
+import io.kaiku.nat.autonat.core.AutonatServer.DialResult;
+import io.kaiku.nat.autonat.core.AutonatServer.StartDial;
+import io.kaiku.reach.Port;
+import io.kaiku.simkit.SeedRunner;
+import java.util.Collections;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Cases AN1 and AN2 of the project's list of hostile ones. */
+/** Tests which addresses the server dials, its amplification defense and its rate limits. */
 class AutonatServerTest {
-  private static final List<PeerId> PEERS =
-      IntStream.range(0, 10)
-          .mapToObj(i -> Identity.generate(KeyType.ED25519, new SecureRandom()).peerId())
-          .toList();
-  private static final Multiaddr OWN = Multiaddr.of("/ip4/8.8.8.8/tcp/4001");
-  private static final Multiaddr OTHER = Multiaddr.of("/ip4/9.9.9.9/tcp/4001");
+  private static final List<PeerId> CLIENTS =
+      Stream.generate(MachineDriver::newPeer).limit(10).toList();
+  private static final Multiaddr OWN_HOST = Multiaddr.of("/ip4/8.8.8.8/tcp/4001");
+  private static final Multiaddr OTHER_HOST = Multiaddr.of("/ip4/9.9.9.9/tcp/4001");
 
-  private final AutonatServer autonat =
-      new AutonatServer(new AutonatServer.Grants(60, 12, 2, false), new SplittableRandom(1), 0);
-  private final Outbox<AutonatMessage, Void, Dial> out = new Outbox<>();
-  private long questions;
-  private long nowMs;
+  private final MachineDriver<DialResult, AutonatMessage, Void, StartDial> server =
+      new MachineDriver<>(
+          new AutonatServer(
+              new AutonatServer.RateLimits(60, 12, 2), false, new SplittableRandom(1), 0));
+  private long requestId;
 
-  @Test
-  void anotherHostIsDialedForDataOnly() {
-    up(0);
-    var wanted = (DataWanted) ((Out.Reply<?, ?, ?>) ask(0, OTHER)).answer();
-    assertThat(wanted.bytes()).isBetween(30_000L, 100_000L);
-
-    long before = questions;
-    assertThat(handle(new In.Asked<>(PEERS.get(0), ++questions, new Paid(before))))
-        .containsExactly(
-            new Out.Emit<>(
-                new Dial(questions, 0, PEERS.get(0), List.of(OTHER), OptionalLong.of(42))));
-    assertThat(handle(new In.Asked<>(PEERS.get(0), ++questions, new Paid(before))))
-        .as("paid once, dialed once")
-        .isEmpty();
+  @BeforeEach
+  void connectClients() {
+    CLIENTS.forEach(client -> server.peerUp(client, OWN_HOST.toString()));
   }
 
   @Test
-  void itsOwnHostIsDialedAtOnce() {
-    up(0);
-    assertThat(ask(0, OWN))
-        .isEqualTo(
-            new Out.Emit<>(
-                new Dial(questions, 0, PEERS.get(0), List.of(OWN), OptionalLong.of(42))));
-    assertThat(handle(new In.Do<>(new Dialed(questions, new Response(Outcome.REACHED, 0)))))
-        .containsExactly(new Out.Reply<>(questions, new Response(Outcome.REACHED, 0)));
+  void anotherHostIsDialedOnlyAfterDialData() {
+    var dataRequest = (DataRequest) ((Out.Reply<?, ?, ?>) request(0, OTHER_HOST)).answer();
+    assertThat(dataRequest.bytes()).isBetween(30_000L, 100_000L);
+
+    DataComplete complete = new DataComplete(requestId);
+    assertThat(send(0, complete)).containsExactly(startDial(OTHER_HOST));
+    assertThat(send(0, complete)).as("the data pays for one dial").isEmpty();
   }
 
   @Test
-  void aFirstAddressThatIsDialedIsChosen() {
-    up(0);
+  void theClientsOwnHostIsDialedAtOnce() {
+    assertThat(request(0, OWN_HOST)).isEqualTo(startDial(OWN_HOST));
+    assertThat(complete(server.events.getLast(), Outcome.OK))
+        .containsExactly(response(Outcome.OK, 0));
+  }
+
+  @Test
+  void theFirstDialableAddressIsChosen() {
     List<Multiaddr> addresses =
         List.of(
             Multiaddr.EMPTY,
             Multiaddr.of("/ip4/192.168.1.1/tcp/1"),
             Multiaddr.of("/ip4/127.0.0.1/tcp/1"),
             Multiaddr.of("/dns4/example.com/tcp/1"),
-            OWN);
-    assertThat(handle(new In.Asked<>(PEERS.get(0), ++questions, new Request(addresses, 42))))
-        .containsExactly(
-            new Out.Emit<>(
-                new Dial(questions, 4, PEERS.get(0), List.of(OWN), OptionalLong.of(42))));
-    assertThat(
-            handle(
-                new In.Asked<>(
-                    PEERS.get(0), ++questions, new Request(addresses.subList(0, 4), 42))))
-        .containsExactly(new Out.Reply<>(questions, new Response(Outcome.REFUSED, 0)));
+            OWN_HOST);
+    assertThat(send(0, new Request(addresses, 42))).containsExactly(startDial(OWN_HOST));
+    assertThat(complete(server.events.getLast(), Outcome.OK))
+        .containsExactly(response(Outcome.OK, 4));
+    assertThat(send(0, new Request(addresses.subList(0, 4), 42)))
+        .containsExactly(response(Outcome.DIAL_REFUSED, 0));
   }
 
   @Test
-  void fewAreDialedAtATimeAndInAMinute() {
-    IntStream.range(0, 10).forEach(this::up);
-    ask(0, OWN);
-    ask(0, OWN);
-    assertThat(ask(0, OWN)).isEqualTo(rejected());
-    handle(new In.Do<>(new Dialed(1, new Response(Outcome.NOT_REACHED, 0))));
-    handle(new In.Do<>(new Dialed(2, new Response(Outcome.NOT_REACHED, 0))));
+  void dialsAreLimitedConcurrentlyAndPerMinute() {
+    request(0, OWN_HOST);
+    request(0, OWN_HOST);
+    assertThat(request(0, OWN_HOST)).isEqualTo(response(Outcome.REQUEST_REJECTED, 0));
+    server.events.forEach(dial -> complete(dial, Outcome.DIAL_ERROR));
 
-    assertThat(dialed(0, 100)).as("of one peer, with the first three").isEqualTo(9);
-    int all = IntStream.range(1, 10).map(i -> dialed(i, 100)).sum();
-    assertThat(all).as("of all, with the first three").isEqualTo(60 - 3 - 9);
-    nowMs += 60_000;
-    assertThat(dialed(0, 100)).isEqualTo(12);
+    assertThat(dialsFor(0, 100)).as("per peer, after the first three").isEqualTo(9);
+    int total = IntStream.range(1, 10).map(client -> dialsFor(client, 100)).sum();
+    assertThat(total).as("in total, after those of the first peer").isEqualTo(60 - 3 - 9);
+    server.advance(60_000);
+    assertThat(dialsFor(0, 100)).isEqualTo(12);
   }
 
-  private int dialed(int peer, int times) {
-    int dialed = 0;
-    for (int i = 0; i < times; i++) {
-      if (ask(peer, OWN) instanceof Out.Emit) {
-        dialed++;
-        handle(new In.Do<>(new Dialed(questions, new Response(Outcome.NOT_REACHED, 0))));
+  @Test
+  void version1RespondsOnceWhateverTheOrderOfItsDialResults() {
+    List<Outcome> possible = List.of(Outcome.OK, Outcome.DIAL_ERROR, Outcome.DIAL_REFUSED);
+    var addresses =
+        IntStream.range(0, 6).mapToObj(i -> Port.withNumber(OWN_HOST, 4001 + i)).toList();
+    SeedRunner.each(
+        200,
+        seed -> {
+          var random = new SplittableRandom(seed);
+          server.advance(60_000);
+          server.events.clear();
+          server.sent.clear();
+          send(0, new AutonatMessage.RequestV1(addresses));
+          assertThat(server.events).hasSize(4);
+          Collections.shuffle(server.events, random);
+          List<Outcome> outcomes = random.ints(4, 0, 3).mapToObj(possible::get).toList();
+
+          IntStream.range(0, 4).forEach(i -> complete(server.events.get(i), outcomes.get(i)));
+
+          int success = outcomes.indexOf(Outcome.OK);
+          Outcome failure =
+              outcomes.contains(Outcome.DIAL_ERROR) ? Outcome.DIAL_ERROR : Outcome.DIAL_REFUSED;
+          assertThat(server.sent)
+              .containsExactly(
+                  success < 0
+                      ? response(failure, 0)
+                      : new Out.Reply<>(
+                          requestId,
+                          new AutonatMessage.SuccessV1(server.events.get(success).address())));
+        });
+  }
+
+  private int dialsFor(int client, int requests) {
+    int dials = 0;
+    for (int i = 0; i < requests; i++) {
+      if (request(client, OWN_HOST) instanceof Out.Emit) {
+        dials++;
+        complete(server.events.getLast(), Outcome.DIAL_ERROR);
       }
     }
-    return dialed;
+    return dials;
   }
 
-  private Out<AutonatMessage, Void, Dial> rejected() {
-    return new Out.Reply<>(questions, new Response(Outcome.REJECTED, 0));
+  private Out<AutonatMessage, Void, StartDial> startDial(Multiaddr address) {
+    return new Out.Emit<>(
+        new StartDial(requestId, CLIENTS.getFirst(), address, OptionalLong.of(42)));
   }
 
-  private void up(int peer) {
-    handle(new In.PeerUp<>(PEERS.get(peer), new PeerLink(Direction.INBOUND, "", false, OWN)));
+  private Out<AutonatMessage, Void, StartDial> response(Outcome outcome, int addressIndex) {
+    return new Out.Reply<>(requestId, new Response(outcome, addressIndex));
   }
 
-  private Out<AutonatMessage, Void, Dial> ask(int peer, Multiaddr address) {
-    Request request = new Request(List.of(address), 42);
-    return handle(new In.Asked<>(PEERS.get(peer), ++questions, request)).getFirst();
+  private Out<AutonatMessage, Void, StartDial> request(int client, Multiaddr address) {
+    return send(client, new Request(List.of(address), 42)).getFirst();
   }
 
-  private List<Out<AutonatMessage, Void, Dial>> handle(In<Dialed, AutonatMessage, Void> in) {
-    autonat.handle(in, nowMs, out);
-    List<Out<AutonatMessage, Void, Dial>> effects = new ArrayList<>();
-    out.drain(effects::add);
-    return effects;
+  private List<Out<AutonatMessage, Void, StartDial>> send(int client, AutonatMessage message) {
+    return server.handle(new In.Asked<>(CLIENTS.get(client), ++requestId, message));
+  }
+
+  private List<Out<AutonatMessage, Void, StartDial>> complete(StartDial dial, Outcome outcome) {
+    return server.handle(new In.Do<>(new DialResult(dial, outcome)));
   }
 }

@@ -12,8 +12,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RelayPrefixSettingTest {
   @Test
   void addressesAreGroupedOnlyOnRequest() {
-    assertThat(parse("").grants().ipv6PrefixLength()).isEqualTo(128);
-    assertThat(parse("serve.ipv6-prefix-length = 48").grants().ipv6PrefixLength()).isEqualTo(48);
+    assertThat(parse("").resources().ipv6PrefixLength()).isEqualTo(128);
+    assertThat(parse("serve.ipv6-prefix-length = 48").resources().ipv6PrefixLength()).isEqualTo(48);
   }
 
   @ParameterizedTest

@@ -1,5 +1,8 @@
 package io.kaiku.nat.relay.actor;
 
+import static io.kaiku.nat.NatPeers.address;
+import static io.kaiku.nat.NatPeers.await;
+import static io.kaiku.nat.NatPeers.newIdentity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,202 +11,207 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.node.NodeTransports;
-import io.kaiku.node.PeerConfig;
+import io.kaiku.nat.NatPeers;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.node.PeerSettings;
-import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
-import java.security.SecureRandom;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Peers that nobody can dial are reached through one that leads to them. */
+/** Tests the relay client and service over real connections. */
 class RelayTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String ECHO = "/echo/1.0.0";
 
-  private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
-  private final NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
-  private final List<PeerHandle> peers = new ArrayList<>();
-
-  @AfterEach
-  void stop() {
-    peers.forEach(peer -> await(peer.stop()));
-    kit.shutdownTestKit();
-    await(transports.close());
-  }
+  @RegisterExtension final NatPeers peers = new NatPeers();
 
   @Test
   void aPeerIsReachedThroughARelay() {
     PeerHandle relay = relay("");
-    PeerHandle bob = behind(relay);
-    PeerHandle alice = behind(relay);
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = reservedPeer(relay);
 
-    Connection way = await(alice.swarm().dial(circuit(relay, bob)));
+    Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
 
-    assertThat(way.remotePeer()).isEqualTo(bob.id());
-    assertThat(way.limited()).isTrue();
-    assertThat(way.facts().transport()).isEqualTo("relay");
-    assertThat(way.remoteAddress()).isEqualTo(circuit(relay, bob).withoutPeerId());
+    assertThat(connection.remotePeer()).isEqualTo(bob.id());
+    assertThat(connection.limited()).isTrue();
+    assertThat(connection.facts().transport()).isEqualTo("relay");
+    assertThat(connection.remoteAddress()).isEqualTo(circuit(relay, bob).withoutPeerId());
     assertThat(echo(alice, bob, 100_000)).isEqualTo(100_000);
-    assertThat(await(alice.swarm().dial(bob.id()))).as("one circuit is enough").isSameAs(way);
+    assertThat(await(alice.swarm().dial(bob.id())))
+        .as("one circuit is enough")
+        .isSameAs(connection);
     assertThatThrownBy(() -> await(alice.swarm().open(bob.id(), List.of(ECHO))))
         .hasCauseInstanceOf(SwarmException.OnlyLimited.class)
         .hasMessageContaining("openLimited");
   }
 
   @Test
-  void whoeverIsTrustedHasNoLimit() {
-    Identity bobs = identity();
-    PeerHandle relay = relay("serve.trusted = [\"" + bobs.peerId() + "\"]");
-    PeerHandle bob = behind(relay, bobs);
-    PeerHandle alice = behind(relay);
+  void theCircuitOfATrustedPeerIsUnlimited() {
+    Identity bobIdentity = newIdentity();
+    PeerHandle relay = relay("serve.trusted = [\"" + bobIdentity.peerId() + "\"]");
+    PeerHandle bob = reservedPeer(relay, bobIdentity);
+    PeerHandle alice = reservedPeer(relay);
 
-    Connection way = await(alice.swarm().dial(circuit(relay, bob)));
+    Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
 
-    assertThat(way.limited()).isFalse();
+    assertThat(connection.limited()).isFalse();
     assertThat(echo(alice, bob, 20_000_000)).isEqualTo(20_000_000);
   }
 
-  /** Case RE6: what is not read waits where it comes from, and nothing else does. */
   @Test
-  void whoDoesNotReadStopsItsWriterAndNobodyElse() {
+  void aStalledReaderBlocksOnlyItsOwnStream() {
     PeerHandle relay = relay("serve.max-bytes = 0\nserve.max-duration = 0");
-    PeerHandle bob = behind(relay);
-    PeerHandle alice = behind(relay);
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = reservedPeer(relay);
     List<Substream> unread = new ArrayList<>();
     var unused = bob.swarm().handle(List.of("/unread"), unread::add);
     await(alice.swarm().dial(circuit(relay, bob)));
 
     Substream substream = await(alice.swarm().openConnected(bob.id(), List.of("/unread")));
-    Sending sending = new Sending(substream.outbound(), 100_000_000);
-    substream.outbound().onSubscribe(sending);
+    ByteSource source = new ByteSource(substream.outbound(), 100_000_000);
+    substream.outbound().onSubscribe(source);
 
     assertThat(echo(alice, bob, 20_000_000)).isEqualTo(20_000_000);
-    assertThat(100_000_000 - sending.left.get()).isBetween(100_000, 2_000_000);
+    assertThat(100_000_000 - source.remaining.get()).isBetween(100_000, 2_000_000);
   }
 
   @Test
   void aCircuitEndsAtItsLimit() {
     PeerHandle relay = relay("serve.max-bytes = 50000");
-    PeerHandle bob = behind(relay);
-    PeerHandle alice = behind(relay);
-    Connection way = await(alice.swarm().dial(circuit(relay, bob)));
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = reservedPeer(relay);
+    Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
 
     assertThatThrownBy(() -> echo(alice, bob, 100_000))
         .hasMessageContaining("the relay cut it off");
 
-    await(way.closed());
+    await(connection.closed());
     Connection next = await(alice.swarm().dial(circuit(relay, bob)));
-    assertThat(next).isNotSameAs(way);
+    assertThat(next).isNotSameAs(connection);
     assertThat(echo(alice, bob, 10_000)).isEqualTo(10_000);
   }
 
   @Test
-  void whoHasNoReservationIsNotCalled() {
+  void aDialFailsWithoutAReservation() {
     PeerHandle relay = relay("");
     PeerHandle bob = peer("");
     await(bob.swarm().dial(address(relay)));
-    PeerHandle alice = behind(relay);
+    PeerHandle alice = reservedPeer(relay);
 
     assertThatThrownBy(() -> await(alice.swarm().dial(circuit(relay, bob))))
         .hasMessageContaining("no reservation for that peer");
   }
 
   @Test
-  void aRelayThatIsConnectedNeedsNoAddress() {
+  void aConnectedRelayNeedsNoAddress() {
     PeerHandle relay = relay("");
-    PeerHandle bob = behind(relay);
-    PeerHandle alice = behind(relay);
-    Multiaddr brief =
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = reservedPeer(relay);
+    Multiaddr withoutRelayAddress =
         Multiaddr.EMPTY
             .withPeerId(relay.id())
             .encapsulate(Multiaddr.of("/p2p-circuit"))
             .withPeerId(bob.id());
 
-    assertThat(await(alice.swarm().dial(brief)).remotePeer()).isEqualTo(bob.id());
+    assertThat(await(alice.swarm().dial(withoutRelayAddress)).remotePeer()).isEqualTo(bob.id());
   }
 
   @Test
-  void aRelayIsNotReachedThroughARelay() {
+  void nestedCircuitsAreRejected() {
     PeerHandle relay = relay("");
-    PeerHandle bob = behind(relay);
-    Multiaddr twice =
+    PeerHandle bob = reservedPeer(relay);
+    Multiaddr nested =
         circuit(relay, bob)
             .encapsulate(Multiaddr.of("/p2p-circuit"))
-            .withPeerId(identity().peerId());
+            .withPeerId(newIdentity().peerId());
 
-    assertThatThrownBy(() -> await(bob.swarm().dial(twice)))
+    assertThatThrownBy(() -> await(bob.swarm().dial(nested)))
         .hasMessageContaining("more than one relay");
   }
 
   @Test
-  void whoStopsSaysSoThroughTheRelay() {
+  void aShutdownIsSignalledThroughTheCircuit() {
     PeerHandle relay = relay("");
-    PeerHandle bob = behind(relay);
-    PeerHandle alice = behind(relay);
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = reservedPeer(relay);
     await(alice.swarm().dial(circuit(relay, bob)));
     assertThat(echo(alice, bob, 1)).isEqualTo(1);
-    Connection there = bob.swarm().peer(alice.id()).orElseThrow().connections().getFirst();
+    Connection inbound = bob.swarm().peer(alice.id()).orElseThrow().connections().getFirst();
 
     await(alice.stop());
 
-    assertThat(await(there.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+    assertThat(await(inbound.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
   }
 
   @Test
-  void aLostRelayIsNotNamedAnyMore() {
+  void aLostRelayIsNoLongerAdvertised() {
     PeerHandle relay = relay("");
-    PeerHandle bob = behind(relay);
+    PeerHandle bob = reservedPeer(relay);
 
     await(relay.stop());
 
-    kit.createTestProbe()
-        .awaitAssert(
-            PATIENCE,
-            () -> {
-              assertThat(bob.self().advertisedAddresses()).noneMatch(RelayTest::isCircuit);
-              return bob;
-            });
+    peers.eventually(
+        () -> assertThat(bob.self().advertisedAddresses()).noneMatch(RelayTest::isCircuit));
+  }
+
+  @Test
+  void aCrashedServiceRestartsAloneAndItsCircuitsSurvive() {
+    PeerHandle relay = relay("");
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = reservedPeer(relay);
+    await(alice.swarm().dial(circuit(relay, bob)));
+
+    peers.crashAlone(relay, "relay/service", "relay/client");
+
+    assertThat(echo(alice, bob, 1_000)).isEqualTo(1_000);
+    PeerHandle carol = reservedPeer(relay);
+    assertThat(await(alice.swarm().dial(circuit(relay, carol))).remotePeer()).isEqualTo(carol.id());
+  }
+
+  @Test
+  void aCrashedClientRestartsAloneAndReservesAgain() {
+    PeerHandle upstream = relay("");
+    PeerHandle relay = relay("via = [\"" + address(upstream) + "\"]");
+    PeerHandle bob = reservedPeer(relay);
+    PeerHandle alice = peer("");
+
+    peers.crashAlone(relay, "relay/client", "relay/service");
+
+    awaitReservation(relay);
+    assertThat(await(alice.swarm().dial(circuit(relay, bob))).remotePeer())
+        .as("the service has kept the reservation")
+        .isEqualTo(bob.id());
   }
 
   private PeerHandle relay(String settings) {
     return peer("serve.mode = on\n" + settings);
   }
 
-  /** A peer that is reached through a relay, as soon as it can be. */
-  private PeerHandle behind(PeerHandle relay) {
-    return behind(relay, identity());
+  /** Starts a peer and waits until it has a reservation with a relay. */
+  private PeerHandle reservedPeer(PeerHandle relay) {
+    return reservedPeer(relay, newIdentity());
   }
 
-  private PeerHandle behind(PeerHandle relay, Identity identity) {
+  private PeerHandle reservedPeer(PeerHandle relay, Identity identity) {
     PeerHandle peer = peer("via = [\"" + address(relay) + "\"]", identity);
-    kit.createTestProbe()
-        .awaitAssert(
-            PATIENCE,
-            () -> {
-              assertThat(peer.self().advertisedAddresses()).anyMatch(RelayTest::isCircuit);
-              return peer;
-            });
+    awaitReservation(peer);
     return peer;
   }
 
+  private void awaitReservation(PeerHandle peer) {
+    peers.eventually(
+        () -> assertThat(peer.self().advertisedAddresses()).anyMatch(RelayTest::isCircuit));
+  }
+
   private PeerHandle peer(String relay) {
-    return peer(relay, identity());
+    return peer(relay, newIdentity());
   }
 
   private PeerHandle peer(String relay, Identity identity) {
@@ -213,65 +221,49 @@ class RelayTest {
                 .withFallback(ConfigFactory.load().getConfig("kaiku.relay")));
     List<ProtocolModule<?>> modules = new ArrayList<>();
     modules.add(new RelayClientModule(settings, false));
-    if (settings.serves()) {
+    if (settings.serviceEnabled()) {
       modules.add(new RelayServiceModule(settings));
     }
-    PeerConfig config =
-        PeerConfig.parse(ConfigFactory.load())
-            .withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0")));
-    PeerSettings parts = new PeerSettings(identity, config, transports, modules);
-    PeerHandle peer = await(PeerSupervisor.start(kit.system(), parts));
+    PeerHandle peer = peers.start(identity, ConfigFactory.load(), NatPeers.TCP, modules);
     var unused =
         peer.swarm()
             .handle(
                 List.of(ECHO), substream -> substream.inbound().subscribe(substream.outbound()));
-    peers.add(peer);
-    return peer;
-  }
 
-  private static Identity identity() {
-    return Identity.generate(KeyType.ED25519, new SecureRandom());
+    return peer;
   }
 
   private static boolean isCircuit(Multiaddr address) {
     return address.toString().endsWith("/p2p-circuit");
   }
 
-  private static Multiaddr address(PeerHandle peer) {
-    return peer.self().listenAddresses().getFirst().withPeerId(peer.id());
-  }
-
   private static Multiaddr circuit(PeerHandle relay, PeerHandle to) {
     return address(relay).encapsulate(Multiaddr.of("/p2p-circuit")).withPeerId(to.id());
   }
 
-  /** How many bytes came back. */
+  /** Sends bytes to the echo handler of a peer and returns the number that it sent echoed. */
   private static long echo(PeerHandle from, PeerHandle to, int size) {
     Substream substream = await(from.swarm().openConnected(to.id(), List.of(ECHO)));
-    Counting back = new Counting();
-    substream.inbound().subscribe(back);
-    substream.outbound().onSubscribe(new Sending(substream.outbound(), size));
-    return await(back.ended);
+    ByteCounter echoed = new ByteCounter();
+    substream.inbound().subscribe(echoed);
+    substream.outbound().onSubscribe(new ByteSource(substream.outbound(), size));
+    return await(echoed.ended);
   }
 
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
-  }
-
-  private static final class Sending implements Flow.Subscription {
+  private static final class ByteSource implements Flow.Subscription {
     private final Flow.Subscriber<Bytes> to;
-    private final AtomicInteger left;
+    private final AtomicInteger remaining;
 
-    Sending(Flow.Subscriber<Bytes> to, int size) {
+    ByteSource(Flow.Subscriber<Bytes> to, int size) {
       this.to = to;
-      this.left = new AtomicInteger(size);
+      this.remaining = new AtomicInteger(size);
     }
 
     @Override
     public void request(long n) {
-      for (long i = 0; i < n && left.get() > 0; i++) {
-        int size = Math.min(left.get(), 10_000);
-        boolean last = left.addAndGet(-size) == 0;
+      for (long i = 0; i < n && remaining.get() > 0; i++) {
+        int size = Math.min(remaining.get(), 10_000);
+        boolean last = remaining.addAndGet(-size) == 0;
         to.onNext(Bytes.wrap(new byte[size]));
         if (last) {
           to.onComplete();
@@ -283,7 +275,7 @@ class RelayTest {
     public void cancel() {}
   }
 
-  private static final class Counting implements Flow.Subscriber<Bytes> {
+  private static final class ByteCounter implements Flow.Subscriber<Bytes> {
     final CompletableFuture<Long> ended = new CompletableFuture<>();
     private long count;
 

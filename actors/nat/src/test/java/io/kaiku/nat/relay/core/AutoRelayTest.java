@@ -6,118 +6,225 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.relay.core.AutoRelay.Candidate;
+import io.kaiku.nat.relay.core.AutoRelay.Command;
 import io.kaiku.nat.relay.core.AutoRelay.Event;
-import io.kaiku.nat.relay.core.AutoRelay.Keep;
+import io.kaiku.nat.relay.core.AutoRelay.ReservationHeld;
+import io.kaiku.nat.relay.core.AutoRelay.ReservationLost;
+import io.kaiku.nat.relay.core.AutoRelay.SetTarget;
 import io.kaiku.nat.relay.core.AutoRelay.Timer;
-import java.security.SecureRandom;
+import io.kaiku.simkit.SeedRunner;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Being reached through a relay while it comes, refuses and goes. */
+/** Tests the reservations of a client while relays connect, refuse and disconnect. */
 class AutoRelayTest {
-  private static final PeerId RELAY =
-      Identity.generate(KeyType.ED25519, new SecureRandom()).peerId();
-  private static final PeerLink LINK =
-      new PeerLink(Direction.OUTBOUND, "", false, Multiaddr.of("/ip4/192.0.2.1/tcp/1"));
-  private static final RelayMessage GRANTED =
-      new RelayMessage.Reserved(3_600, List.of(), Bytes.EMPTY, CircuitLimit.NONE);
+  private static final PeerId RELAY = MachineDriver.newPeer();
+  private static final String PUBLIC = "/ip4/9.9.9.9/tcp/1";
+  private static final String PRIVATE = "/ip4/10.0.0.9/tcp/1";
+  private static final List<String> HOP = List.of(RelayMessage.HOP);
+  private static final RelayMessage GRANTED = granted();
 
-  private final AutoRelay reservations = new AutoRelay(new Beliefs());
-  private final Outbox<RelayMessage, Timer, Event> out = new Outbox<>();
+  private final MachineDriver<Command, RelayMessage, Timer, Event> client =
+      new MachineDriver<>(new AutoRelay(false, new Beliefs(), new SplittableRandom(1)));
 
   @Test
-  void aReservationIsRenewedAndHeldAgain() {
-    assertThat(handle(new In.Do<>(new Keep(List.of(RELAY), 0))))
+  void aStaticRelayIsRenewedAndRedialed() {
+    assertThat(client.handle(new In.Do<>(new SetTarget(List.of(RELAY), 0))))
         .containsExactly(new Out.Dial<>(RELAY));
-    long question = questionIn(handle(new In.PeerUp<>(RELAY, LINK)));
+    client.peerUp(RELAY, PUBLIC);
 
-    var held = handle(new In.Answered<>(question, GRANTED));
-    assertThat(held.getFirst())
-        .isEqualTo(new Out.Emit<>(new Event.Held(RELAY, List.of(), CircuitLimit.NONE)));
-    Out.After<RelayMessage, Timer, Event> renewal = timerIn(held);
+    var reserved = respond(GRANTED);
+    assertThat(reserved.getFirst())
+        .isEqualTo(new Out.Emit<>(new ReservationHeld(RELAY, List.of())));
+    Out.After<RelayMessage, Timer, Event> renewal = timerIn(reserved);
     assertThat(renewal.delayMs()).isEqualTo(1_800_000);
-    long again = questionIn(handle(new In.Fired<>(renewal.timer())));
-    handle(new In.Answered<>(again, GRANTED));
+    assertThat(client.handle(new In.Fired<>(renewal.timer())))
+        .singleElement()
+        .isInstanceOf(Out.Ask.class);
+    respond(GRANTED);
 
-    assertThat(handle(new In.Fired<>(renewal.timer()))).as("of a renewal that is over").isEmpty();
-    var lost = handle(new In.PeerDown<>(RELAY));
-    assertThat(lost.getFirst()).isEqualTo(new Out.Emit<>(new Event.Lost(RELAY)));
-    assertThat(handle(new In.Fired<>(timerIn(lost).timer())))
+    assertThat(client.handle(new In.Fired<>(renewal.timer()))).as("a stale timer").isEmpty();
+    var lost = client.handle(new In.PeerDown<>(RELAY));
+    assertThat(lost.getFirst()).isEqualTo(new Out.Emit<>(new ReservationLost(RELAY, List.of())));
+    assertThat(client.handle(new In.Fired<>(timerIn(lost).timer())))
         .containsExactly(new Out.Dial<>(RELAY));
   }
 
   @Test
-  void whoIsRefusedAsksLessAndLessOften() {
-    handle(new In.Do<>(new Keep(List.of(RELAY), 0)));
-    long question = questionIn(handle(new In.PeerUp<>(RELAY, LINK)));
-    List<Long> pauses = new ArrayList<>();
+  void failuresBackOffExponentially() {
+    client.command(new SetTarget(List.of(RELAY), 0));
+    client.peerUp(RELAY, PUBLIC);
+    List<Long> delays = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
-      Reason why = new Reason(ErrorCode.NO_ERROR, "no");
-      Out.After<RelayMessage, Timer, Event> later = timerIn(handle(new In.Failed<>(question, why)));
-      pauses.add(later.delayMs());
-      question = questionIn(handle(new In.Fired<>(later.timer())));
+      var backoff =
+          timerIn(
+              client.handle(
+                  new In.Failed<>(lastRequestId(), new Reason(ErrorCode.NO_ERROR, "timeout"))));
+      delays.add(backoff.delayMs());
+      client.advance(backoff.delayMs());
     }
-    assertThat(pauses).startsWith(5_000L, 10_000L, 20_000L).endsWith(300_000L, 300_000L);
+    assertThat(delays).startsWith(5_000L, 10_000L, 20_000L).endsWith(300_000L, 300_000L);
   }
 
   @Test
-  void whatIsNotWantedAnyMoreIsGone() {
-    handle(new In.Do<>(new Keep(List.of(RELAY), 0)));
-    long question = questionIn(handle(new In.PeerUp<>(RELAY, LINK)));
-    handle(new In.Answered<>(question, GRANTED));
+  void aSurplusReservationIsGivenUp() {
+    client.command(new SetTarget(List.of(RELAY), 0));
+    client.peerUp(RELAY, PUBLIC);
+    respond(GRANTED);
 
-    assertThat(handle(new In.Do<>(new Keep(List.of(), 0))))
-        .containsExactly(new Out.Emit<>(new Event.Lost(RELAY)));
-    assertThat(handle(new In.PeerDown<>(RELAY))).isEmpty();
+    assertThat(client.handle(new In.Do<>(new SetTarget(List.of(), 0))))
+        .containsExactly(new Out.Emit<>(new ReservationLost(RELAY, List.of())));
+    assertThat(client.handle(new In.PeerDown<>(RELAY))).isEmpty();
   }
 
   @Test
-  void foundRelaysAreHeldReplacedAndSearchedFor() {
-    var machine = new MachineDriver<>(reservations);
-    List<PeerId> found = Stream.generate(MachineDriver::newPeer).limit(4).toList();
-    machine.environment =
+  void discoveredRelaysAreReservedReplacedAndSearchedFor() {
+    List<PeerId> relays = Stream.generate(MachineDriver::newPeer).limit(4).toList();
+    client.environment =
         effect -> {
-          if (effect instanceof Out.Ask<RelayMessage, Timer, Event>(var to, long turn, var any)) {
+          if (effect instanceof Out.Ask<RelayMessage, Timer, Event>(var to, long id, var request)) {
             var full = new RelayMessage.Refused(RelayMessage.Status.RESERVATION_REFUSED);
-            machine.handle(new In.Answered<>(turn, to.equals(found.get(0)) ? full : GRANTED));
+            client.handle(new In.Answered<>(id, to.equals(relays.get(0)) ? full : GRANTED));
           }
         };
-    for (PeerId relay : found) {
-      machine.peerUp(relay, "/ip4/9.9.9.9/tcp/1");
-      machine.command(new AutoRelay.Found(relay));
-    }
-    assertThat(machine.sent).as("while others can dial us").isEmpty();
+    relays.forEach(relay -> connect(relay, HOP, PUBLIC));
+    assertThat(client.sent).as("while the peer is publicly reachable").isEmpty();
 
-    machine.command(new Keep(List.of(), 2));
-    machine.advance(60_000);
-    assertThat(machine.events(Event.Held.class))
-        .extracting(Event.Held::relay)
-        .containsExactlyInAnyOrder(found.get(1), found.get(2));
+    client.command(new SetTarget(List.of(), 2));
+    client.advance(60_000);
+    assertThat(client.events(ReservationHeld.class))
+        .extracting(ReservationHeld::relay)
+        .containsExactlyInAnyOrder(relays.get(1), relays.get(2));
 
-    machine.handle(new In.PeerDown<>(found.get(1)));
-    assertThat(machine.events(Event.Held.class).getLast().relay()).isEqualTo(found.get(3));
-    assertThat(machine.events(Event.Refused.class)).as("who has refused comes last").hasSize(1);
-    assertThat(machine.events(Event.Search.class)).isEmpty();
+    client.handle(new In.PeerDown<>(relays.get(1)));
+    assertThat(client.events(ReservationHeld.class).getLast().relay()).isEqualTo(relays.get(3));
+    assertThat(client.events(AutoRelay.ReservationFailed.class))
+        .as("a relay that has refused is tried last")
+        .hasSize(1);
+    assertThat(client.events(AutoRelay.FindCandidates.class)).isEmpty();
 
-    machine.handle(new In.PeerDown<>(found.get(2)));
-    machine.advance(10_000);
-    assertThat(machine.events(Event.Search.class)).isNotEmpty();
+    client.handle(new In.PeerDown<>(relays.get(2)));
+    client.advance(10_000);
+    assertThat(client.events(AutoRelay.FindCandidates.class)).isNotEmpty();
   }
 
-  private static long questionIn(List<Out<RelayMessage, Timer, Event>> effects) {
-    return ((Out.Ask<RelayMessage, Timer, Event>) effects.getFirst()).exchange();
+  @Test
+  void aRelayIsDiscoveredWhenItsStateArrivesBeforePeerUp() {
+    client.command(new SetTarget(List.of(), 1));
+    client.command(new AutoRelay.PeerChanged(RELAY, HOP, addresses(PUBLIC), List.of()));
+    assertThat(client.sent).isEmpty();
+
+    client.peerUp(RELAY, PUBLIC);
+    assertThat(client.sent).singleElement().isInstanceOf(Out.Ask.class);
+  }
+
+  @Test
+  void aPeerWithOnlyPrivateConnectionsNeitherReservesNorSearches() {
+    connect(RELAY, HOP, PRIVATE);
+    client.command(new SetTarget(List.of(), 2));
+    client.advance(60_000);
+
+    assertThat(client.sent).isEmpty();
+    assertThat(client.events).isEmpty();
+  }
+
+  @Test
+  void onlyAListeningPrivatePeerWantsDiscoveredRelays() {
+    assertThat(SetTarget.of(List.of(), 2, true, false).target()).isEqualTo(2);
+    assertThat(SetTarget.of(List.of(RELAY), 2, true, false).target()).isEqualTo(1);
+    assertThat(SetTarget.of(List.of(), 2, true, true).target()).isZero();
+    assertThat(SetTarget.of(List.of(), 2, false, false).target()).isZero();
+  }
+
+  @Test
+  void fourAddressesOfAPublicRelayAreAdvertisedTheDialedOneFirst() {
+    connect(RELAY, HOP, PUBLIC);
+    client.command(new SetTarget(List.of(), 1));
+    String name = "/dns4/relay.example/tcp/1";
+
+    respond(
+        granted(
+            PRIVATE,
+            name + "/p2p/" + RELAY,
+            PUBLIC,
+            "/ip4/9.9.9.9/tcp/2",
+            "/ip4/9.9.9.9/tcp/3",
+            "/ip4/9.9.9.9/tcp/4"));
+
+    assertThat(client.events(ReservationHeld.class).getLast().circuitAddresses())
+        .isEqualTo(
+            Stream.of(PUBLIC, name, "/ip4/9.9.9.9/tcp/2", "/ip4/9.9.9.9/tcp/3")
+                .map(address -> Multiaddr.of(address + "/p2p/" + RELAY + "/p2p-circuit"))
+                .toList());
+  }
+
+  @Test
+  void aSearchDialsTwoKnownRelaysAndFillsUpWithUnidentifiedPeers() {
+    List<PeerId> peers = Stream.generate(MachineDriver::newPeer).limit(12).toList();
+    List<List<String>> protocols = List.of(HOP, List.of(), List.of("/other"));
+    SeedRunner.each(
+        200,
+        seed -> {
+          var random = new SplittableRandom(seed);
+          List<Candidate> all =
+              peers.stream()
+                  .map(
+                      peer ->
+                          new Candidate(
+                              peer,
+                              protocols.get(random.nextInt(3)),
+                              addresses(random.nextBoolean() ? PUBLIC : PRIVATE)))
+                  .toList();
+          List<PeerId> relays = publicPeers(all, HOP);
+          List<PeerId> unidentified = publicPeers(all, List.of());
+          client.events.clear();
+
+          client.command(new AutoRelay.CandidatesFound(all));
+
+          var dialed =
+              client.events(AutoRelay.DialCandidate.class).stream()
+                  .map(dial -> dial.peer())
+                  .toList();
+          int relayDials = Math.min(2, relays.size());
+          assertThat(dialed)
+              .doesNotHaveDuplicates()
+              .hasSize(Math.min(3, relayDials + unidentified.size()));
+          assertThat(dialed.subList(0, relayDials)).isSubsetOf(relays);
+          assertThat(dialed.subList(relayDials, dialed.size())).isSubsetOf(unidentified);
+        });
+  }
+
+  private static List<PeerId> publicPeers(List<Candidate> candidates, List<String> protocols) {
+    return candidates.stream()
+        .filter(
+            candidate ->
+                candidate.protocols().equals(protocols)
+                    && candidate.addresses().equals(addresses(PUBLIC)))
+        .map(Candidate::peer)
+        .toList();
+  }
+
+  private void connect(PeerId peer, List<String> protocols, String address) {
+    client.peerUp(peer, address);
+    client.command(
+        new AutoRelay.PeerChanged(peer, protocols, addresses(address), addresses(address)));
+  }
+
+  private List<Out<RelayMessage, Timer, Event>> respond(RelayMessage response) {
+    return client.handle(new In.Answered<>(lastRequestId(), response));
+  }
+
+  private long lastRequestId() {
+    return ((Out.Ask<RelayMessage, Timer, Event>) client.sent.getLast()).exchange();
   }
 
   private static Out.After<RelayMessage, Timer, Event> timerIn(
@@ -125,11 +232,12 @@ class AutoRelayTest {
     return (Out.After<RelayMessage, Timer, Event>) effects.getLast();
   }
 
-  private List<Out<RelayMessage, Timer, Event>> handle(
-      In<AutoRelay.Command, RelayMessage, Timer> in) {
-    reservations.handle(in, 0, out);
-    List<Out<RelayMessage, Timer, Event>> effects = new ArrayList<>();
-    out.drain(effects::add);
-    return effects;
+  private static RelayMessage granted(String... relayAddresses) {
+    return new RelayMessage.Reserved(
+        3_600, addresses(relayAddresses), Bytes.EMPTY, CircuitLimit.NONE);
+  }
+
+  private static List<Multiaddr> addresses(String... texts) {
+    return Stream.of(texts).map(Multiaddr::of).toList();
   }
 }

@@ -2,186 +2,168 @@ package io.kaiku.nat.relay.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.machine.Reason;
-import io.kaiku.nat.relay.core.RelayMessage.Call;
-import io.kaiku.nat.relay.core.RelayMessage.Connect;
-import io.kaiku.nat.relay.core.RelayMessage.Joined;
+import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.relay.core.RelayMessage.HopConnect;
 import io.kaiku.nat.relay.core.RelayMessage.Refused;
 import io.kaiku.nat.relay.core.RelayMessage.Reserve;
+import io.kaiku.nat.relay.core.RelayMessage.Reserved;
 import io.kaiku.nat.relay.core.RelayMessage.Status;
-import io.kaiku.reach.relay.RelayService;
-import java.security.SecureRandom;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Cases RE1, RE2 and RE4 of the project's list of hostile ones, and what else a relay decides. */
+/** Tests the admission of reservations and circuits. */
 class CircuitRelayTest {
   private static final CircuitLimit LIMIT = new CircuitLimit(120, 131_072);
   private static final List<PeerId> PEERS =
-      IntStream.range(0, 200)
-          .mapToObj(i -> Identity.generate(KeyType.ED25519, new SecureRandom()).peerId())
-          .toList();
+      Stream.generate(MachineDriver::newPeer).limit(200).toList();
+  private static final int TRUSTED = 198;
   private static final PeerId SELF = PEERS.get(199);
 
-  private final RelayService relay =
-      new RelayService(
-          SELF, new RelayService.Grants(128, 8, 128, 16, 3_600, LIMIT, Set.of(PEERS.get(198))));
-  private final Outbox<RelayMessage, Void, Void> out = new Outbox<>();
-  private long questions;
+  private final MachineDriver<Void, RelayMessage, Void, Void> relay =
+      new MachineDriver<>(
+          new CircuitRelay(
+              SELF,
+              new CircuitRelay.Resources(
+                  128, 8, 128, 16, 3_600, LIMIT, Set.of(PEERS.get(TRUSTED)))));
+  private long requestId;
 
-  /** Our question about the end of the newest circuit. */
-  private long joined;
-
-  private long nowMs;
+  /** The id of the Splice request of the newest circuit. */
+  private long spliceId;
 
   @Test
-  void oneAddressHasFewReservations() {
-    IntStream.range(0, 100).forEach(i -> up(i, "/ip4/192.0.2.1/tcp/" + (1_000 + i)));
+  void reservationsAreLimitedPerIpAddress() {
+    IntStream.range(0, 100)
+        .forEach(i -> relay.peerUp(PEERS.get(i), "/ip4/192.0.2.1/tcp/" + (1_000 + i)));
 
-    List<Integer> granted = new ArrayList<>();
+    Set<Integer> granted = new TreeSet<>();
     for (int round = 0; round < 100; round++) {
       for (int i = 0; i < 100; i++) {
-        if (ask(i, new Reserve()) instanceof RelayMessage.Reserved && !granted.contains(i)) {
+        if (request(i, new Reserve()) instanceof Reserved) {
           granted.add(i);
         }
       }
     }
 
-    assertThat(granted).as("the first may renew, others get none").hasSize(8);
+    assertThat(granted).as("the first peers can renew, and the rest are refused").hasSize(8);
   }
 
   @Test
-  void thereAreSoManyAltogether() {
-    IntStream.range(0, 198).forEach(i -> up(i, "/ip4/192.0.2." + i + "/tcp/1"));
+  void reservationsAreLimitedInTotal() {
+    IntStream.range(0, 198).forEach(this::connect);
 
-    assertThat(
-            IntStream.range(0, 198)
-                .filter(i -> ask(i, new Reserve()) instanceof RelayMessage.Reserved))
+    assertThat(IntStream.range(0, 198).filter(i -> request(i, new Reserve()) instanceof Reserved))
         .hasSize(128);
 
-    down(0);
-    assertThat(ask(197, new Reserve())).isInstanceOf(RelayMessage.Reserved.class);
-    assertThat(ask(196, new Reserve())).isEqualTo(new Refused(Status.RESERVATION_REFUSED));
-    nowMs += 3_600_000;
-    assertThat(ask(196, new Reserve()))
-        .as("others have ended")
-        .isInstanceOf(RelayMessage.Reserved.class);
+    disconnect(0);
+    assertThat(request(197, new Reserve())).isInstanceOf(Reserved.class);
+    assertThat(request(196, new Reserve())).isEqualTo(new Refused(Status.RESERVATION_REFUSED));
+    relay.advance(3_600_000);
+    assertThat(request(196, new Reserve()))
+        .as("the other reservations have expired")
+        .isInstanceOf(Reserved.class);
   }
 
   @Test
-  void aPeerHasSoManyCircuits() {
-    up(0, "/ip4/192.0.2.1/tcp/1");
-    up(1, "/ip4/192.0.2.2/tcp/1");
-    ask(0, new Reserve());
+  void circuitsAreLimitedPerPeer() {
+    connect(0);
+    connect(1);
+    request(0, new Reserve());
 
     for (int i = 0; i < 16; i++) {
-      assertThat(call(1, 0)).isEqualTo(LIMIT);
+      assertThat(openCircuit(1, 0)).isEqualTo(LIMIT);
     }
-    assertThat(ask(1, new Connect(PEERS.get(0))))
+    assertThat(request(1, new HopConnect(PEERS.get(0))))
         .isEqualTo(new Refused(Status.RESOURCE_LIMIT_EXCEEDED));
 
-    handle(new In.Answered<>(joined, new RelayMessage.Ended()));
-    assertThat(call(1, 0)).as("one has ended").isEqualTo(LIMIT);
-    assertThat(ask(1, new Connect(PEERS.get(0)))).isInstanceOf(Refused.class);
-    handle(new In.Failed<>(joined, new Reason(ErrorCode.NO_ERROR, "the caller is gone")));
-    assertThat(call(1, 0)).as("one has come to nothing").isEqualTo(LIMIT);
+    relay.handle(new In.Answered<>(spliceId, new RelayMessage.CircuitClosed()));
+    assertThat(openCircuit(1, 0)).as("after a circuit has closed").isEqualTo(LIMIT);
+    assertThat(request(1, new HopConnect(PEERS.get(0)))).isInstanceOf(Refused.class);
+    relay.handle(new In.Failed<>(spliceId, new Reason(ErrorCode.NO_ERROR, "the source has left")));
+    assertThat(openCircuit(1, 0)).as("after a splice has failed").isEqualTo(LIMIT);
   }
 
   @Test
-  void onlyWhoHasAReservationIsCalled() {
-    up(0, "/ip4/192.0.2.1/tcp/1");
-    up(1, "/ip4/192.0.2.2/tcp/1");
+  void aCircuitNeedsAnotherPeerWithAReservation() {
+    connect(0);
+    connect(1);
 
-    assertThat(ask(1, new Connect(PEERS.get(0)))).isEqualTo(new Refused(Status.NO_RESERVATION));
-    assertThat(ask(1, new Connect(SELF))).isEqualTo(new Refused(Status.PERMISSION_DENIED));
-    ask(1, new Reserve());
-    assertThat(ask(1, new Connect(PEERS.get(1)))).isEqualTo(new Refused(Status.PERMISSION_DENIED));
-    assertThat(ask(1, new Call(SELF, LIMIT))).isEqualTo(new Refused(Status.UNEXPECTED_MESSAGE));
-    ask(0, new Reserve());
-    down(0);
-    assertThat(ask(1, new Connect(PEERS.get(0))))
-        .as("it ends with the connection")
+    assertThat(request(1, new HopConnect(PEERS.get(0))))
+        .isEqualTo(new Refused(Status.NO_RESERVATION));
+    assertThat(request(1, new HopConnect(SELF))).isEqualTo(new Refused(Status.PERMISSION_DENIED));
+    request(1, new Reserve());
+    assertThat(request(1, new HopConnect(PEERS.get(1))))
+        .isEqualTo(new Refused(Status.PERMISSION_DENIED));
+    assertThat(request(1, new RelayMessage.StopConnect(SELF, LIMIT)))
+        .isEqualTo(new Refused(Status.UNEXPECTED_MESSAGE));
+    request(0, new Reserve());
+    disconnect(0);
+    assertThat(request(1, new HopConnect(PEERS.get(0))))
+        .as("a reservation ends with the connection")
         .isEqualTo(new Refused(Status.NO_RESERVATION));
   }
 
   @Test
-  void whoDoesNotTakeTheCallIsNotReached() {
-    up(0, "/ip4/192.0.2.1/tcp/1");
-    up(1, "/ip4/192.0.2.2/tcp/1");
-    ask(0, new Reserve());
+  void aFailedStopRequestIsReportedToTheSource() {
+    connect(0);
+    connect(1);
+    request(0, new Reserve());
 
-    Out.Ask<?, ?, ?> call = (Out.Ask<?, ?, ?>) first(handle(asked(1, new Connect(PEERS.get(0)))));
-    Reason late = new Reason(ErrorCode.NO_ERROR, "late");
+    var stop = (Out.Ask<?, ?, ?>) send(1, new HopConnect(PEERS.get(0)));
 
-    assertThat(answerIn(handle(new In.Failed<>(call.exchange(), late))))
-        .isEqualTo(new Refused(Status.CONNECTION_FAILED));
+    assertThat(
+            relay.handle(
+                new In.Failed<>(stop.exchange(), new Reason(ErrorCode.NO_ERROR, "timeout"))))
+        .containsExactly(new Out.Reply<>(requestId, new Refused(Status.CONNECTION_FAILED)));
   }
 
   @Test
-  void whoIsTrustedHasNoLimit() {
-    up(0, "/ip4/192.0.2.1/tcp/1");
-    up(198, "/ip4/192.0.2.2/tcp/1");
-    ask(0, new Reserve());
+  void theCircuitOfATrustedPeerIsUnlimited() {
+    connect(0);
+    connect(TRUSTED);
+    request(0, new Reserve());
 
-    assertThat(call(198, 0)).isEqualTo(CircuitLimit.NONE);
+    assertThat(openCircuit(TRUSTED, 0)).isEqualTo(CircuitLimit.NONE);
   }
 
-  private void up(int peer, String address) {
-    PeerLink link = new PeerLink(Direction.INBOUND, "", false, Multiaddr.of(address));
-    handle(new In.PeerUp<>(PEERS.get(peer), link));
+  /** Connects a peer from its own IP address. */
+  private void connect(int peer) {
+    relay.peerUp(PEERS.get(peer), "/ip4/192.0.2." + peer + "/tcp/1");
   }
 
-  private void down(int peer) {
-    handle(new In.PeerDown<>(PEERS.get(peer)));
+  private void disconnect(int peer) {
+    relay.handle(new In.PeerDown<>(PEERS.get(peer)));
   }
 
-  private In<Void, RelayMessage, Void> asked(int from, RelayMessage question) {
-    return new In.Asked<>(PEERS.get(from), ++questions, question);
+  /** Sends a request and returns the first effect. */
+  private Out<RelayMessage, Void, Void> send(int from, RelayMessage request) {
+    return relay.handle(new In.Asked<>(PEERS.get(from), ++requestId, request)).getFirst();
   }
 
-  /** The answer to a question that needs nobody else. */
-  private RelayMessage ask(int from, RelayMessage question) {
-    return answerIn(handle(asked(from, question)));
+  /** Sends a request and returns the immediate response. */
+  private RelayMessage request(int from, RelayMessage request) {
+    return ((Out.Reply<RelayMessage, Void, Void>) send(from, request)).answer();
   }
 
-  /** What a circuit may carry to one who takes the call. */
-  private CircuitLimit call(int from, int to) {
-    var call = (Out.Ask<?, ?, ?>) first(handle(asked(from, new Connect(PEERS.get(to)))));
-    assertThat(call.to()).isEqualTo(PEERS.get(to));
-    Joined taken = new Joined(CircuitLimit.NONE, 7);
-    var join = (Out.Ask<?, ?, ?>) first(handle(new In.Answered<>(call.exchange(), taken)));
-    joined = join.exchange();
-    var wish = (RelayMessage.Join) join.question();
-    assertThat(wish.question()).isEqualTo(questions);
-    assertThat(wish.way()).isEqualTo(7);
-    return wish.limit();
-  }
-
-  private static RelayMessage answerIn(List<Out<RelayMessage, Void, Void>> effects) {
-    return ((Out.Reply<RelayMessage, Void, Void>) first(effects)).answer();
-  }
-
-  private static <T> T first(List<T> effects) {
-    return effects.getFirst();
-  }
-
-  private List<Out<RelayMessage, Void, Void>> handle(In<Void, RelayMessage, Void> in) {
-    relay.handle(in, nowMs, out);
-    List<Out<RelayMessage, Void, Void>> effects = new ArrayList<>();
-    out.drain(effects::add);
-    return effects;
+  /** Opens a circuit that the destination accepts, and returns its limit. */
+  private CircuitLimit openCircuit(int source, int destination) {
+    var stop = (Out.Ask<?, ?, ?>) send(source, new HopConnect(PEERS.get(destination)));
+    assertThat(stop.to()).isEqualTo(PEERS.get(destination));
+    var accepted = new RelayMessage.Connected(CircuitLimit.NONE, 7);
+    var next =
+        (Out.Ask<?, ?, ?>) relay.handle(new In.Answered<>(stop.exchange(), accepted)).getFirst();
+    spliceId = next.exchange();
+    var splice = (RelayMessage.Splice) next.question();
+    assertThat(splice.requestId()).isEqualTo(requestId);
+    assertThat(splice.streamId()).isEqualTo(7);
+    return splice.limit();
   }
 }

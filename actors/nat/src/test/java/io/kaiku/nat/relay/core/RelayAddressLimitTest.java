@@ -10,13 +10,12 @@ import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
-import io.kaiku.reach.relay.RelayService;
 import java.util.Set;
 import java.util.SplittableRandom;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Which addresses share the limit of reservations per address. */
+/** Tests which addresses share the limit of reservations per address. */
 class RelayAddressLimitTest {
   private final SplittableRandom random = new SplittableRandom(1);
 
@@ -32,10 +31,10 @@ class RelayAddressLimitTest {
     "one private address,  48,  /ip6/fd00::1,         8",
     "IPv4 neighbours,      48,  /ip4/8.8.8.#,         20"
   })
-  void twentyPeersReserve(String where, int prefixLength, String pattern, int granted) {
-    var grants =
-        new RelayService.Grants(128, 8, prefixLength, 16, 3_600, CircuitLimit.NONE, Set.of());
-    var relay = new RelayService(newPeer(), grants);
+  void twentyPeersReserve(String description, int prefixLength, String pattern, int granted) {
+    var resources =
+        new CircuitRelay.Resources(128, 8, prefixLength, 16, 3_600, CircuitLimit.NONE, Set.of());
+    var relay = new CircuitRelay(newPeer(), resources);
     var out = new Outbox<RelayMessage, Void, Void>();
 
     for (int number = 1; number <= 20; number++) {
@@ -46,7 +45,7 @@ class RelayAddressLimitTest {
       relay.handle(new In.Asked<>(peer, number, new RelayMessage.Reserve()), 0, out);
     }
 
-    assertThat(relay.load().reservations()).as(where).isEqualTo(granted);
+    assertThat(relay.load().reservations()).as(description).isEqualTo(granted);
   }
 
   private PeerId newPeer() {

@@ -1,0 +1,67 @@
+package io.kaiku.nat;
+
+import com.typesafe.config.Config;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.MalformedException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The settings of address detection, port mapping and hole punching. {@code reference.conf}
+ * explains them under {@code kaiku.reach}.
+ *
+ * @param stunServers each a host and a UDP port
+ * @param allowPrivate the value of {@code kaiku.autonat.private-addresses}
+ */
+record NatSettings(
+    int minObservers,
+    List<Multiaddr> stunServers,
+    boolean holePunching,
+    int openerTtl,
+    boolean portMapping,
+    boolean allowPrivate) {
+  private static final int DEFAULT_STUN_PORT = 3478;
+
+  NatSettings {
+    if (minObservers < 1) {
+      throw new IllegalArgumentException(
+          "kaiku.reach.observed.min-observers must be positive, not " + minObservers);
+    }
+    if (openerTtl < 0 || openerTtl > 64) {
+      throw new IllegalArgumentException(
+          "kaiku.reach.punch.opener-hops must be 0 to 64, not " + openerTtl);
+    }
+  }
+
+  /**
+   * Parses the settings below {@code kaiku}.
+   *
+   * @throws IllegalArgumentException if a value is invalid
+   */
+  static NatSettings parse(Config kaiku) {
+    Config reach = kaiku.getConfig("reach");
+    return new NatSettings(
+        reach.getInt("observed.min-observers"),
+        reach.getStringList("stun-servers").stream().map(NatSettings::parseServer).toList(),
+        reach.getBoolean("punch.mode"),
+        reach.getInt("punch.opener-hops"),
+        reach.getBoolean("port-mapping"),
+        kaiku.getBoolean("autonat.private-addresses"));
+  }
+
+  private static Multiaddr parseServer(String text) {
+    try {
+      URI uri = new URI("//" + text.replaceFirst("^stun:(?!\\d+$)", "")).parseServerAuthority();
+      String host = Objects.requireNonNullElse(uri.getHost(), "");
+      String protocol = host.startsWith("[") ? "ip6" : host.matches("[0-9.]*") ? "ip4" : "dns";
+      int port = uri.getPort() < 0 ? DEFAULT_STUN_PORT : uri.getPort();
+      return Multiaddr.parse(
+          "/" + protocol + "/" + host.replaceAll("[\\[\\]]", "") + "/udp/" + port);
+    } catch (URISyntaxException | MalformedException e) {
+      throw new IllegalArgumentException(
+          "kaiku.reach.stun-servers: expected HOST or HOST:PORT, not " + text, e);
+    }
+  }
+}

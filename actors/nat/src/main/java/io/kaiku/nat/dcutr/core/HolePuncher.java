@@ -1,0 +1,591 @@
+package io.kaiku.nat.dcutr.core;
+
+import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.belief.Beliefs;
+import io.kaiku.kernel.belief.Beliefs.Decision;
+import io.kaiku.kernel.belief.Beliefs.Question;
+import io.kaiku.kernel.belief.Beliefs.Subject;
+import io.kaiku.kernel.belief.Odds;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.TokenBucket;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.net.Role;
+import io.kaiku.nat.dcutr.core.HolePunchMessage.Candidate;
+import io.kaiku.nat.dcutr.core.HolePunchMessage.Connect;
+import io.kaiku.nat.dcutr.core.HolePunchMessage.Sync;
+import io.kaiku.reach.Port;
+import io.kaiku.reach.dcutr.Upgrades.Attempt;
+import io.kaiku.reach.dcutr.Upgrades.Outcome;
+import io.kaiku.reach.nat.Nat;
+import io.kaiku.reach.nat.StunMessage;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Upgrades relayed connections to direct ones (libp2p specs: relay/DCUtR.md). The peer that has
+ * accepted the circuit sends CONNECT, the other responds with its own CONNECT, and SYNC starts a
+ * {@link SimultaneousConnect} on both sides. This machine runs that exchange, and decides whether
+ * an attempt is worthwhile and when to retry.
+ *
+ * <p>It departs from the spec in two ways. It does not try a direct dial first, because that takes
+ * seconds when it fails, and a hole punch reaches a public peer too. It does not wait for half a
+ * round trip if the remote peer has already opened its NAT, because the order of the packets then
+ * no longer depends on timing.
+ */
+public final class HolePuncher
+    implements Machine<
+        HolePuncher.Command, HolePunchMessage, HolePuncher.Timer, HolePuncher.Event> {
+  /** Below this probability of success, an attempt costs more than it is expected to save. */
+  private static final double MIN_PROBABILITY = 0.1;
+
+  private static final long ATTEMPT_TIMEOUT_MS = 6_000;
+
+  /**
+   * The delays after a failed attempt. A NAT that received a packet too early assigns a different
+   * external port until it forgets that packet. Linux does so after 30 s for UDP and 120 s for TCP.
+   */
+  private static final long SHORT_BACKOFF_MS = 31_000;
+
+  private static final long LONG_BACKOFF_MS = 121_000;
+
+  /** Allows for go-libp2p, which tries a direct dial for up to 10 s before it sends CONNECT. */
+  private static final long CONNECT_TIMEOUT_MS = 12_000;
+
+  /** The first delay after an exchange that led to no attempt. It quadruples each time. */
+  private static final long INITIAL_RETRY_MS = 2_000;
+
+  /** The number of predicted ports that are offered, over all listeners. */
+  private static final int MAX_PREDICTED_PORTS = 6;
+
+  private static final int RTT_SAMPLES = 3;
+  private static final Connect EMPTY_CONNECT = new Connect(List.of(), Bytes.EMPTY, false);
+
+  /** An open connection to a remote peer. */
+  public record ConnectionInfo(long id, Direction direction, Multiaddr remoteAddress) {
+    boolean relayed() {
+      return remoteAddress.has(Protocol.P2P_CIRCUIT);
+    }
+  }
+
+  /** An input from the actor. */
+  public sealed interface Command {}
+
+  /**
+   * The connections or protocols of a remote peer have changed.
+   *
+   * @param connections the open connections, the preferred one first
+   * @param wasDisconnected whether the peer has lost its last connection since the previous change
+   * @param maySupportDcutr false only if the peer's identify message does not list DCUtR
+   */
+  public record PeerChanged(
+      PeerId peer,
+      List<ConnectionInfo> connections,
+      boolean wasDisconnected,
+      boolean maySupportDcutr)
+      implements Command {}
+
+  /** A result of {@link MeasureRtt}. */
+  public record RttMeasured(PeerId peer, long rttMs) implements Command {}
+
+  /** The response to {@link RefreshPorts}. */
+  public record PortsRefreshed(PeerId peer, List<Port> ports) implements Command {}
+
+  /** The timers of the machine. */
+  public sealed interface Timer {}
+
+  private record PhaseTimeout(PeerId peer, long phaseId) implements Timer {}
+
+  record PruneTimer(PeerId peer) implements Timer {}
+
+  /** An output to the actor. */
+  public sealed interface Event {}
+
+  /** Requests that a circuit is pinged several times in sequence. */
+  public record MeasureRtt(PeerId peer, long connectionId, int samples) implements Event {}
+
+  /** Requests the current external addresses of the local ports. */
+  public record RefreshPorts(PeerId peer) implements Event {}
+
+  /**
+   * Requests a new {@link SimultaneousConnect}.
+   *
+   * @param localToken identifies its inbound connectivity checks
+   * @param remoteToken identifies its outbound connectivity checks
+   */
+  public record BeginPunch(SimultaneousConnect.Plan plan, Bytes localToken, Bytes remoteToken)
+      implements Event {}
+
+  /** Passes a command to the current {@link SimultaneousConnect} of a peer. */
+  public record ControlPunch(PeerId peer, SimultaneousConnect.Command command) implements Event {}
+
+  /** Requests an ordinary dial of the addresses that a peer advertises. */
+  public record DialAdvertised(PeerId peer, boolean behindSameNat) implements Event {
+    /** Returns whether a dial can succeed. Private addresses count only behind the same NAT. */
+    public boolean isWorthDialing(List<Multiaddr> advertised) {
+      return behindSameNat
+          || advertised.stream()
+              .map(Multiaddr::scope)
+              .anyMatch(scope -> scope == AddressScope.PUBLIC || scope == AddressScope.NAME);
+    }
+  }
+
+  /**
+   * Requests a ping on the preferred connection. If it succeeds, those of the circuits that have no
+   * open stream must be closed.
+   */
+  public record CloseIdleCircuits(PeerId peer, long preferredId, List<Long> circuitIds)
+      implements Event {}
+
+  /** An attempt has ended or was skipped. */
+  public record AttemptEnded(Attempt attempt) implements Event {}
+
+  private enum Phase {
+    /** No exchange is in progress. */
+    IDLE,
+    /** Waiting for the remote peer to start the exchange. */
+    AWAITING_REQUEST,
+    /** Waiting for the local ports, in order to send the first CONNECT. */
+    PREPARING_REQUEST,
+    /** Waiting for the remote peer's CONNECT in response to ours. */
+    AWAITING_RESPONSE,
+    /** Waiting for the local ports, in order to respond to a CONNECT. */
+    PREPARING_RESPONSE,
+    /** The local NAT has been opened and the response sent. */
+    AWAITING_SYNC,
+    /** Waiting for a direct connection. */
+    PUNCHING
+  }
+
+  /** The state of a peer that is connected only through relays. */
+  private static final class RelayedPeer {
+    final PeerId id;
+
+    /** Limits inbound CONNECT messages, each of which costs timers and possibly a probe. */
+    final TokenBucket requestLimit;
+
+    /** Whether the local peer has accepted a circuit, and therefore starts the exchange. */
+    boolean isInbound;
+
+    Phase phase = Phase.IDLE;
+
+    /** Identifies the current phase in its timer and in our request. */
+    long phaseId;
+
+    long minRttMs = Long.MAX_VALUE;
+    long retryMs = INITIAL_RETRY_MS;
+    @Nullable Outcome lastOutcome;
+
+    // The current exchange
+    long startedMs;
+    long requestId;
+    int attemptNumber;
+    Bytes localToken = Bytes.EMPTY;
+    Connect remoteConnect = EMPTY_CONNECT;
+    List<Port> localPorts = List.of();
+    List<CandidatePair> pairs = List.of();
+
+    RelayedPeer(PeerId id, long nowMs) {
+      this.requestLimit = new TokenBucket(6, 0.1, nowMs);
+      this.id = id;
+    }
+
+    boolean hasActiveAttempt() {
+      return phase == Phase.AWAITING_SYNC || phase == Phase.PUNCHING;
+    }
+  }
+
+  private final PeerId self;
+  private final int openerTtl;
+  private final boolean allowPrivate;
+  private final Beliefs beliefs;
+  private final RandomGenerator random;
+  private final Map<PeerId, RelayedPeer> peers = new LinkedHashMap<>();
+  private final PunchRateLimiter limiter = new PunchRateLimiter();
+  private final CircuitPruner pruner;
+  private long lastPhaseId;
+
+  // The time and the outbox of the input that is being handled
+  private long nowMs;
+  private Outbox<HolePunchMessage, Timer, Event> out = new Outbox<>();
+
+  /**
+   * Creates a machine without relayed peers.
+   *
+   * @param openerTtl the TTL of the packets that open the local NAT, or 0 to send none
+   * @param allowPrivate whether the network between the NATs is private
+   */
+  public HolePuncher(
+      PeerId self, int openerTtl, boolean allowPrivate, Beliefs beliefs, RandomGenerator random) {
+    this.self = self;
+    this.openerTtl = openerTtl;
+    this.allowPrivate = allowPrivate;
+    this.beliefs = beliefs;
+    this.random = random;
+    this.pruner = new CircuitPruner(self);
+  }
+
+  /** Returns whether an exchange or an attempt with a peer is expected or in progress. */
+  public boolean isUpgrading(PeerId id) {
+    RelayedPeer peer = peers.get(id);
+    return peer != null && peer.phase != Phase.IDLE;
+  }
+
+  @Override
+  public void handle(
+      In<Command, HolePunchMessage, Timer> in,
+      long timeMs,
+      Outbox<HolePunchMessage, Timer, Event> effects) {
+    nowMs = timeMs;
+    out = effects;
+    switch (in) {
+      case In.Do<Command, HolePunchMessage, Timer>(Command command) -> onCommand(command);
+      case In.Fired<Command, HolePunchMessage, Timer>(PhaseTimeout(PeerId id, long phaseId)) ->
+          find(id).filter(peer -> peer.phaseId == phaseId).ifPresent(this::onPhaseTimeout);
+      case In.Fired<Command, HolePunchMessage, Timer>(PruneTimer(PeerId id)) ->
+          pruner.onTimer(id, isUpgrading(id), out);
+      case In.Asked<Command, HolePunchMessage, Timer>(
+              PeerId from,
+              long requestId,
+              Connect request) ->
+          onRequest(from, requestId, request);
+      case In.Answered<Command, HolePunchMessage, Timer>(long phaseId, Connect response) ->
+          findByPhase(phaseId).ifPresent(peer -> onResponse(peer, response));
+      case In.Failed<Command, HolePunchMessage, Timer>(long phaseId, var reason) ->
+          findByPhase(phaseId).ifPresent(peer -> onResponse(peer, EMPTY_CONNECT));
+      case In.Received<Command, HolePunchMessage, Timer>(PeerId from, Sync sync) ->
+          find(from)
+              .filter(peer -> peer.phase == Phase.AWAITING_SYNC)
+              .ifPresent(peer -> startPunch(peer, 0));
+      // PeerChanged replaces these two, because it also covers peers that are not identified yet.
+      case In.PeerUp<Command, HolePunchMessage, Timer> ignored -> {}
+      case In.PeerDown<Command, HolePunchMessage, Timer> ignored -> {}
+      default -> throw in.unexpected();
+    }
+  }
+
+  private void onCommand(Command command) {
+    switch (command) {
+      case PeerChanged change -> onPeerChanged(change);
+      case RttMeasured(PeerId id, long rttMs) ->
+          find(id).ifPresent(peer -> peer.minRttMs = Math.min(peer.minRttMs, rttMs));
+      case PortsRefreshed(PeerId id, var ports) -> find(id).ifPresent(peer -> onPorts(peer, ports));
+    }
+  }
+
+  // Connections
+
+  private void onPeerChanged(PeerChanged change) {
+    PeerId id = change.peer;
+    if (change.wasDisconnected || change.connections.isEmpty()) {
+      onDisconnected(id);
+    }
+    if (!change.connections.isEmpty()) {
+      ConnectionInfo preferred = change.connections.getFirst();
+      if (!preferred.relayed()) {
+        onDirect(id, preferred.remoteAddress);
+      } else {
+        onRelayed(change);
+        if (!pruner.hasCircuit(id)) {
+          out.emit(new MeasureRtt(id, preferred.id, RTT_SAMPLES));
+        }
+      }
+    }
+    pruner.update(id, change.connections, out);
+  }
+
+  /** Records no failure: a closed circuit reveals nothing about NATs, and the punch may succeed. */
+  private void onDisconnected(PeerId id) {
+    find(id).filter(RelayedPeer::hasActiveAttempt).ifPresent(peer -> stopPunch(peer, true));
+    peers.remove(id);
+  }
+
+  private void onDirect(PeerId id, Multiaddr address) {
+    find(id).filter(RelayedPeer::hasActiveAttempt).ifPresent(peer -> onSuccess(peer, address));
+    peers.remove(id);
+  }
+
+  private void onRelayed(PeerChanged change) {
+    boolean isNew = !peers.containsKey(change.peer);
+    RelayedPeer peer = peers.computeIfAbsent(change.peer, id -> new RelayedPeer(id, nowMs));
+    boolean wasInbound = peer.isInbound;
+    peer.isInbound =
+        change.connections.stream()
+            .anyMatch(connection -> connection.direction == Direction.INBOUND);
+    if (peer.isInbound && !wasInbound && peer.phase == Phase.IDLE) {
+      initiate(peer);
+    } else if (isNew && change.maySupportDcutr && limiter.delayMs(peer.id, nowMs) == 0) {
+      enter(peer, Phase.AWAITING_REQUEST, CONNECT_TIMEOUT_MS);
+      out.emit(new RefreshPorts(peer.id)); // early, so that the response need not wait for probes
+    } else if (!change.maySupportDcutr && peer.phase == Phase.AWAITING_REQUEST) {
+      backOff(peer);
+    }
+  }
+
+  private void onPhaseTimeout(RelayedPeer peer) {
+    switch (peer.phase) {
+      case IDLE -> {
+        if (peer.isInbound) {
+          initiate(peer);
+        }
+      }
+      case AWAITING_REQUEST, PREPARING_REQUEST, AWAITING_RESPONSE, PREPARING_RESPONSE ->
+          backOff(peer);
+      case AWAITING_SYNC, PUNCHING -> onFailure(peer);
+    }
+  }
+
+  // The exchange of CONNECT and SYNC
+
+  private void initiate(RelayedPeer peer) {
+    if (limiter.delayMs(peer.id, nowMs) > 0) {
+      backOff(peer);
+    } else {
+      enter(peer, Phase.PREPARING_REQUEST, ATTEMPT_TIMEOUT_MS);
+      out.emit(new RefreshPorts(peer.id));
+    }
+  }
+
+  /** Handles a CONNECT. If both peers have started an exchange, that of the lower PeerId wins. */
+  private void onRequest(PeerId from, long requestId, Connect request) {
+    RelayedPeer peer = peers.get(from);
+    boolean winsTie = request.isKaiku() && self.compareTo(from) < 0;
+    if (peer == null
+        || !peer.requestLimit.take(nowMs)
+        || (winsTie
+            && peer.isInbound
+            && (peer.phase == Phase.AWAITING_RESPONSE || peer.hasActiveAttempt()))) {
+      out.reply(requestId, EMPTY_CONNECT);
+      return;
+    }
+    if (peer.hasActiveAttempt()) {
+      onFailure(peer);
+    }
+    peer.requestId = requestId;
+    peer.remoteConnect = request;
+    peer.startedMs = nowMs;
+    enter(peer, Phase.PREPARING_RESPONSE, ATTEMPT_TIMEOUT_MS);
+    out.emit(new RefreshPorts(from));
+  }
+
+  private void onPorts(RelayedPeer peer, List<Port> ports) {
+    if (peer.phase != Phase.PREPARING_REQUEST && peer.phase != Phase.PREPARING_RESPONSE) {
+      return;
+    }
+    peer.localToken = StunMessage.newId(random);
+    peer.localPorts = ports;
+    peer.attemptNumber = limiter.nextAttemptNumber(peer.id, nowMs);
+    if (peer.phase == Phase.PREPARING_REQUEST) {
+      peer.startedMs = nowMs;
+      enter(peer, Phase.AWAITING_RESPONSE, CONNECT_TIMEOUT_MS);
+      out.ask(peer.id, peer.phaseId, new Connect(candidates(ports), peer.localToken, false));
+      return;
+    }
+    boolean begun = tryBeginPunch(peer, Role.INITIATOR, openerTtl(peer));
+    if (begun) {
+      enter(peer, Phase.AWAITING_SYNC, ATTEMPT_TIMEOUT_MS);
+    }
+    out.reply(
+        peer.requestId,
+        new Connect(candidates(ports), peer.localToken, begun && openerTtl(peer) > 0));
+  }
+
+  private void onResponse(RelayedPeer peer, Connect response) {
+    peer.remoteConnect = response;
+    if (tryBeginPunch(peer, Role.RESPONDER, response.opened() ? 0 : openerTtl(peer))
+        || response.opened()) {
+      out.send(peer.id, new Sync());
+    }
+    if (!peer.pairs.isEmpty()) {
+      startPunch(peer, response.opened() ? 0 : Math.min(peer.minRttMs, nowMs - peer.startedMs) / 2);
+    }
+  }
+
+  private void startPunch(RelayedPeer peer, long delayMs) {
+    enter(peer, Phase.PUNCHING, delayMs + ATTEMPT_TIMEOUT_MS);
+    out.emit(new ControlPunch(peer.id, new SimultaneousConnect.Start(delayMs)));
+  }
+
+  private void stopPunch(RelayedPeer peer, boolean graceful) {
+    out.emit(new ControlPunch(peer.id, new SimultaneousConnect.Stop(graceful)));
+  }
+
+  /** Returns 0 for the second attempt, in case the configured TTL was too low or too high. */
+  private int openerTtl(RelayedPeer peer) {
+    return peer.attemptNumber == 2 ? 0 : openerTtl;
+  }
+
+  /** Lists predicted ports as ordinary addresses, so that every implementation tries them. */
+  private static List<Candidate> candidates(List<Port> ports) {
+    List<Candidate> candidates = new ArrayList<>();
+    for (Port port : ports) {
+      if (port.nat().mapping() != Nat.Mapping.SEQUENTIAL) {
+        candidates.add(new Candidate(port.address(), port.nat()));
+      }
+      int end =
+          port.next() == 0 ? 0 : Math.min(65_536, port.next() + MAX_PREDICTED_PORTS / ports.size());
+      for (int number = port.next(); number < end; number++) {
+        candidates.add(new Candidate(Port.withNumber(port.address(), number), port.nat()));
+      }
+    }
+    return candidates;
+  }
+
+  // The decision to punch
+
+  /** Begins an attempt if it is worthwhile and within the rate limits, and otherwise backs off. */
+  private boolean tryBeginPunch(RelayedPeer peer, Role role, int ttl) {
+    List<CandidatePair> possible = pairs(peer);
+    boolean behindSameNat =
+        possible.stream()
+            .anyMatch(
+                pair ->
+                    pair.remoteAddress()
+                        .ip()
+                        .equals(pair.local().flatMap(port -> port.address().ip())));
+    if (behindSameNat || possible.isEmpty()) {
+      out.emit(new DialAdvertised(peer.id, behindSameNat));
+    }
+    List<CandidatePair> promising =
+        possible.stream().filter(pair -> odds(peer, pair).mean() > MIN_PROBABILITY).toList();
+    peer.pairs = limiter.acquire(peer.id, promising, nowMs);
+    if (peer.pairs.isEmpty()) {
+      Outcome outcome = promising.isEmpty() ? Outcome.HOPELESS : Outcome.THROTTLED;
+      if (!possible.isEmpty() && peer.lastOutcome != outcome) {
+        report(peer, outcome, mostPromising(peer, possible));
+      }
+      backOff(peer);
+      return false;
+    }
+    // The last attempt swaps the roles, because go-libp2p before 0.41 has them reversed.
+    boolean isKaiku = peer.remoteConnect.isKaiku();
+    boolean swapped = peer.attemptNumber == PunchRateLimiter.MAX_ATTEMPTS_PER_PEER && !isKaiku;
+    Role localRole = (role == Role.INITIATOR) != swapped ? Role.INITIATOR : Role.RESPONDER;
+    var plan = new SimultaneousConnect.Plan(peer.id, peer.pairs, localRole, ttl, isKaiku);
+    out.emit(
+        new BeginPunch(
+            plan, peer.localToken, isKaiku ? peer.remoteConnect.token() : peer.localToken));
+    return true;
+  }
+
+  /**
+   * Pairs the remote candidates with the local ports. It skips ports below 1024, which belong to
+   * other services, except for 443, which peers use to pass firewalls.
+   */
+  private List<CandidatePair> pairs(RelayedPeer peer) {
+    List<CandidatePair> pairs = new ArrayList<>();
+    for (Candidate remote : peer.remoteConnect.candidates()) {
+      Multiaddr address = remote.address();
+      int number = Port.numberOf(address);
+      if (Port.isOutside(address, allowPrivate) && (number >= 1_024 || number == 443)) {
+        var local = peer.localPorts.stream().filter(port -> port.kind().has(address)).findFirst();
+        pairs.add(new CandidatePair(remote, local));
+      }
+    }
+    return pairs;
+  }
+
+  private CandidatePair mostPromising(RelayedPeer peer, List<CandidatePair> pairs) {
+    return Collections.max(pairs, Comparator.comparingDouble(pair -> odds(peer, pair).mean()));
+  }
+
+  private Odds odds(RelayedPeer peer, CandidatePair pair) {
+    return beliefs.odds(successModel(peer, pair), nowMs);
+  }
+
+  /**
+   * Returns the model for the success of a pair. Peers report their own NAT types and can fail on
+   * purpose. The prior of a combination of NAT types is therefore so strong that no number of
+   * failures rules out a good one. The failures of one peer can rule it out for that peer only.
+   */
+  private static Question successModel(RelayedPeer peer, CandidatePair pair) {
+    String subject = "punch " + pair.describe();
+    return new Question(
+        pair.localNat().punchPrior(pair.remote().nat()),
+        List.of(
+            new Subject(subject, 20, Duration.ofDays(1)),
+            new Subject(subject + " " + peer.id, 1, Duration.ofHours(6))));
+  }
+
+  // The end of an attempt
+
+  /** Credits only the pair that matches the connection; the others merely lost the race. */
+  private void onSuccess(RelayedPeer peer, Multiaddr address) {
+    stopPunch(peer, true);
+    Optional<CandidatePair> winner =
+        peer.pairs.stream()
+            .filter(
+                pair -> pair.kind().has(address) && pair.remoteAddress().ip().equals(address.ip()))
+            .findFirst();
+    report(peer, Outcome.DIRECT, winner.orElse(peer.pairs.getFirst()));
+    winner.ifPresent(
+        pair -> beliefs.succeeded(successModel(peer, pair), nowMs - peer.startedMs, nowMs));
+    address.ip().ifPresent(host -> limiter.onSuccess(peer.id, host, nowMs));
+  }
+
+  /** Lowers the estimates only after SYNC, because until then the remote peer has not punched. */
+  private void onFailure(RelayedPeer peer) {
+    stopPunch(peer, false);
+    report(peer, Outcome.FAILED, mostPromising(peer, peer.pairs));
+    if (peer.phase == Phase.PUNCHING) {
+      peer.pairs.stream()
+          .map(pair -> successModel(peer, pair))
+          .distinct()
+          .forEach(model -> beliefs.failed(model, 1, nowMs));
+    }
+    // The third attempt with another implementation must start before the circuit expires.
+    boolean canWait = peer.attemptNumber > 1 && peer.remoteConnect.isKaiku();
+    limiter.onFailure(peer.id, canWait ? LONG_BACKOFF_MS : SHORT_BACKOFF_MS, nowMs);
+    backOff(peer);
+  }
+
+  private void report(RelayedPeer peer, Outcome outcome, CandidatePair pair) {
+    peer.lastOutcome = outcome;
+    Odds odds = odds(peer, pair);
+    String decision =
+        "punch " + pair.describe() + " (" + outcome.name().toLowerCase(Locale.ROOT) + ")";
+    beliefs.decided(peer.id, new Decision(nowMs, decision, odds));
+    long tookMs = nowMs - peer.startedMs;
+    out.emit(
+        new AttemptEnded(
+            new Attempt(peer.id, outcome, peer.attemptNumber, tookMs, pair.describe(), odds)));
+  }
+
+  /** Waits with jitter, to separate concurrent attempts that used up each other's ports. */
+  private void backOff(RelayedPeer peer) {
+    long delayMs = limiter.delayMs(peer.id, nowMs);
+    if (delayMs == 0) {
+      delayMs = peer.retryMs;
+      peer.retryMs = Math.min(4 * delayMs, PunchRateLimiter.WINDOW_MS);
+    }
+    enter(peer, Phase.IDLE, delayMs + random.nextLong(1 + delayMs / 10));
+  }
+
+  private void enter(RelayedPeer peer, Phase phase, long timeoutMs) {
+    peer.phase = phase;
+    peer.phaseId = ++lastPhaseId;
+    out.after(timeoutMs, new PhaseTimeout(peer.id, peer.phaseId));
+  }
+
+  private Optional<RelayedPeer> find(PeerId id) {
+    return Optional.ofNullable(peers.get(id));
+  }
+
+  private Optional<RelayedPeer> findByPhase(long phaseId) {
+    return peers.values().stream().filter(peer -> peer.phaseId == phaseId).findFirst();
+  }
+}
