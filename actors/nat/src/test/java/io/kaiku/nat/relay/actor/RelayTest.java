@@ -241,7 +241,7 @@ class RelayTest {
     return address(relay).encapsulate(Multiaddr.of("/p2p-circuit")).withPeerId(to.id());
   }
 
-  /** Sends bytes to the echo handler of a peer and returns the number that it sent echoed. */
+  /** Sends bytes to the echo handler of a peer and returns the number that it echoed. */
   private static long echo(PeerHandle from, PeerHandle to, int size) {
     Substream substream = await(from.swarm().openConnected(to.id(), List.of(ECHO)));
     ByteCounter echoed = new ByteCounter();
