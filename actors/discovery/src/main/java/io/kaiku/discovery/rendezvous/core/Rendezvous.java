@@ -294,7 +294,9 @@ public final class Rendezvous
           onFailure(point, "it responded with " + status, nowMs, out);
       case DiscoverResponse(Status status, var page, Bytes cookie) ->
           onFailure(point, "it responded with " + status, nowMs, out);
-      case NoResponse none -> finishShutdownIfIdle(out);
+      // Expected for Unregister, which is sent only during shutdown and so is not reported.
+      case NoResponse none ->
+          onFailure(point, "it closed the stream without a response", nowMs, out);
       case Register register -> onFailure(point, "it responded with a request", nowMs, out);
       case Unregister unregister -> onFailure(point, "it responded with a request", nowMs, out);
       case Discover discover -> onFailure(point, "it responded with a request", nowMs, out);

@@ -13,6 +13,7 @@ import io.kaiku.simkit.Latency;
 import io.kaiku.simkit.SimNetwork;
 import io.kaiku.simkit.SimPeer;
 import io.kaiku.simkit.Topology;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -97,6 +98,33 @@ class RendezvousSimTest {
     network.runForMs(10_000);
 
     assertThat(newcomer.neighbours()).hasSizeGreaterThan(8);
+  }
+
+  @Test
+  void retriesAPointThatClosesTheStreamWithoutAResponse() {
+    var client = RendezvousTestPeer.number(1);
+    var point = RendezvousTestPeer.number(0).id();
+    var config = new Rendezvous.Config("acme", List.of(point), BOUNDS);
+    var requests = new AtomicLong();
+    Machine<Command, RendezvousRpc, Timer, Event> mute =
+        (in, nowMs, out) -> {
+          if (in instanceof In.Asked<Command, RendezvousRpc, Timer> request) {
+            requests.incrementAndGet();
+            out.reply(request.exchange(), new RendezvousRpc.NoResponse());
+          }
+        };
+    SimNetwork<Command, RendezvousRpc, Timer, Event> network =
+        SimNetwork.seeded(
+            5, (id, random) -> id.equals(point) ? mute : new Rendezvous(id, config, 0, random, 0));
+    var events = new ArrayList<Event>();
+    network.told((peer, event) -> events.add(event));
+    network.add(point);
+    network.command(network.add(client.id()), client.self());
+
+    network.runForMs(120_000);
+
+    assertThat(requests.get()).isBetween(3L, 6L);
+    assertThat(events).singleElement().isInstanceOf(Event.RequestFailed.class);
   }
 
   @Test
