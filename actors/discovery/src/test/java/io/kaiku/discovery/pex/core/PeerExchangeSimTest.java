@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class PeerExchangeSimTest {
@@ -38,6 +39,10 @@ class PeerExchangeSimTest {
   }
 
   private SimNetwork<SetSelf, PexMessage, Timer, Event> network(long seed) {
+    return network(seed, PEERS);
+  }
+
+  private SimNetwork<SetSelf, PexMessage, Timer, Event> network(long seed, int size) {
     SimNetwork<SetSelf, PexMessage, Timer, Event> network =
         SimNetwork.seeded(
             seed,
@@ -53,7 +58,7 @@ class PeerExchangeSimTest {
                   this::verifyOnce);
             });
     network.latency(Latency.uniform(10, 120));
-    for (int i = 0; i < PEERS; i++) {
+    for (int i = 0; i < size; i++) {
       var testPeer = PexTestPeer.number(i);
       testPeers.put(testPeer.id(), testPeer);
       network.add(testPeer.id());
@@ -73,20 +78,30 @@ class PeerExchangeSimTest {
     assertThat(reachable(network, alive.getFirst())).hasSize(PEERS - 1);
   }
 
-  /** Each half meets its connection target, so only the redial of missing peers can rejoin them. */
   @Test
-  void partitionedNetworkRejoins() {
-    var network = network(4).wire(Topology.star());
+  void smallPartitionedNetworkRejoins() {
+    assertRejoinsAfterAPartition(40);
+  }
+
+  @Test
+  @Tag("long")
+  void largePartitionedNetworkRejoins() {
+    assertRejoinsAfterAPartition(PEERS);
+  }
+
+  /** Each half meets its connection target, so only the redial of missing peers can rejoin them. */
+  private void assertRejoinsAfterAPartition(int size) {
+    var network = network(4, size).wire(Topology.star());
     network.runForMs(60_000);
+
     network.partition(peer -> peer.index() % 2 == 0);
     network.runForMs(5 * 60_000);
-    assertThat(reachable(network, network.peer(0))).hasSize(PEERS / 2);
+    assertThat(reachable(network, network.peer(0))).hasSize(size / 2);
+
     network.partition(peer -> true);
-
     network.runForMs(5 * 60_000);
-
-    assertThat(reachable(network, network.peer(0))).hasSize(PEERS);
-    assertThat(network.peers()).allSatisfy(peer -> assertThat(degree(peer)).isLessThan(PEERS));
+    assertThat(reachable(network, network.peer(0))).hasSize(size);
+    assertThat(network.peers()).allSatisfy(peer -> assertThat(degree(peer)).isLessThan(size));
   }
 
   /** The seed's announcements must not grow quadratically with the number of joining peers. */
