@@ -35,84 +35,92 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Event loops and the transports on them: the entrance of this module. One instance serves all
- * peers of a process; each peer has transports of its own, which are closed before it. Thread-safe.
+ * Entry point of this module: owns the Netty event loops and creates the transports that run on
+ * them.
+ *
+ * <p>One instance serves all peers of a process. Each peer has its own transports, which must be
+ * closed before this instance. Thread-safe.
  */
 public final class NettyTransports {
   private final NettyConfig config;
-  private final TransportObserver events;
+  private final TransportObserver observer;
   private final IoEngine engine;
-  private final EventLoopGroup sockets;
-  private final EventLoopGroup pipes;
+  private final EventLoopGroup socketLoops;
+  private final EventLoopGroup memoryLoops;
   private final NameResolver resolver;
   private final FairMemoryBudget memory;
   private final WebSocketInitializer webSockets;
 
-  private NettyTransports(NettyConfig config, DnsConfig dns, TransportObserver events) {
+  private NettyTransports(NettyConfig config, DnsConfig dns, TransportObserver observer) {
     this.config = config;
-    this.events = events;
+    this.observer = observer;
     this.engine = IoEngine.firstAvailable(config.threads().engines());
     if (config.security().getFirst() == Security.TLS && !OpenSsl.isAvailable()) {
       throw NativeLibrary.TLS.unavailable(OpenSsl.unavailabilityCause());
     }
-    this.sockets = eventLoops(engine.toString(), engine.ioHandlers());
-    this.pipes = eventLoops("memory", LocalIoHandler.newFactory());
+    this.socketLoops = eventLoops(engine.toString(), engine.ioHandlers());
+    this.memoryLoops = eventLoops("memory", LocalIoHandler.newFactory());
     this.memory = new FairMemoryBudget(config.substreams().maxBufferedBytes());
     this.webSockets = new WebSocketInitializer(config.webSocket());
-    this.resolver = new DnsResolver(sockets.next(), engine, dns);
-    var unused = sockets.next().schedule(NettyTransports::loadNativeCrypto, 1, TimeUnit.SECONDS);
+    this.resolver = new DnsResolver(socketLoops.next(), engine, dns);
+    var unused =
+        socketLoops.next().schedule(NettyTransports::loadNativeCrypto, 1, TimeUnit.SECONDS);
   }
 
-  /** Their threads are daemons and begin with the first use. */
+  /** Creates an event loop group whose daemon threads start on first use. */
   private EventLoopGroup eventLoops(String name, IoHandlerFactory ioHandlers) {
     return new MultiThreadIoEventLoopGroup(
         config.threads().count(), new DefaultThreadFactory("kaiku-" + name, true), ioHandlers);
   }
 
-  /** When the start is over, and not for those who are done sooner. */
+  /**
+   * Loads the native crypto providers in the background. It is scheduled with a delay so that it
+   * does not slow down start-up, and short-lived processes skip it.
+   */
   private static void loadNativeCrypto() {
     Thread.ofPlatform().name("kaiku-native-crypto").daemon().start(NativeCrypto::load);
   }
 
   /**
-   * Chooses an engine and prepares its event loops, whose threads begin when they are needed.
+   * Selects an I/O engine and creates its event loops, whose threads start on first use.
    *
-   * @param events hears what remote peers did wrong, with all transports
+   * @param observer receives the incidents and warnings of all transports
    */
-  public static NettyTransports start(NettyConfig config, DnsConfig dns, TransportObserver events) {
-    return new NettyTransports(config, dns, events);
+  public static NettyTransports start(
+      NettyConfig config, DnsConfig dns, TransportObserver observer) {
+    return new NettyTransports(config, dns, observer);
   }
 
-  /** The engine that was chosen. */
+  /** Returns the selected I/O engine. */
   public IoEngine engine() {
     return engine;
   }
 
   /**
-   * TCP, and WebSockets on it, for the peer with this identity.
+   * Creates the TCP and WebSocket transport of a peer.
    *
-   * @param network that it belongs to; empty: none
-   * @param keys of the private network that it belongs to, as they are now; none: it belongs to
-   *     none
+   * @param network the peer's network name, or empty if it has none
+   * @param keys supplies the currently valid pre-shared keys; an empty list means that the peer is
+   *     not in a private network
    */
   public Transport tcp(Identity identity, String network, Supplier<List<NetworkKey>> keys) {
     return new ByteStreamTransport(
         new TcpChannelType(engine, config, resolver),
-        sockets,
+        socketLoops,
         () -> context(identity, network),
         keys,
         webSockets);
   }
 
   /**
-   * QUIC for the peer with this identity.
+   * Creates the QUIC transport of a peer.
    *
-   * @param network that it belongs to; empty: none
+   * @param network the peer's network name, or empty if it has none
    */
   public Transport quic(Identity identity, String network) {
     return new QuicTransport(
         engine,
-        sockets,
+        socketLoops,
         config,
         resolver,
         () -> context(identity, network),
@@ -120,57 +128,57 @@ public final class NettyTransports {
   }
 
   /**
-   * Pipes inside this process for the peer with this identity, whom no network key keeps apart.
+   * Creates the in-process transport of a peer. Pre-shared keys do not apply to it.
    *
-   * @param network that it belongs to; empty: none
+   * @param network the peer's network name, or empty if it has none
    */
   public Transport memory(Identity identity, String network) {
     return new ByteStreamTransport(
         new MemoryChannelType(config.sockets()),
-        pipes,
+        memoryLoops,
         () -> context(identity, network),
         List::of,
         webSockets);
   }
 
   /**
-   * Connections by way of relays for the peer with this identity.
+   * Creates the upgrader for a peer's relayed connections.
    *
-   * @param network that it belongs to; empty: none
+   * @param network the peer's network name, or empty if it has none
    */
   public Circuits circuits(Identity identity, String network) {
     return new NettyCircuitUpgrader(() -> context(identity, network));
   }
 
   /**
-   * Bytes that all connections together hold now, of {@link
+   * Returns the bytes that all connections currently buffer, out of {@link
    * NettyConfig.SubstreamConfig#maxBufferedBytes}.
    */
   public long bufferedBytes() {
     return memory.used();
   }
 
-  /** Looks names up; closed with this. */
+  /** Returns the DNS resolver, which {@link #close} also closes. */
   public NameResolver resolver() {
     return resolver;
   }
 
   /**
-   * Ends the event loops. To be called when all transports are closed; what is left of them is cut
-   * off.
+   * Shuts down the event loops. Close all transports first: connections that are still open are
+   * dropped.
    */
   public CompletionStage<Void> close() {
     resolver.close();
-    return CompletableFuture.allOf(ended(sockets), ended(pipes));
+    return CompletableFuture.allOf(shutDown(socketLoops), shutDown(memoryLoops));
   }
 
-  private static CompletableFuture<Void> ended(EventLoopGroup loops) {
-    CompletableFuture<Void> ended = new CompletableFuture<>();
-    loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).addListener(done -> ended.complete(null));
-    return ended;
+  private static CompletableFuture<Void> shutDown(EventLoopGroup loops) {
+    CompletableFuture<Void> terminated = new CompletableFuture<>();
+    loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).addListener(done -> terminated.complete(null));
+    return terminated;
   }
 
   private EventLoopContext context(Identity identity, String network) {
-    return new EventLoopContext(identity, network, config, events, memory);
+    return new EventLoopContext(identity, network, config, observer, memory);
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Transports on Netty; the only module that imports io.netty.channel.
+ * The TCP, WebSocket, QUIC and in-memory transports, built on Netty. No other module imports {@code
+ * io.netty.channel}.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What connections hold is told, and given back whichever way it ends. */
+/** Buffered data is counted against the memory budget, and released however a substream ends. */
 class BufferedBytesTest {
   private static final int CHUNK = 10_000;
 
@@ -32,18 +32,18 @@ class BufferedBytesTest {
     start(TimeoutConfig.defaults());
   }
 
-  private void start(TimeoutConfig deadlines) {
-    NettyConfig usual = NettyConfig.defaults();
+  private void start(TimeoutConfig timeouts) {
+    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
             new NettyConfig(
-                usual.security(),
-                usual.threads(),
-                usual.sockets(),
-                deadlines,
-                usual.substreams(),
-                usual.yamux(),
-                usual.webSocket()),
+                defaults.security(),
+                defaults.threads(),
+                defaults.sockets(),
+                timeouts,
+                defaults.substreams(),
+                defaults.yamux(),
+                defaults.webSocket()),
             DnsConfig.defaults(),
             TransportObserver.NONE);
     pair = HostPair.of(identity -> netty.memory(identity, ""), Multiaddr.of("/memory/0"));
@@ -56,51 +56,51 @@ class BufferedBytesTest {
   }
 
   @Test
-  void nothingIsHeldOfWhatIsRead() {
+  void readingReleasesMemory() {
     assertThat(netty.bufferedBytes()).isZero();
-    Substream here = pair.open(TransportHost.KEEP);
-    ChunkPublisher.random(1, 20 * CHUNK, CHUNK).subscribe(here.outbound());
-    Substream there = pair.listener().nextKept();
-    Wait.until("something is held", () -> netty.bufferedBytes() > 0);
-    Wait.value(HashingSubscriber.all(there.inbound()).end());
-    Wait.until("nothing is held", () -> netty.bufferedBytes() == 0);
+    Substream local = pair.open(TransportHost.KEEP);
+    ChunkPublisher.random(1, 20 * CHUNK, CHUNK).subscribe(local.outbound());
+    Substream remote = pair.listener().nextKept();
+    Wait.until("data is buffered", () -> netty.bufferedBytes() > 0);
+    Wait.value(HashingSubscriber.all(remote.inbound()).hash());
+    Wait.until("nothing is buffered", () -> netty.bufferedBytes() == 0);
   }
 
-  /** Whoever only answers leaves unread what he was sent. */
+  /** A handler that only responds never reads its input. */
   @Test
-  void whatNobodyReadsIsGivenBackAfterTheEndOfBothSides() {
+  void unreadDataIsReleasedAfterBothSidesClose() {
     stop();
     start(new TimeoutConfig(5_000, 10_000, 100, 2_000, 15_000));
-    Substream here = pair.open(TransportHost.KEEP);
-    ChunkPublisher.random(1, 20 * CHUNK, CHUNK).subscribe(here.outbound());
-    Substream there = pair.listener().nextKept();
-    Wait.until("something is held", () -> netty.bufferedBytes() > 0);
-    ChunkPublisher.of().subscribe(there.outbound());
-    assertThat(Wait.value(there.closed()).finished()).isTrue();
-    Wait.until("nothing is held", () -> netty.bufferedBytes() == 0);
-    assertThat(Wait.failure(HashingSubscriber.all(there.inbound()).end()))
+    Substream local = pair.open(TransportHost.KEEP);
+    ChunkPublisher.random(1, 20 * CHUNK, CHUNK).subscribe(local.outbound());
+    Substream remote = pair.listener().nextKept();
+    Wait.until("data is buffered", () -> netty.bufferedBytes() > 0);
+    ChunkPublisher.of().subscribe(remote.outbound());
+    assertThat(Wait.value(remote.closed()).finished()).isTrue();
+    Wait.until("nothing is buffered", () -> netty.bufferedBytes() == 0);
+    assertThat(Wait.failure(HashingSubscriber.all(remote.inbound()).hash()))
         .isInstanceOf(SubstreamResetException.class)
-        .hasMessageContaining("nobody read it within 100 ms of its end");
+        .hasMessageContaining("not read within 100 ms of closing");
   }
 
   @Test
-  void aResetGivesBack() {
-    Substream here = stalled();
-    here.reset(ErrorCode.NO_ERROR);
-    Wait.until("nothing is held", () -> netty.bufferedBytes() == 0);
+  void resetReleasesMemory() {
+    Substream local = stalled();
+    local.reset(ErrorCode.NO_ERROR);
+    Wait.until("nothing is buffered", () -> netty.bufferedBytes() == 0);
   }
 
   @Test
-  void theEndOfAConnectionGivesBack() {
+  void closingTheConnectionReleasesMemory() {
     stalled();
     pair.connection().close(ErrorCode.NO_ERROR, "the test is over");
-    Wait.until("nothing is held", () -> netty.bufferedBytes() == 0);
+    Wait.until("nothing is buffered", () -> netty.bufferedBytes() == 0);
   }
 
   private Substream stalled() {
-    Substream here = pair.open(TransportHost.KEEP);
-    new ChunkPublisher(() -> Bytes.wrap(new byte[CHUNK])).subscribe(here.outbound());
-    Wait.until("a window is held", () -> netty.bufferedBytes() >= 256 * 1024);
-    return here;
+    Substream local = pair.open(TransportHost.KEEP);
+    new ChunkPublisher(() -> Bytes.wrap(new byte[CHUNK])).subscribe(local.outbound());
+    Wait.until("a full window is buffered", () -> netty.bufferedBytes() >= 256 * 1024);
+    return local;
   }
 }

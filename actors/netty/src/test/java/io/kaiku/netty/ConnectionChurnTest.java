@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Connections that come and go leave nothing behind. */
+/** Opening and closing many connections leaks no permits, file descriptors or buffers. */
 @Isolated("counts the open files of the process, and leaks a buffer on purpose")
 class ConnectionChurnTest {
   private static final int BATCH = 50;
@@ -94,7 +94,7 @@ class ConnectionChurnTest {
     try (TransportHost listener = new TransportHost(1, identity -> netty.quic(identity, ""));
         TransportHost dialer = new TransportHost(2, identity -> netty.quic(identity, ""))) {
       Listener at =
-          listener.listen(QUIC, gate, connection -> connection.accept(listener.answering()));
+          listener.listen(QUIC, gate, connection -> connection.accept(listener.handler()));
       Multiaddr address = at.addresses().getFirst();
       int before = openFiles();
       for (int i = 0; i < dials; i++) {
@@ -103,9 +103,9 @@ class ConnectionChurnTest {
         if (i % 100 == 0) {
           Wait.value(dial.connection());
         }
-        dial.cancel(); // which may come too late
+        dial.cancel(); // the dial may already have succeeded
       }
-      Wait.until("all permits are back", gate::isEven);
+      Wait.until("all permits are released", gate::allReleased);
       Wait.until("all files are closed", () -> openFiles() <= before);
     }
     assertThat(LeakRecorder.leaks()).isEmpty();
@@ -117,32 +117,34 @@ class ConnectionChurnTest {
   }
 
   @Test
-  void aLostBufferWouldBeNoticed() {
+  void leakDetectionWorks() {
     assertThat(ByteBufAllocator.DEFAULT.ioBuffer(16).writeByte(1).isReadable()).isTrue();
-    Wait.until("the loss is noticed", () -> !LeakRecorder.leaks().isEmpty());
+    Wait.until("the leak is detected", () -> !LeakRecorder.leaks().isEmpty());
     LeakRecorder.leaks().clear();
   }
 
   private static void churn(
-      Function<Identity, Transport> transports, Multiaddr anywhere, int connections) {
+      Function<Identity, Transport> transports, Multiaddr anyAddress, int connections) {
     CountingGate gate = new CountingGate();
     try (TransportHost listener = new TransportHost(1, transports);
         TransportHost dialer = new TransportHost(2, transports)) {
       Listener at =
-          listener.listen(anywhere, gate, connection -> connection.accept(listener.answering()));
+          listener.listen(anyAddress, gate, connection -> connection.accept(listener.handler()));
       batch(dialer, at, listener);
       int before = openFiles();
       for (int i = 1; i < connections / BATCH; i++) {
         batch(dialer, at, listener);
       }
-      Wait.until("all permits are back", gate::isEven);
+      Wait.until("all permits are released", gate::allReleased);
       Wait.until("all files are closed", () -> openFiles() <= before);
       assertThat(gate.admitted()).isEqualTo(connections);
     }
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
-  /** Half of the connections are closed by who dialed, half by who was dialed. */
+  /**
+   * Opens a batch of connections. The dialer closes half of them, and the listener the other half.
+   */
   private static void batch(TransportHost dialer, Listener at, TransportHost listener) {
     Multiaddr address = at.addresses().getFirst();
     List<CompletionStage<Connection>> dials = new ArrayList<>();
@@ -150,21 +152,21 @@ class ConnectionChurnTest {
       dials.add(
           dialer.transport().dial(Dial.to(address).expecting(listener.peerId())).connection());
     }
-    List<Connection> here = dials.stream().map(Wait::value).toList();
-    here.forEach(connection -> connection.accept(dialer.answering()));
-    Substream substream = Wait.value(here.getFirst().open(List.of(TransportHost.ECHO)));
-    HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+    List<Connection> local = dials.stream().map(Wait::value).toList();
+    local.forEach(connection -> connection.accept(dialer.handler()));
+    Substream substream = Wait.value(local.getFirst().open(List.of(TransportHost.ECHO)));
+    HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
     ChunkPublisher.random(1, 100_000, 10_000).subscribe(substream.outbound());
-    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(1, 100_000, 10_000));
+    assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(1, 100_000, 10_000));
     for (int i = 0; i < BATCH; i++) {
-      Connection there = listener.nextInbound();
-      (i % 2 == 0 ? here.get(i) : there).close(ErrorCode.NO_ERROR, "next");
+      Connection remote = listener.nextInbound();
+      (i % 2 == 0 ? local.get(i) : remote).close(ErrorCode.NO_ERROR, "next");
     }
-    here.forEach(connection -> connection.close(ErrorCode.NO_ERROR, "next"));
-    here.forEach(connection -> Wait.value(connection.closed()));
+    local.forEach(connection -> connection.close(ErrorCode.NO_ERROR, "next"));
+    local.forEach(connection -> Wait.value(connection.closed()));
   }
 
-  /** Of this process; 0 where the system does not tell. */
+  /** Returns the number of open files of this process, or 0 if the system has no /proc. */
   private static int openFiles() {
     String[] open = new File("/proc/self/fd").list();
     return open == null ? 0 : open.length;

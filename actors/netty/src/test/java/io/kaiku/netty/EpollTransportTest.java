@@ -18,21 +18,24 @@ class EpollTransportTest extends TcpContract {
     super(IoEngine.EPOLL);
   }
 
-  /** As everywhere in libp2p, {@code 0.0.0.0} and {@code ::} are two listeners at one port. */
+  /**
+   * As in other libp2p implementations, {@code 0.0.0.0} and {@code ::} can listen on the same port.
+   */
   @Test
-  void aListenerTakesItsFamilyOnly() {
+  void listenerAcceptsOnlyItsAddressFamily() {
     try (TransportHost listener = host(1);
         TransportHost dialer = host(2)) {
       Listener ip4 = listener.listen(Multiaddr.of("/ip4/0.0.0.0/tcp/0"));
       int port = ip4.addresses().getFirst().port(Protocol.TCP).orElseThrow();
-      Multiaddr home = Multiaddr.of("/ip6/::1/tcp/" + port);
+      Multiaddr ip6Loopback = Multiaddr.of("/ip6/::1/tcp/" + port);
       assertThat(ip4.addresses()).allMatch(EpollTransportTest::isIp4);
-      assertThat(Wait.failure(dialer.transport().dial(Dial.to(home)).connection()))
+      assertThat(Wait.failure(dialer.transport().dial(Dial.to(ip6Loopback)).connection()))
           .isInstanceOf(TransportException.Refused.class);
 
       Listener ip6 = listener.listen(Multiaddr.of("/ip6/::/tcp/" + port));
-      assertThat(ip6.addresses()).contains(home).noneMatch(EpollTransportTest::isIp4);
-      Wait.value(dialer.transport().dial(Dial.to(home).expecting(listener.peerId())).connection());
+      assertThat(ip6.addresses()).contains(ip6Loopback).noneMatch(EpollTransportTest::isIp4);
+      Wait.value(
+          dialer.transport().dial(Dial.to(ip6Loopback).expecting(listener.peerId())).connection());
     }
   }
 

@@ -48,7 +48,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Peers that break the rules, over real sockets: what they cost, and what they do not. */
+/**
+ * A peer that violates the protocols over a real TCP socket affects only its own connection or
+ * substream.
+ */
 class HostilePeerTest {
   private static final Multiaddr ANY = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final Bytes HELLO = line("/multistream/1.0.0");
@@ -58,7 +61,7 @@ class HostilePeerTest {
   private TransportHost host;
 
   @AfterAll
-  static void noBufferWasLost() {
+  static void noBufferLeaked() {
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
@@ -73,9 +76,9 @@ class HostilePeerTest {
     Wait.value(netty.close());
   }
 
-  /** MS3: connections that drip bytes hold their places until the deadline, and no longer. */
+  /** A connection that stalls its handshake holds a permit only until the upgrade timeout. */
   @Test
-  void halfOpenConnectionsAreFewAndEndAtTheDeadline() {
+  void halfOpenConnectionsAreLimitedAndTimeOut() {
     restart(new TimeoutConfig(5_000, 300, 10_000, 2_000, 15_000));
     CountingGate gate = new CountingGate(5);
     int port = listen(gate);
@@ -83,19 +86,18 @@ class HostilePeerTest {
     for (int i = 0; i < 8; i++) {
       RawYamuxPeer peer = RawYamuxPeer.connect(port);
       slow.add(peer);
-      int asked = i + 1;
-      Wait.until("the gate was asked", () -> gate.admitted() + gate.refused() == asked);
-      assertThat(gate.taken()).isLessThanOrEqualTo(5);
+      int attempts = i + 1;
+      Wait.until("the gate has decided", () -> gate.admitted() + gate.refused() == attempts);
+      assertThat(gate.inUse()).isLessThanOrEqualTo(5);
     }
-    slow.forEach(RawYamuxPeer::awaitEnd);
+    slow.forEach(RawYamuxPeer::awaitClose);
     slow.forEach(RawYamuxPeer::close);
-    Wait.until("all places are free", gate::isEven);
+    Wait.until("all permits are released", gate::allReleased);
     assertThat(incidents).hasSize(gate.admitted()).containsOnly("upgrade.timeout");
   }
 
-  /** MS4. */
   @Test
-  void endlessProposalsEndWithAReset() {
+  void tooManyProposalsResetTheSubstream() {
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       Bytes proposals = HELLO;
@@ -103,29 +105,29 @@ class HostilePeerTest {
         proposals = proposals.concat(line("/unknown/" + i));
       }
       peer.send(frame(DATA, SYN, 1, proposals.size(), proposals));
-      StringBuilder answers = new StringBuilder();
-      while (answers.toString().split("na\n", -1).length < 33) {
-        answers.append(peer.hear(DATA).payload().utf8());
+      StringBuilder responses = new StringBuilder();
+      while (responses.toString().split("na\n", -1).length < 33) {
+        responses.append(peer.readFrame(DATA).payload().utf8());
       }
       Bytes oneMore = line("/unknown/32");
       peer.send(frame(DATA, 0, 1, oneMore.size(), oneMore));
-      RawYamuxPeer.Frame frame = peer.hear(WINDOW_UPDATE);
+      RawYamuxPeer.Frame frame = peer.readFrame(WINDOW_UPDATE);
       assertThat(frame.flags() & RST).isEqualTo(RST);
       assertThat(frame.length()).isEqualTo((int) ErrorCode.PROTOCOL_NEGOTIATION_FAILED.value());
       assertThat(incidents).containsExactly("substream.too_many_proposals");
-      assertLives(peer, connection);
+      assertAlive(peer, connection);
     }
   }
 
-  /** MS6: there is no plaintext to fall back to. */
+  /** There is no fallback to plaintext. */
   @Test
-  void aPeerThatRefusesSecurityIsNotDialed() throws IOException {
+  void dialFailsIfEverySecurityProtocolIsRejected() throws IOException {
     try (ServerSocket server = silent()) {
       PendingDial dial = host.transport().dial(Dial.to(addressOf(server)));
       for (int tried = 0; tried < 2; tried++) {
         try (RawYamuxPeer peer = new RawYamuxPeer(server.accept())) {
           peer.sendRaw(HELLO.concat(line("na")));
-          peer.awaitEnd();
+          peer.awaitClose();
         }
       }
       assertThat(Wait.failure(dial.connection()))
@@ -134,33 +136,32 @@ class HostilePeerTest {
     }
   }
 
-  /** NO1. */
   @Test
-  void aHandshakeMessageThatNeverComesEndsAtTheDeadline() {
+  void incompleteHandshakeMessageTimesOut() {
     restart(new TimeoutConfig(5_000, 300, 10_000, 2_000, 15_000));
     int port = listen(new CountingGate());
     try (RawYamuxPeer peer = RawYamuxPeer.connect(port)) {
       peer.sendRaw(HELLO.concat(line("/noise"), Bytes.fromHex("002000")));
-      peer.awaitEnd();
+      peer.awaitClose();
     }
     assertThat(incidents).containsExactly("upgrade.timeout");
   }
 
   @Test
-  void anEmptyHandshakeMessageEndsAtOnce() {
+  void emptyHandshakeMessageClosesTheConnection() {
     try (RawYamuxPeer peer = RawYamuxPeer.connect(listen(new CountingGate()))) {
       peer.sendRaw(HELLO.concat(line("/noise"), Bytes.fromHex("0000")));
-      peer.awaitEnd();
+      peer.awaitClose();
     }
     assertThat(incidents).containsExactly("upgrade.malformed_handshake");
   }
 
   @Test
-  void aForgedRecordEndsTheConnectionWithoutAWord() {
+  void forgedRecordClosesTheConnectionSilently() {
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       peer.sendRaw(Bytes.fromHex("0020").concat(Bytes.wrap(new byte[32])));
-      assertThat(peer.awaitEnd()).isZero();
+      assertThat(peer.awaitClose()).isZero();
       assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
       assertThat(incidents).containsExactly("connection.forged_record");
     }
@@ -180,22 +181,21 @@ class HostilePeerTest {
         frame(0, PING, SYN, 1, 7));
   }
 
-  /** YA1, YA2, YA3. */
   @ParameterizedTest
   @MethodSource("violations")
-  void aFrameAgainstTheRulesEndsTheConnection(Bytes frames) {
+  void invalidFrameClosesTheConnection(Bytes frames) {
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       peer.send(frames);
-      assertThat(peer.hear(GO_AWAY).length()).isEqualTo(1);
+      assertThat(peer.readFrame(GO_AWAY).length()).isEqualTo(1);
       assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
       assertThat(incidents).containsExactly("connection.muxer_violation");
     }
   }
 
-  /** YA4: of substreams that nobody has acknowledged a backlog is kept; the rest is reset. */
+  /** The muxer keeps a bounded backlog of unacknowledged streams, and resets the rest. */
   @Test
-  void aFloodOfOpeningsIsReset() {
+  void streamsBeyondTheBacklogAreReset() {
     int port = portOf(host.listen(ANY, new CountingGate(), connection -> {}));
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(port)) {
       Connection connection = host.nextInbound();
@@ -208,74 +208,73 @@ class HostilePeerTest {
         }
         peer.send(openings);
         for (int expected = batch == 0 ? 744 : 1_000; expected > 0; expected--) {
-          assertThat(peer.hear(WINDOW_UPDATE).flags()).isEqualTo(RST);
+          assertThat(peer.readFrame(WINDOW_UPDATE).flags()).isEqualTo(RST);
           resets++;
         }
       }
       assertThat(resets).isEqualTo(10_000 - 256);
       assertThat(connection.stats().substreamsOpen()).isEqualTo(256);
-      assertLives(peer, connection);
+      assertAlive(peer, connection);
     }
   }
 
-  /** YA8: data after FIN of both sides is dropped. */
   @Test
-  void lateDataIsDropped() {
+  void dataAfterFinIsDropped() {
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       Bytes hello = HELLO.concat(line(TransportHost.ECHO));
       peer.send(
           frame(DATA, SYN, 1, hello.size(), hello), frame(DATA, FIN, 1, 3, Bytes.utf8("bye")));
-      RawYamuxPeer.Frame heard = peer.hear(DATA);
-      while ((heard.flags() & FIN) == 0) {
-        heard = peer.hear(DATA);
+      RawYamuxPeer.Frame received = peer.readFrame(DATA);
+      while ((received.flags() & FIN) == 0) {
+        received = peer.readFrame(DATA);
       }
-      Wait.until("it is freed", () -> connection.stats().substreamsOpen() == 0);
+      Wait.until("the substream is released", () -> connection.stats().substreamsOpen() == 0);
       peer.send(frame(DATA, 0, 1, 4, Bytes.utf8("late")));
-      assertLives(peer, connection);
+      assertAlive(peer, connection);
     }
   }
 
   @Test
-  void aSubstreamWithoutProposalEndsAtTheDeadline() {
+  void substreamWithoutAProposalTimesOut() {
     restart(new TimeoutConfig(5_000, 10_000, 200, 2_000, 15_000));
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       peer.send(frame(DATA, SYN, 1, HELLO.size(), HELLO));
-      assertThat(peer.hear(WINDOW_UPDATE).flags()).isEqualTo(RST);
+      assertThat(peer.readFrame(WINDOW_UPDATE).flags()).isEqualTo(RST);
       assertThat(incidents).containsExactly("substream.negotiation_timeout");
-      assertLives(peer, connection);
+      assertAlive(peer, connection);
     }
   }
 
   @Test
-  void aPeerThatDoesNotAnswerPingsIsDead() {
+  void unansweredKeepAliveClosesTheConnection() {
     restart(new TimeoutConfig(5_000, 10_000, 10_000, 2_000, 100));
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       assertThat(Wait.value(connection.closed()).detail()).contains("ping");
-      assertThat(peer.hear(PING).flags()).isEqualTo(SYN);
+      assertThat(peer.readFrame(PING).flags()).isEqualTo(SYN);
       assertThat(incidents).containsExactly("connection.dead");
     }
   }
 
-  /** Whoever speaks is alive, though a ping was lost on it; the next ping is another one. */
+  /** A peer that sends data is alive even if it misses a ping. The next ping is independent. */
   @Test
-  void aLostPongFailsItsPingAndNoOther() {
+  void lostPongFailsOnlyItsOwnPing() {
     restart(new TimeoutConfig(5_000, 10_000, 10_000, 2_000, 200));
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       Connection connection = host.nextInbound();
       CompletableFuture<Duration> lost = connection.ping().toCompletableFuture();
       while (!lost.isDone()) {
         peer.send(frame(0, PING, SYN, 0, 42));
-        peer.hear(PING);
+        peer.readFrame(PING);
       }
       assertThat(Wait.failure(lost)).isInstanceOf(TransportException.PingTimeout.class);
 
       CompletionStage<Duration> next = connection.ping();
-      RawYamuxPeer.Frame ping = peer.hear(PING);
+      RawYamuxPeer.Frame ping = peer.readFrame(PING);
       while (ping.flags() != SYN) {
-        ping = peer.hear(PING);
+        ping = peer.readFrame(PING);
       }
       peer.send(frame(0, PING, ACK, 0, ping.length()));
       assertThat(Wait.value(next)).isPositive();
@@ -283,48 +282,48 @@ class HostilePeerTest {
     }
   }
 
-  /** A peer that takes no more substreams may have opened some before. */
+  /** A peer that sends GoAway may have opened substreams before it. */
   @Test
-  void aSubstreamOfAPeerThatGoesAwayIsStillAnswered() {
+  void substreamOpenedBeforeGoAwayIsServed() {
     int port = portOf(host.listen(ANY, new CountingGate(), connection -> {}));
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(port)) {
       Connection connection = host.nextInbound();
       Bytes hello = HELLO.concat(line(TransportHost.ECHO));
       peer.send(frame(DATA, SYN, 1, hello.size(), hello), frame(0, GO_AWAY, 0, 0, 0));
-      Wait.until("it came", () -> connection.stats().substreamsInbound() == 1);
-      connection.accept(host.answering());
-      assertThat(peer.hear(DATA).payload()).isEqualTo(hello);
+      Wait.until("the substream has arrived", () -> connection.stats().substreamsInbound() == 1);
+      connection.accept(host.handler());
+      assertThat(peer.readFrame(DATA).payload()).isEqualTo(hello);
     }
   }
 
-  /** The go-away crosses what the other side is still sending, and must not be lost for it. */
+  /** Closing a socket with unread input could discard the GoAway frame. */
   @Test
-  void aPeerThatIsStillSendingHearsWhyItIsClosed() {
+  void peerThatIsStillSendingReceivesTheGoAway() {
     Connection connection;
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
       connection = host.nextInbound();
       connection.close(ErrorCode.SUPPLANTED, "another one is better");
-      assertThat(peer.hear(GO_AWAY).length()).isEqualTo((int) ErrorCode.SUPPLANTED.value());
+      assertThat(peer.readFrame(GO_AWAY).length()).isEqualTo((int) ErrorCode.SUPPLANTED.value());
       for (int i = 0; i < 20; i++) {
         peer.sendRecords(frame(0, PING, SYN, 0, i), 30);
       }
-      assertThat(peer.awaitEnd()).isZero();
+      assertThat(peer.awaitClose()).isZero();
     }
     assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
     assertThat(incidents).isEmpty();
   }
 
   @Test
-  void aCancelledHandshakeClosesItsSocketAndBlamesNobody() throws IOException {
+  void cancelledDialClosesItsSocketWithoutAnIncident() throws IOException {
     try (ServerSocket server = silent()) {
       PendingDial dial = host.transport().dial(Dial.to(addressOf(server)));
       Socket accepted = server.accept();
       try (RawYamuxPeer peer = new RawYamuxPeer(accepted)) {
-        assertThat(accepted.getInputStream().read()).as("it has begun").isPositive();
+        assertThat(accepted.getInputStream().read()).as("the handshake has started").isPositive();
         dial.cancel();
         assertThat(Wait.failure(dial.connection()))
             .isInstanceOf(TransportException.Cancelled.class);
-        peer.awaitEnd();
+        peer.awaitClose();
       }
     }
     restart(TimeoutConfig.defaults());
@@ -332,21 +331,21 @@ class HostilePeerTest {
   }
 
   @Test
-  void aListenerThatClosesBlamesNobody() {
+  void closingAListenerReportsNoIncident() {
     CountingGate gate = new CountingGate();
     Listener listener = host.listen(ANY, gate, connection -> {});
     try (RawYamuxPeer peer = RawYamuxPeer.connect(portOf(listener))) {
-      Wait.until("it is accepted", () -> gate.admitted() == 1);
+      Wait.until("the connection is admitted", () -> gate.admitted() == 1);
       Wait.value(listener.close());
-      peer.awaitEnd();
-      Wait.until("its permit is back", gate::isEven);
+      peer.awaitClose();
+      Wait.until("its permit is released", gate::allReleased);
     }
     restart(TimeoutConfig.defaults());
     assertThat(incidents).isEmpty();
   }
 
   @Test
-  void aSilentListenerIsGivenUp() throws IOException {
+  void dialToASilentListenerTimesOut() throws IOException {
     restart(new TimeoutConfig(5_000, 200, 10_000, 2_000, 15_000));
     try (ServerSocket server = silent()) {
       PendingDial dial = host.transport().dial(Dial.to(addressOf(server)));
@@ -356,37 +355,37 @@ class HostilePeerTest {
     }
   }
 
-  private void assertLives(RawYamuxPeer peer, Connection connection) {
+  private void assertAlive(RawYamuxPeer peer, Connection connection) {
     peer.send(frame(0, PING, SYN, 0, 42));
-    assertThat(peer.hear(PING).length()).isEqualTo(42);
+    assertThat(peer.readFrame(PING).length()).isEqualTo(42);
     assertThat(connection.closed().toCompletableFuture()).isNotDone();
   }
 
   private int listen(CountingGate gate) {
-    return portOf(host.listen(ANY, gate, connection -> connection.accept(host.answering())));
+    return portOf(host.listen(ANY, gate, connection -> connection.accept(host.handler())));
   }
 
   private static int portOf(Listener listener) {
     return listener.addresses().getFirst().port(Protocol.TCP).orElseThrow();
   }
 
-  private void restart(TimeoutConfig deadlines) {
+  private void restart(TimeoutConfig timeouts) {
     stop();
-    use(deadlines);
+    use(timeouts);
   }
 
-  private void use(TimeoutConfig deadlines) {
-    NettyConfig usual = NettyConfig.defaults();
+  private void use(TimeoutConfig timeouts) {
+    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
             new NettyConfig(
-                usual.security(),
-                usual.threads(),
-                usual.sockets(),
-                deadlines,
-                usual.substreams(),
-                usual.yamux(),
-                usual.webSocket()),
+                defaults.security(),
+                defaults.threads(),
+                defaults.sockets(),
+                timeouts,
+                defaults.substreams(),
+                defaults.yamux(),
+                defaults.webSocket()),
             DnsConfig.defaults(),
             (name, remote, detail) -> incidents.add(name));
     host = new TransportHost(1, identity -> netty.tcp(identity, "", List::of));

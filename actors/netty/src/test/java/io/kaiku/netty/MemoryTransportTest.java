@@ -40,12 +40,12 @@ class MemoryTransportTest implements TransportContract, SubstreamContract {
   }
 
   @Override
-  public long held() {
+  public long bufferedBytes() {
     return netty.bufferedBytes();
   }
 
   @Override
-  public Multiaddr anywhere() {
+  public Multiaddr anyAddress() {
     return Multiaddr.of("/memory/0");
   }
 }

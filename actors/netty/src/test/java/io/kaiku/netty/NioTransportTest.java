@@ -21,28 +21,28 @@ class NioTransportTest extends TcpContract {
     super(IoEngine.NIO);
   }
 
-  /** Such as a peer of a library without TLS. */
+  /** Offers only Noise, like an implementation without TLS. */
   @Override
   List<Security> securities() {
     return List.of(Security.NOISE);
   }
 
-  /** An IPv4 peer of a socket that takes both is known, limited and gated by its IPv4 address. */
+  /** Limits and the gater depend on seeing the IPv4 address of a peer on a dual-stack socket. */
   @Test
-  void anIp4PeerOfAnIp6SocketIsKnownByItsIp4Address() {
+  void dualStackSocketReportsIp4Addresses() {
     CountingGate gate = new CountingGate();
     try (TransportHost listener = host(1);
         TransportHost dialer = host(2)) {
       Listener at = listener.listen(Multiaddr.of("/ip6/::/tcp/0"), gate, connection -> {});
       int port = at.addresses().getFirst().port(Protocol.TCP).orElseThrow();
       Multiaddr ip4 = Multiaddr.of("/ip4/127.0.0.1/tcp/" + port);
-      Connection here =
+      Connection local =
           Wait.value(
               dialer.transport().dial(Dial.to(ip4).expecting(listener.peerId())).connection());
-      Connection there = listener.nextInbound();
-      assertThat(there.facts().localAddress()).isEqualTo(ip4);
-      assertThat(there.remoteAddress()).isEqualTo(here.facts().localAddress());
-      assertThat(there.remoteAddress().ip().orElseThrow()).isInstanceOf(Inet4Address.class);
+      Connection remote = listener.nextInbound();
+      assertThat(remote.facts().localAddress()).isEqualTo(ip4);
+      assertThat(remote.remoteAddress()).isEqualTo(local.facts().localAddress());
+      assertThat(remote.remoteAddress().ip().orElseThrow()).isInstanceOf(Inet4Address.class);
     }
   }
 }

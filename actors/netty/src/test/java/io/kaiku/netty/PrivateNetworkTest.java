@@ -28,9 +28,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who has no key of a private network gets 24 random bytes of its members, and nothing else. */
+/** A peer without the pre-shared key receives a 24-byte nonce from a member, and nothing else. */
 class PrivateNetworkTest {
-  private static final Multiaddr ANYWHERE = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
+  private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final NetworkKey OLD = NetworkKey.generate(new SplittableRandom(1));
   private static final NetworkKey NEW = NetworkKey.generate(new SplittableRandom(2));
 
@@ -50,45 +50,45 @@ class PrivateNetworkTest {
   }
 
   @Test
-  void membersSpeakWithOneAnother() {
+  void membersCanConnect() {
     keys = List.of(NEW, OLD);
     try (TransportHost listener = host(1, keys);
         TransportHost dialer = host(2, List.of(OLD))) {
-      Connection connection = dialer.dial(listener.listen(ANYWHERE), listener.peerId());
+      Connection connection = dialer.dial(listener.listen(ANY_ADDRESS), listener.peerId());
       assertEchoes(connection, 1 << 20);
     }
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void othersCannotConnect(boolean haveAnotherKey) {
+  void outsidersCannotConnect(boolean haveAnotherKey) {
     try (TransportHost member = host(1, List.of(OLD));
         TransportHost outsider = host(2, haveAnotherKey ? List.of(NEW) : List.of())) {
-      isRefused(outsider, member.listen(ANYWHERE));
-      Wait.until("it is told", () -> incidents.contains("upgrade.foreign_network"));
-      isRefused(member, outsider.listen(ANYWHERE));
+      assertRefused(outsider, member.listen(ANY_ADDRESS));
+      Wait.until("the incident is reported", () -> incidents.contains("upgrade.foreign_network"));
+      assertRefused(member, outsider.listen(ANY_ADDRESS));
     }
   }
 
   @Test
-  void whoAsksWithoutAKeyHearsNothingOfUse() {
+  void outsiderReceivesOnlyTheNonce() {
     try (TransportHost member = host(1, List.of(OLD))) {
-      int port = portOf(member.listen(ANYWHERE));
+      int port = portOf(member.listen(ANY_ADDRESS));
       Bytes hello = RawYamuxPeer.line("/multistream/1.0.0").concat(RawYamuxPeer.line("/noise"));
       try (RawYamuxPeer peer = RawYamuxPeer.connect(port)) {
         peer.sendRaw(hello.concat(hello));
-        assertThat(peer.awaitEnd()).isLessThanOrEqualTo(24);
+        assertThat(peer.awaitClose()).isLessThanOrEqualTo(24);
       }
-      Wait.until("it is told", () -> incidents.contains("upgrade.foreign_network"));
+      Wait.until("the incident is reported", () -> incidents.contains("upgrade.foreign_network"));
     }
   }
 
   @Test
-  void keysRotateWithoutANewConnectionUntilTheOldOneIsTakenBack() {
+  void connectionSurvivesKeyRotationUntilItsKeyIsRevoked() {
     try (TransportHost listener =
             new TransportHost(1, identity -> netty.tcp(identity, "", () -> keys));
         TransportHost dialer = host(2, List.of(OLD))) {
-      Listener at = listener.listen(ANYWHERE);
+      Listener at = listener.listen(ANY_ADDRESS);
       Connection connection = dialer.dial(at, listener.peerId());
       keys = List.of(NEW, OLD);
       assertEchoes(connection, 1_000);
@@ -97,27 +97,27 @@ class PrivateNetworkTest {
       connection.ping();
       Wait.value(connection.closed());
       assertThat(Wait.value(listener.nextInbound().closed()).detail())
-          .contains("its network key is not valid any more");
-      isRefused(dialer, at);
+          .contains("network key has been revoked");
+      assertRefused(dialer, at);
     }
   }
 
   private static void assertEchoes(Connection connection, int size) {
     Substream echo = Wait.value(connection.open(List.of(TransportHost.ECHO)));
-    HashingSubscriber reading = HashingSubscriber.all(echo.inbound());
+    HashingSubscriber reader = HashingSubscriber.all(echo.inbound());
     ChunkPublisher.random(7, size, 1_000).subscribe(echo.outbound());
-    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(7, size, 1_000));
+    assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(7, size, 1_000));
   }
 
-  private static void isRefused(TransportHost dialer, Listener at) {
-    Multiaddr there = at.addresses().getFirst();
-    assertThat(Wait.failure(dialer.transport().dial(Dial.to(there)).connection()))
+  private static void assertRefused(TransportHost dialer, Listener at) {
+    Multiaddr remote = at.addresses().getFirst();
+    assertThat(Wait.failure(dialer.transport().dial(Dial.to(remote)).connection()))
         .isInstanceOf(TransportException.HandshakeFailed.class)
         .hasMessageContaining("its network key");
   }
 
-  private TransportHost host(int number, List<NetworkKey> own) {
-    return new TransportHost(number, identity -> netty.tcp(identity, "", () -> own));
+  private TransportHost host(int number, List<NetworkKey> hostKeys) {
+    return new TransportHost(number, identity -> netty.tcp(identity, "", () -> hostKeys));
   }
 
   private static int portOf(Listener listener) {

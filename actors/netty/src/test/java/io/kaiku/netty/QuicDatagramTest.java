@@ -22,38 +22,38 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Datagrams over paths as they are. */
+/** QUIC datagrams over a path that loses and reorders packets. */
 class QuicDatagramTest {
-  /** What IPv6 guarantees (RFC 8200, 5), less the headers of IPv4 and UDP. */
+  /** The minimum IPv6 MTU (RFC 8200, 5), minus the IPv4 and UDP headers. */
   private static final int SMALL_MTU = 1_280 - 28;
 
   private final NettyTransports netty =
       NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   private final TransportHost listener = new TransportHost(1, identity -> netty.quic(identity, ""));
   private final TransportHost dialer = new TransportHost(2, identity -> netty.quic(identity, ""));
-  private final UdpProxy link =
+  private final UdpProxy proxy =
       new UdpProxy(listener.listen(Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1")));
 
   @AfterEach
   void stop() {
     dialer.close();
     listener.close();
-    link.close();
+    proxy.close();
     Wait.value(netty.close());
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @Test
-  void someGetLostOrOvertakeOthersAndNoneComesTwice() {
+  void datagramsMayBeLostOrReorderedButNotDuplicated() {
     Connection connection = dial();
-    Substream here = Wait.value(connection.open(List.of(TransportHost.KEEP)));
-    Datagrams sending = here.datagrams().orElseThrow();
+    Substream local = Wait.value(connection.open(List.of(TransportHost.KEEP)));
+    Datagrams sending = local.datagrams().orElseThrow();
     List<Integer> arrived = new CopyOnWriteArrayList<>();
-    Datagrams reading = listener.nextKept().datagrams().orElseThrow();
-    reading.receive(data -> arrived.add(data.beInt(data.size() - 4)));
-    link.narrow(SMALL_MTU);
-    link.loseOneOf(10);
-    link.holdOneOf(7);
+    Datagrams reader = listener.nextKept().datagrams().orElseThrow();
+    reader.receive(data -> arrived.add(data.beInt(data.size() - 4)));
+    proxy.limitPacketSize(SMALL_MTU);
+    proxy.dropOneIn(10);
+    proxy.reorderOneIn(7);
     for (int i = 0; i < 500; i++) {
       sending.send(numbered(i, sending.largest()), () -> {});
       if (i % 10 == 9) {
@@ -65,31 +65,31 @@ class QuicDatagramTest {
   }
 
   @Test
-  void thoseThatComeTooEarlyWaitForTheirReader() {
-    Substream here = Wait.value(dial().open(List.of(TransportHost.KEEP)));
-    Datagrams sending = here.datagrams().orElseThrow();
+  void earlyDatagramsAreBufferedForTheReceiver() {
+    Substream local = Wait.value(dial().open(List.of(TransportHost.KEEP)));
+    Datagrams sending = local.datagrams().orElseThrow();
     for (int i = 0; i < 10; i++) {
       sending.send(numbered(i, 4), () -> {});
     }
-    Wait.value(here.connection().ping());
+    Wait.value(local.connection().ping());
     List<Bytes> arrived = new CopyOnWriteArrayList<>();
     listener.nextKept().datagrams().orElseThrow().receive(arrived::add);
-    Wait.until("all are there", () -> arrived.size() == 10);
+    Wait.until("all datagrams have arrived", () -> arrived.size() == 10);
   }
 
   @Test
-  void whatThePathDoesNotTakeIsDroppedAtOnce() {
-    Substream here = Wait.value(dial().open(List.of(TransportHost.KEEP)));
-    Datagrams sending = here.datagrams().orElseThrow();
-    link.cut();
+  void unsendableDatagramsAreReportedAsDropped() {
+    Substream local = Wait.value(dial().open(List.of(TransportHost.KEEP)));
+    Datagrams sending = local.datagrams().orElseThrow();
+    proxy.cut();
     AtomicInteger dropped = new AtomicInteger();
     while (dropped.get() < 1_000) {
       sending.send(numbered(0, 1_000), dropped::incrementAndGet);
     }
-    here.reset(ErrorCode.NO_ERROR);
+    local.reset(ErrorCode.NO_ERROR);
     int before = dropped.get();
     Wait.until(
-        "it has ended",
+        "the reset substream drops datagrams",
         () -> {
           sending.send(numbered(0, 4), dropped::incrementAndGet);
           return dropped.get() > before;
@@ -97,7 +97,7 @@ class QuicDatagramTest {
   }
 
   private Connection dial() {
-    Dial dial = Dial.to(link.address()).expecting(listener.peerId());
+    Dial dial = Dial.to(proxy.address()).expecting(listener.peerId());
     return Wait.value(dialer.transport().dial(dial).connection());
   }
 

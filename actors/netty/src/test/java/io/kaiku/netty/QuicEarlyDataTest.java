@@ -78,7 +78,7 @@ class QuicEarlyDataTest {
 
       proxy.release(arrival);
 
-      assertThat(Wait.value(response.end()))
+      assertThat(Wait.value(response.hash()))
           .isEqualTo(ChunkPublisher.hashOf(1, REQUEST_BYTES, REQUEST_BYTES));
       connection.close(ErrorCode.NO_ERROR, "done");
       Wait.value(connection.closed());
@@ -101,7 +101,7 @@ class QuicEarlyDataTest {
 
   /** Forwards datagrams, but holds back the dialer's Handshake and 1-RTT packets until released. */
   private static final class Proxy implements AutoCloseable {
-    private final DatagramSocket socket = UdpProxy.open();
+    private final DatagramSocket socket = UdpProxy.openSocket();
     private final SocketAddress listener;
     private final List<Bytes> handshake = new ArrayList<>();
     private final List<Bytes> data = new ArrayList<>();

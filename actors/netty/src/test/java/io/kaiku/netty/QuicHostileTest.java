@@ -35,11 +35,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What QUIC has to bear from the network and from peers that mean no good. */
+/** QUIC under packet loss, address changes, spoofed packets and floods. */
 class QuicHostileTest {
-  private static final Multiaddr ANYWHERE = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1");
+  private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1");
 
-  /** NEW_CONNECTION_ID, numbers 1 to 3, each with an id of 8 bytes and a token. */
+  /** Three NEW_CONNECTION_ID frames, numbered 1 to 3, each with an 8-byte ID and a reset token. */
   private static final String MANY_IDS =
       "18010008010101010101010101010101010101010101010101010101"
           + "18020008020202020202020202020202020202020202020202020202"
@@ -58,51 +58,51 @@ class QuicHostileTest {
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
-  /** Netty answers to whoever has sent the last packet, be it forged. */
+  /** Netty's codec replies to the sender of the last packet, even if that packet is forged. */
   @Test
-  void aForgedPacketRedirectsNothing() throws IOException {
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE));
-        DatagramSocket forger = UdpProxy.open()) {
-      Connection here = dial(link);
-      assertEchoes(here);
-      Connection there = listener.nextInbound();
+  void spoofedPacketDoesNotRedirectTheConnection() throws IOException {
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS));
+        DatagramSocket forger = UdpProxy.openSocket()) {
+      Connection local = dial(proxy);
+      assertEchoes(local);
+      Connection remote = listener.nextInbound();
       byte[] forged = new byte[60];
       new Random(1).nextBytes(forged);
-      link.last().slice(0, 21).copyTo(forged, 0); // with the id of the connection
-      forger.send(new DatagramPacket(forged, forged.length, link.listener()));
+      proxy.lastDialerPacket().slice(0, 21).copyTo(forged, 0); // copies the connection ID
+      forger.send(new DatagramPacket(forged, forged.length, proxy.listener()));
       for (int i = 0; i < 20; i++) {
-        forger.send(new DatagramPacket(forged, forged.length, link.listener()));
-        assertEchoes(there);
+        forger.send(new DatagramPacket(forged, forged.length, proxy.listener()));
+        assertEchoes(remote);
       }
-      assertHeardNothing(forger);
+      assertNothingReceived(forger);
     }
   }
 
-  /** What was under way is lost in Netty when a peer moves, so it has to come again. */
+  /** The codec loses data in flight when a peer migrates, so the peer has to reconnect. */
   @Test
-  void aPeerWhosePortChangesIsToldToComeAgain() {
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
-      Connection here = dial(link);
-      assertEchoes(here);
-      link.rebind();
-      here.ping();
-      assertThat(Wait.value(here.closed()).by()).isEqualTo(End.By.PEER);
-      assertEchoes(dial(link));
+  void addressChangeClosesTheConnection() {
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS))) {
+      Connection local = dial(proxy);
+      assertEchoes(local);
+      proxy.rebind();
+      local.ping();
+      assertThat(Wait.value(local.closed()).by()).isEqualTo(End.By.PEER);
+      assertEchoes(dial(proxy));
     }
   }
 
   @Test
-  void aPeerThatVanishesIsNoticed() {
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
-      Connection here = dial(link);
-      assertEchoes(here);
-      link.cut();
-      assertThat(Wait.value(here.closed()).by()).isEqualTo(End.By.NETWORK);
+  void deadPeerIsDetected() {
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS))) {
+      Connection local = dial(proxy);
+      assertEchoes(local);
+      proxy.cut();
+      assertThat(Wait.value(local.closed()).by()).isEqualTo(End.By.NETWORK);
       assertThat(Wait.value(listener.nextInbound().closed()).by()).isEqualTo(End.By.NETWORK);
     }
   }
 
-  /** The codec sends nothing again once a connection is closed, so closing waits. */
+  /** The codec retransmits nothing after a close, so closing must wait for acknowledgements. */
   @Test
   void closingFlushesOverALossyPath() {
     NettyConfig normal = NettyConfig.defaults();
@@ -115,122 +115,124 @@ class QuicHostileTest {
             normal.substreams(),
             normal.yamux(),
             normal.webSocket());
-    NettyTransports own =
+    NettyTransports lingering =
         NettyTransports.start(patient, DnsConfig.defaults(), TransportObserver.NONE);
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE));
-        TransportHost leaving = new TransportHost(3, identity -> own.quic(identity, ""))) {
-      Dial there = Dial.to(link.address()).expecting(listener.peerId());
-      Connection here = Wait.value(leaving.transport().dial(there).connection());
-      link.loseOneOf(4);
-      Substream last = Wait.value(here.open(List.of(TransportHost.KEEP)));
-      ChunkPublisher feed = ChunkPublisher.random(9, 200_000, 10_000);
-      feed.subscribe(last.outbound());
-      Wait.until("all is handed over", feed::isOver);
-      here.close(ErrorCode.SHUTDOWN, "done");
-      HashingSubscriber reading = HashingSubscriber.all(listener.nextKept().inbound());
-      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(9, 200_000, 10_000));
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS));
+        TransportHost closingHost =
+            new TransportHost(3, identity -> lingering.quic(identity, ""))) {
+      Dial remote = Dial.to(proxy.address()).expecting(listener.peerId());
+      Connection local = Wait.value(closingHost.transport().dial(remote).connection());
+      proxy.dropOneIn(4);
+      Substream last = Wait.value(local.open(List.of(TransportHost.KEEP)));
+      ChunkPublisher publisher = ChunkPublisher.random(9, 200_000, 10_000);
+      publisher.subscribe(last.outbound());
+      Wait.until("all data is queued", publisher::isDone);
+      local.close(ErrorCode.SHUTDOWN, "done");
+      HashingSubscriber reader = HashingSubscriber.all(listener.nextKept().inbound());
+      assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(9, 200_000, 10_000));
     }
-    Wait.value(own.close());
+    Wait.value(lingering.close());
   }
 
   @Test
-  void whoMissesTheLastPacketGetsItAgain() {
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
-      Connection here = dial(link);
-      assertEchoes(here);
-      Connection there = listener.nextInbound();
-      link.mute(true);
-      there.close(ErrorCode.RATE_LIMITED, "");
-      Wait.value(there.closed());
-      link.mute(false);
-      here.ping();
-      assertThat(Wait.value(here.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
+  void lostConnectionCloseIsResent() {
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS))) {
+      Connection local = dial(proxy);
+      assertEchoes(local);
+      Connection remote = listener.nextInbound();
+      proxy.muteListener(true);
+      remote.close(ErrorCode.RATE_LIMITED, "");
+      Wait.value(remote.closed());
+      proxy.muteListener(false);
+      local.ping();
+      assertThat(Wait.value(local.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
     }
   }
 
-  /** A code beyond 31 bits makes Netty's codec end the process. */
+  /** An error code of more than 31 bits makes Netty's codec abort the process. */
   @Test
   void largeCodesDoNotReachTheCodec() {
     ErrorCode large = new ErrorCode(0xffff_ffffL);
-    Listener at = listener.listen(ANYWHERE);
-    Connection here = dialer.dial(at, listener.peerId());
-    Substream substream = Wait.value(here.open(List.of(TransportHost.KEEP)));
-    HashingSubscriber reading = HashingSubscriber.all(listener.nextKept().inbound());
+    Listener at = listener.listen(ANY_ADDRESS);
+    Connection local = dialer.dial(at, listener.peerId());
+    Substream substream = Wait.value(local.open(List.of(TransportHost.KEEP)));
+    HashingSubscriber reader = HashingSubscriber.all(listener.nextKept().inbound());
     substream.reset(large);
-    assertThat(((SubstreamResetException) Wait.failure(reading.end())).code())
+    assertThat(((SubstreamResetException) Wait.failure(reader.hash())).code())
         .isEqualTo(ErrorCode.CODE_OUT_OF_RANGE);
-    here.close(large, "");
+    local.close(large, "");
     assertThat(Wait.value(listener.nextInbound().closed()).code())
         .isEqualTo(ErrorCode.CODE_OUT_OF_RANGE);
   }
 
-  /** The codec would remember each of them, and the peer would run out of streams. */
+  /** Otherwise the codec would keep each of them, and the remote peer would run out of streams. */
   @Test
-  void tenThousandResetSubstreamsLeaveNothing() {
-    Listener at = listener.listen(ANYWHERE);
-    Connection here = dialer.dial(at, listener.peerId());
-    Connection there = listener.nextInbound();
+  void resetSubstreamsDoNotLeak() {
+    Listener at = listener.listen(ANY_ADDRESS);
+    Connection local = dialer.dial(at, listener.peerId());
+    Connection remote = listener.nextInbound();
     for (int i = 0; i < 100; i++) {
       List<CompletionStage<Substream>> opened = new ArrayList<>();
       for (int j = 0; j < 100; j++) {
-        opened.add(here.open(List.of(TransportHost.KEEP)));
+        opened.add(local.open(List.of(TransportHost.KEEP)));
       }
       opened.forEach(one -> Wait.value(one).reset(ErrorCode.NO_ERROR));
       for (int j = 0; j < 100; j++) {
         listener.nextKept().reset(ErrorCode.RATE_LIMITED);
       }
     }
-    Wait.until("all have ended", () -> open(here) == 0 && open(there) == 0);
-    assertEchoes(here);
-    assertEchoes(there);
+    Wait.until("all have ended", () -> open(local) == 0 && open(remote) == 0);
+    assertEchoes(local);
+    assertEchoes(remote);
   }
 
-  /** The codec looks at all of them when a packet comes, so packets are read together. */
+  /** The codec scans all streams for each packet, so the endpoint batches packets. */
   @Test
-  void hundredsOfIdleSubstreamsStayBesideABusyOne() {
-    Listener at = listener.listen(ANYWHERE);
-    Connection here = dialer.dial(at, listener.peerId());
+  void idleSubstreamsSurviveBesideABusyOne() {
+    Listener at = listener.listen(ANY_ADDRESS);
+    Connection local = dialer.dial(at, listener.peerId());
     List<Substream> idle = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
-      idle.add(Wait.value(here.open(List.of(TransportHost.ECHO))));
+      idle.add(Wait.value(local.open(List.of(TransportHost.ECHO))));
     }
-    Substream busy = Wait.value(here.open(List.of(TransportHost.ECHO)));
-    HashingSubscriber reading = HashingSubscriber.all(busy.inbound());
+    Substream busy = Wait.value(local.open(List.of(TransportHost.ECHO)));
+    HashingSubscriber reader = HashingSubscriber.all(busy.inbound());
     ChunkPublisher.random(8, 20_000_000, 50_000).subscribe(busy.outbound());
-    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(8, 20_000_000, 50_000));
+    assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(8, 20_000_000, 50_000));
     for (Substream substream : idle) {
-      HashingSubscriber answer = HashingSubscriber.all(substream.inbound());
+      HashingSubscriber response = HashingSubscriber.all(substream.inbound());
       ChunkPublisher.random(9, 10, 10).subscribe(substream.outbound());
-      assertThat(Wait.value(answer.end())).isEqualTo(ChunkPublisher.hashOf(9, 10, 10));
+      assertThat(Wait.value(response.hash())).isEqualTo(ChunkPublisher.hashOf(9, 10, 10));
     }
   }
 
-  /** Beyond some dozens of handshakes dialers have to show that their addresses are theirs. */
+  /** Beyond 64 concurrent handshakes, clients must validate their address with a Retry. */
   @Test
-  void manyAtOnceProveTheirAddresses() {
+  void concurrentDialsSucceedThroughRetry() {
     CountingGate gate = new CountingGate();
     Listener at =
-        listener.listen(ANYWHERE, gate, connection -> connection.accept(listener.answering()));
+        listener.listen(ANY_ADDRESS, gate, connection -> connection.accept(listener.handler()));
     List<CompletionStage<Connection>> dials = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
       Dial dial = Dial.to(at.addresses().getFirst()).expecting(listener.peerId());
       dials.add(dialer.transport().dial(dial).connection());
     }
     dials.forEach(one -> assertThat(Wait.value(one).isClosed()).isFalse());
-    assertThat(gate.admitted()).isBetween(100, 200); // a repeated packet may count for two
+    assertThat(gate.admitted())
+        .isBetween(100, 200); // a retransmitted Initial may be admitted twice
   }
 
   /**
-   * Who sends little from an address that is not its own must not have us send much there. A token
-   * may be that of another server, so it gets one small Retry (RFC 9000, 8.1.3).
+   * A small spoofed packet must not trigger a large response. The token may come from another
+   * server, so the response is one small Retry (RFC 9000, 8.1.3).
    */
   @Test
-  void aForeignTokenGetsARetryAndNoState() throws IOException {
+  void unknownTokenGetsARetryAndCreatesNoState() throws IOException {
     CountingGate gate = new CountingGate();
     Listener at =
-        listener.listen(ANYWHERE, gate, connection -> connection.accept(listener.answering()));
-    try (UdpProxy link = new UdpProxy(at);
-        DatagramSocket forger = UdpProxy.open()) {
+        listener.listen(ANY_ADDRESS, gate, connection -> connection.accept(listener.handler()));
+    try (UdpProxy proxy = new UdpProxy(at);
+        DatagramSocket forger = UdpProxy.openSocket()) {
       byte[] id = new byte[8];
       Bytes header =
           Bytes.join(
@@ -239,119 +241,119 @@ class QuicHostileTest {
               Bytes.wrap(new byte[] {0, 1, 42}));
       byte[] initial = new byte[1_200];
       header.copyTo(initial, 0);
-      forger.send(new DatagramPacket(initial, initial.length, link.listener()));
+      forger.send(new DatagramPacket(initial, initial.length, proxy.listener()));
       DatagramPacket retry = new DatagramPacket(new byte[1_200], 1_200);
       forger.setSoTimeout(30_000);
       forger.receive(retry);
       assertThat(retry.getData()[0] & 0xf0).isEqualTo(0xf0);
       assertThat(retry.getLength()).isLessThan(100);
-      assertEchoes(dial(link));
-      assertHeardNothing(forger);
+      assertEchoes(dial(proxy));
+      assertNothingReceived(forger);
       assertThat(gate.admitted()).isEqualTo(1);
     }
   }
 
-  /** Each would cost a handshake if its sender had not to show that its address is its own. */
+  /** Without address validation, each of these packets would cost a handshake. */
   @Test
-  void aFloodOfFirstPacketsKeepsNobodyOut() throws IOException {
+  void initialFloodDoesNotBlockRealClients() throws IOException {
     CountingGate gate = new CountingGate();
     Listener at =
-        listener.listen(ANYWHERE, gate, connection -> connection.accept(listener.answering()));
-    Connection here = dialer.dial(at, listener.peerId());
+        listener.listen(ANY_ADDRESS, gate, connection -> connection.accept(listener.handler()));
+    Connection local = dialer.dial(at, listener.peerId());
     Random random = new Random(2);
     for (int i = 0; i < 20; i++) {
-      try (UdpProxy link = new UdpProxy(at);
-          DatagramSocket forger = UdpProxy.open()) {
+      try (UdpProxy proxy = new UdpProxy(at);
+          DatagramSocket forger = UdpProxy.openSocket()) {
         for (int j = 0; j < 500; j++) {
-          byte[] initial = firstPacket(random);
-          forger.send(new DatagramPacket(initial, initial.length, link.listener()));
+          byte[] initial = randomInitial(random);
+          forger.send(new DatagramPacket(initial, initial.length, proxy.listener()));
         }
-        assertEchoes(here);
+        assertEchoes(local);
       }
     }
     assertEchoes(dialer.dial(at, listener.peerId()));
     assertThat(gate.admitted()).isLessThan(5_000);
   }
 
-  /** Who cannot know the token of a connection cannot end it (RFC 9000, 10.3). */
+  /** A stateless reset requires the connection's secret token (RFC 9000, 10.3). */
   @Test
-  void aForgedResetEndsNothing() throws IOException {
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
-      Connection here = dial(link);
+  void forgedStatelessResetIsIgnored() throws IOException {
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS))) {
+      Connection local = dial(proxy);
       Random random = new Random(3);
       for (int i = 0; i < 100; i++) {
         byte[] reset = new byte[21 + random.nextInt(100)];
         random.nextBytes(reset);
         reset[0] = 0x40;
-        link.forge(reset);
+        proxy.sendToDialer(reset);
       }
-      assertEchoes(here);
+      assertEchoes(local);
     }
   }
 
-  /** No packet is larger than every path must carry, so nobody has to say that one is too large. */
+  /** Packets never exceed the minimum MTU, so no ICMP feedback is needed. */
   @Test
-  void aPathThatBecomesNarrowStallsNothing() {
-    try (UdpProxy link = new UdpProxy(listener.listen(ANYWHERE))) {
-      Connection here = dial(link);
-      assertEchoes(here);
-      link.narrow(1_280 - 48);
-      assertEchoes(here);
+  void shrinkingMtuDoesNotStallTheConnection() {
+    try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS))) {
+      Connection local = dial(proxy);
+      assertEchoes(local);
+      proxy.limitPacketSize(1_280 - 48);
+      assertEchoes(local);
     }
   }
 
-  /** Frames that cost memory or trust when they are believed (RFC 9000, 13.1 and 19.16). */
+  /** Accepting these frames would waste memory or corrupt state (RFC 9000, 13.1 and 19.16). */
   @ParameterizedTest
   @CsvSource({
-    "an acknowledgement of what was never sent, 02bfffffff000000, 10",
-    "ids beyond the two that we keep, " + MANY_IDS + ", 9",
-    "an id that we never gave is retired, 197fff, 10"
+    "ACK of an unsent packet, 02bfffffff000000, 10",
+    "more connection IDs than the limit of two, " + MANY_IDS + ", 9",
+    "retirement of an unissued connection ID, 197fff, 10"
   })
-  void framesThatBreakRulesEndTheirConnection(String what, String frames, int code)
+  void invalidFramesCloseOnlyTheirConnection(String what, String frames, int code)
       throws Exception {
-    Listener at = listener.listen(ANYWHERE);
-    Connection here = dialer.dial(at, listener.peerId());
-    try (UdpProxy link = new UdpProxy(at);
-        QuicFrameForger forger = new QuicFrameForger(link)) {
-      Bytes padding = Bytes.fromHex("00000000"); // which is not acknowledged
-      for (int i = 0; i < 40; i++) { // so that it is among packets that are read together, too
+    Listener at = listener.listen(ANY_ADDRESS);
+    Connection local = dialer.dial(at, listener.peerId());
+    try (UdpProxy proxy = new UdpProxy(at);
+        QuicFrameForger forger = new QuicFrameForger(proxy)) {
+      Bytes padding = Bytes.fromHex("00000000"); // PADDING elicits no acknowledgement
+      for (int i = 0; i < 40; i++) { // puts the bad frame inside a batch
         forger.send(i == 20 ? Bytes.fromHex(frames) : padding);
       }
       assertThat(Wait.value(forger.closed())).as(what).isEqualTo(code);
-      assertEchoes(here);
+      assertEchoes(local);
     }
   }
 
-  /** Each wants an answer; those that come too fast get none. */
+  /** Each PATH_CHALLENGE asks for a response; those that arrive too fast get none. */
   @Test
-  void aFloodOfPathChallengesSlowsNobody() throws Exception {
-    Listener at = listener.listen(ANYWHERE);
-    Connection here = dialer.dial(at, listener.peerId());
-    try (UdpProxy link = new UdpProxy(at);
-        QuicFrameForger forger = new QuicFrameForger(link)) {
+  void pathChallengeFloodDoesNotBlockOtherConnections() throws Exception {
+    Listener at = listener.listen(ANY_ADDRESS);
+    Connection local = dialer.dial(at, listener.peerId());
+    try (UdpProxy proxy = new UdpProxy(at);
+        QuicFrameForger forger = new QuicFrameForger(proxy)) {
       Bytes challenges = Bytes.fromHex("1a0102030405060708".repeat(120));
       for (int i = 0; i < 20; i++) {
         for (int j = 0; j < 500; j++) {
           forger.send(challenges);
         }
-        assertEchoes(here);
+        assertEchoes(local);
       }
     }
   }
 
-  /** The header of a first packet of 1,200 bytes, for a random id; the rest is noise. */
-  private static byte[] firstPacket(Random random) {
+  /** Returns a 1,200-byte packet with an Initial header, a random ID and a random payload. */
+  private static byte[] randomInitial(Random random) {
     byte[] packet = new byte[1_200];
     random.nextBytes(packet);
     Bytes.fromHex("c30000000108").copyTo(packet, 0);
-    Bytes.fromHex("0000449e").copyTo(packet, 14); // no id of the sender, no token, 1,182 bytes
+    Bytes.fromHex("0000449e").copyTo(packet, 14); // no source ID, no token, length 1,182
     return packet;
   }
 
-  private Connection dial(UdpProxy link) {
-    Dial dial = Dial.to(link.address()).expecting(listener.peerId());
+  private Connection dial(UdpProxy proxy) {
+    Dial dial = Dial.to(proxy.address()).expecting(listener.peerId());
     Connection connection = Wait.value(dialer.transport().dial(dial).connection());
-    connection.accept(dialer.answering());
+    connection.accept(dialer.handler());
     return connection;
   }
 
@@ -361,20 +363,20 @@ class QuicHostileTest {
 
   private static void assertEchoes(Connection connection) {
     Substream echo = Wait.value(connection.open(List.of(TransportHost.ECHO)));
-    HashingSubscriber reading = HashingSubscriber.all(echo.inbound());
+    HashingSubscriber reader = HashingSubscriber.all(echo.inbound());
     ChunkPublisher.random(7, 100_000, 10_000).subscribe(echo.outbound());
-    assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(7, 100_000, 10_000));
+    assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(7, 100_000, 10_000));
   }
 
-  private static void assertHeardNothing(DatagramSocket socket) throws IOException {
+  private static void assertNothingReceived(DatagramSocket socket) throws IOException {
     socket.setSoTimeout(1);
-    DatagramPacket heard = new DatagramPacket(new byte[2_000], 2_000);
+    DatagramPacket received = new DatagramPacket(new byte[2_000], 2_000);
     try {
-      socket.receive(heard);
+      socket.receive(received);
     } catch (SocketTimeoutException nothing) {
       return;
     }
-    throw new AssertionError("it was sent " + heard.getLength() + " bytes");
+    throw new AssertionError("unexpectedly received " + received.getLength() + " bytes");
   }
 
   private TransportHost host(int number) {

@@ -49,17 +49,17 @@ class QuicTransportTest implements TransportContract, SubstreamContract {
   }
 
   @Override
-  public long held() {
+  public long bufferedBytes() {
     return netty.bufferedBytes();
   }
 
   @Override
-  public Multiaddr anywhere() {
+  public Multiaddr anyAddress() {
     return Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1");
   }
 
   @Override
-  public Multiaddr foreign() {
+  public Multiaddr unsupportedAddress() {
     return Multiaddr.of("/ip4/127.0.0.1/tcp/1");
   }
 
@@ -73,23 +73,23 @@ class QuicTransportTest implements TransportContract, SubstreamContract {
     return "/quic-v1";
   }
 
-  /** One for the handshake, and one for the question and its answer. */
+  /** One round trip for the handshake, and one for the request and its response. */
   @Test
-  void theFirstAnswerComesAfterTwoRoundTrips() {
+  void firstResponseTakesTwoRoundTrips() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener there = listener.listen(anywhere());
-      Wait.value(dialer.transport().dial(Dial.to(there.addresses().getFirst())).connection());
-      // The first one is slow.
-      try (UdpProxy link = new UdpProxy(there)) {
-        link.delay(400);
-        Dial through = Dial.to(link.address()).expecting(listener.peerId());
+      Listener remote = listener.listen(anyAddress());
+      Wait.value(dialer.transport().dial(Dial.to(remote.addresses().getFirst())).connection());
+      // That dial was a warm-up, because the first handshake is slow.
+      try (UdpProxy proxy = new UdpProxy(remote)) {
+        proxy.delay(400);
+        Dial through = Dial.to(proxy.address()).expecting(listener.peerId());
         Connection connection = Wait.value(dialer.transport().dial(through).connection());
         Substream echo = Wait.value(connection.openKnown(TransportHost.ECHO));
-        HashingSubscriber answer = HashingSubscriber.all(echo.inbound());
-        ChunkPublisher.of("question").subscribe(echo.outbound());
-        Wait.until("an answer", () -> answer.size() > 0);
-        assertThat(link.roundTrips()).isEqualTo(2);
+        HashingSubscriber response = HashingSubscriber.all(echo.inbound());
+        ChunkPublisher.of("request").subscribe(echo.outbound());
+        Wait.until("a response arrives", () -> response.size() > 0);
+        assertThat(proxy.roundTrips()).isEqualTo(2);
       }
     }
   }

@@ -5,15 +5,15 @@ import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
 import io.kaiku.netty.testing.TestCertificate;
 import java.nio.file.Path;
 
-/** Nor does TLS below them change anything for those above. */
+/** Runs the transport contracts over WebSockets in TLS. */
 class SecureWebSocketTransportTest extends WebSocketTransportTest {
   @Override
-  WebSocketConfig certificates(Path folder) throws Exception {
-    return TestCertificate.of("localhost").write(folder);
+  WebSocketConfig certificates(Path directory) throws Exception {
+    return TestCertificate.of("localhost").write(directory);
   }
 
   @Override
-  public Multiaddr anywhere() {
+  public Multiaddr anyAddress() {
     return Multiaddr.of("/ip4/127.0.0.1/tcp/0/tls/ws");
   }
 }

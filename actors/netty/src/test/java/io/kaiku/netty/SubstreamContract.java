@@ -24,28 +24,28 @@ import java.util.concurrent.SubmissionPublisher;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
-/** What every substream does, whatever carries it. */
+/** The behaviour of substreams on every transport. */
 public interface SubstreamContract {
   int MIB = 1 << 20;
 
-  /** Makes transports under test. */
+  /** Returns the factory of the transports under test. */
   Function<Identity, Transport> transports();
 
-  /** An address with a free port. */
-  Multiaddr anywhere();
+  /** Returns a listen address with an ephemeral port. */
+  Multiaddr anyAddress();
 
   default HostPair pair() {
-    return HostPair.of(transports(), anywhere());
+    return HostPair.of(transports(), anyAddress());
   }
 
   @Test
   default void echo() {
     try (HostPair pair = pair()) {
       Substream substream = pair.open(TransportHost.ECHO);
-      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
       ChunkPublisher.of("hello, ", "substream").subscribe(substream.outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("hello, substream");
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("hello, substream");
       assertThat(Wait.value(substream.closed()).finished()).isTrue();
     }
   }
@@ -55,10 +55,10 @@ public interface SubstreamContract {
     try (HostPair pair = pair()) {
       long size = 64L * MIB;
       Substream substream = pair.open(TransportHost.ECHO);
-      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
       ChunkPublisher.random(7, size, 50_000).subscribe(substream.outbound());
-      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(7, size, 50_000));
-      assertThat(reading.size()).isEqualTo(size);
+      assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(7, size, 50_000));
+      assertThat(reader.size()).isEqualTo(size);
     }
   }
 
@@ -66,103 +66,103 @@ public interface SubstreamContract {
   default void chunksLargerThanAWindow() {
     try (HostPair pair = pair()) {
       Substream substream = pair.open(TransportHost.ECHO);
-      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
       ChunkPublisher.random(8, 5L * MIB, MIB).subscribe(substream.outbound());
-      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(8, 5L * MIB, MIB));
-      assertThat(reading.largest()).isBetween(1, 65_536);
+      assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(8, 5L * MIB, MIB));
+      assertThat(reader.largestChunk()).isBetween(1, 65_536);
     }
   }
 
   @Test
-  default void aPublisherOnOtherThreads() {
+  default void sourceMaySignalFromOtherThreads() {
     SubmissionPublisher<Bytes> publisher = new SubmissionPublisher<>();
     try (HostPair pair = pair()) {
       Substream substream = pair.open(TransportHost.ECHO);
-      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
       publisher.subscribe(substream.outbound());
       int chunks = 5_000;
       for (int i = 0; i < chunks; i++) {
         publisher.submit(Bytes.utf8(" " + i));
       }
       publisher.close();
-      Wait.value(reading.end());
+      Wait.value(reader.hash());
       StringBuilder all = new StringBuilder();
       for (int i = 0; i < chunks; i++) {
         all.append(" ").append(i);
       }
-      assertThat(reading.text()).isEqualTo(all.toString());
+      assertThat(reader.text()).isEqualTo(all.toString());
     }
   }
 
   @Test
-  default void eachSideClosesItsHalf() {
+  default void openerCanHalfCloseFirst() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      Substream there = pair.listener().nextKept();
-      ChunkPublisher.of().subscribe(here.outbound());
-      Wait.value(HashingSubscriber.all(there.inbound()).end());
-      HashingSubscriber reading = HashingSubscriber.all(here.inbound());
-      ChunkPublisher.of("still ", "open").subscribe(there.outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("still open");
-      assertThat(Wait.value(there.closed()).finished()).isTrue();
+      Substream local = pair.open(TransportHost.KEEP);
+      Substream remote = pair.listener().nextKept();
+      ChunkPublisher.of().subscribe(local.outbound());
+      Wait.value(HashingSubscriber.all(remote.inbound()).hash());
+      HashingSubscriber reader = HashingSubscriber.all(local.inbound());
+      ChunkPublisher.of("still ", "open").subscribe(remote.outbound());
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("still open");
+      assertThat(Wait.value(remote.closed()).finished()).isTrue();
     }
   }
 
   @Test
-  default void theOtherSideClosesItsHalfFirst() {
+  default void acceptorCanHalfCloseFirst() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      Substream there = pair.listener().nextKept();
-      ChunkPublisher.of("bye").subscribe(there.outbound());
-      Wait.value(HashingSubscriber.all(here.inbound()).end());
-      HashingSubscriber reading = HashingSubscriber.all(there.inbound());
-      ChunkPublisher.random(3, 2L * MIB, 10_000).subscribe(here.outbound());
-      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(3, 2L * MIB, 10_000));
+      Substream local = pair.open(TransportHost.KEEP);
+      Substream remote = pair.listener().nextKept();
+      ChunkPublisher.of("bye").subscribe(remote.outbound());
+      Wait.value(HashingSubscriber.all(local.inbound()).hash());
+      HashingSubscriber reader = HashingSubscriber.all(remote.inbound());
+      ChunkPublisher.random(3, 2L * MIB, 10_000).subscribe(local.outbound());
+      assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(3, 2L * MIB, 10_000));
     }
   }
 
   @Test
   default void resetCarriesItsCode() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      Substream there = pair.listener().nextKept();
-      HashingSubscriber reading = HashingSubscriber.all(there.inbound());
-      here.reset(ErrorCode.RATE_LIMITED);
-      assertThat(Wait.failure(reading.end()))
+      Substream local = pair.open(TransportHost.KEEP);
+      Substream remote = pair.listener().nextKept();
+      HashingSubscriber reader = HashingSubscriber.all(remote.inbound());
+      local.reset(ErrorCode.RATE_LIMITED);
+      assertThat(Wait.failure(reader.hash()))
           .isInstanceOfSatisfying(
               SubstreamResetException.class,
               e -> {
                 assertThat(e.code()).isEqualTo(ErrorCode.RATE_LIMITED);
                 assertThat(e.byRemote()).isTrue();
               });
-      assertThat(Wait.value(here.closed()).byRemote()).isFalse();
-      assertThat(Wait.value(there.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
+      assertThat(Wait.value(local.closed()).byRemote()).isFalse();
+      assertThat(Wait.value(remote.closed()).code()).isEqualTo(ErrorCode.RATE_LIMITED);
     }
   }
 
   @Test
-  default void aResetWithoutCodeIsNoOrderlyEnd() {
+  default void resetWithoutACodeIsNotAGracefulClose() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      Substream there = pair.listener().nextKept();
-      ChunkPublisher.of().subscribe(there.outbound());
-      Wait.value(HashingSubscriber.all(here.inbound()).end());
-      there.reset(ErrorCode.NO_ERROR);
-      assertThat(Wait.value(here.closed()).finished()).isFalse();
-      assertThat(Wait.value(there.closed()).finished()).isFalse();
+      Substream local = pair.open(TransportHost.KEEP);
+      Substream remote = pair.listener().nextKept();
+      ChunkPublisher.of().subscribe(remote.outbound());
+      Wait.value(HashingSubscriber.all(local.inbound()).hash());
+      remote.reset(ErrorCode.NO_ERROR);
+      assertThat(Wait.value(local.closed()).finished()).isFalse();
+      assertThat(Wait.value(remote.closed()).finished()).isFalse();
     }
   }
 
   @Test
-  default void theEndOfTheConnectionIsNoOrderlyEnd() {
+  default void connectionCloseIsNotAGracefulSubstreamClose() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      Substream there = pair.listener().nextKept();
-      ChunkPublisher.of().subscribe(there.outbound());
-      Wait.value(HashingSubscriber.all(here.inbound()).end());
-      there.connection().close(ErrorCode.NO_ERROR, "enough");
-      assertThat(Wait.value(here.closed()).finished()).isFalse();
+      Substream local = pair.open(TransportHost.KEEP);
+      Substream remote = pair.listener().nextKept();
+      ChunkPublisher.of().subscribe(remote.outbound());
+      Wait.value(HashingSubscriber.all(local.inbound()).hash());
+      remote.connection().close(ErrorCode.NO_ERROR, "enough");
+      assertThat(Wait.value(local.closed()).finished()).isFalse();
     }
   }
 
@@ -170,12 +170,12 @@ public interface SubstreamContract {
   default void aFailingSourceResets() {
     try (HostPair pair = pair();
         SubmissionPublisher<Bytes> source = new SubmissionPublisher<>()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      HashingSubscriber reading = HashingSubscriber.all(pair.listener().nextKept().inbound());
-      source.subscribe(here.outbound());
+      Substream local = pair.open(TransportHost.KEEP);
+      HashingSubscriber reader = HashingSubscriber.all(pair.listener().nextKept().inbound());
+      source.subscribe(local.outbound());
       source.closeExceptionally(
           new SubstreamResetException(new End(End.By.US, ErrorCode.PROTOCOL_VIOLATION, "bad")));
-      assertThat(((SubstreamResetException) Wait.failure(reading.end())).code())
+      assertThat(((SubstreamResetException) Wait.failure(reader.hash())).code())
           .isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     }
   }
@@ -184,11 +184,11 @@ public interface SubstreamContract {
   default void aResetStopsTheWriter() {
     try (HostPair pair = pair()) {
       ChunkPublisher endless = new ChunkPublisher(() -> Bytes.wrap(new byte[10_000]));
-      Substream here = pair.open(TransportHost.KEEP);
-      endless.subscribe(here.outbound());
+      Substream local = pair.open(TransportHost.KEEP);
+      endless.subscribe(local.outbound());
       pair.listener().nextKept().reset(ErrorCode.GATED);
-      Wait.until("the source is cancelled", endless::isOver);
-      assertThat(Wait.value(here.closed()).code()).isEqualTo(ErrorCode.GATED);
+      Wait.until("the source is cancelled", endless::isDone);
+      assertThat(Wait.value(local.closed()).code()).isEqualTo(ErrorCode.GATED);
     }
   }
 
@@ -205,122 +205,122 @@ public interface SubstreamContract {
         ChunkPublisher.random(i, MIB, 20_000).subscribe(substream.outbound());
       }
       for (int i = 0; i < 99; i++) {
-        assertThat(Wait.value(flowing.get(i).end()))
+        assertThat(Wait.value(flowing.get(i).hash()))
             .isEqualTo(ChunkPublisher.hashOf(i, MIB, 20_000));
       }
       long window = 256 * 1024;
       assertThat(endless.sent()).isBetween(window, 3 * window);
       HashingSubscriber late = HashingSubscriber.of(pair.listener().nextKept().inbound(), 1);
       Wait.until("the first chunk arrives", () -> late.chunks() == 1);
-      late.more(Long.MAX_VALUE);
-      Wait.until("it flows again", () -> late.size() > 4 * window);
+      late.request(Long.MAX_VALUE);
+      Wait.until("data flows again", () -> late.size() > 4 * window);
       stalled.reset(ErrorCode.NO_ERROR);
-      assertThat(Wait.failure(late.end())).isInstanceOf(SubstreamResetException.class);
+      assertThat(Wait.failure(late.hash())).isInstanceOf(SubstreamResetException.class);
     }
   }
 
   @Test
   default void chunksArriveUnderDemandOnly() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      ChunkPublisher.random(1, 4L * MIB, 50_000).subscribe(here.outbound());
-      HashingSubscriber reading = HashingSubscriber.of(pair.listener().nextKept().inbound(), 0);
+      Substream local = pair.open(TransportHost.KEEP);
+      ChunkPublisher.random(1, 4L * MIB, 50_000).subscribe(local.outbound());
+      HashingSubscriber reader = HashingSubscriber.of(pair.listener().nextKept().inbound(), 0);
       for (int i = 1; i <= 20; i++) {
         int wanted = i;
-        reading.more(1);
-        Wait.until("chunk " + i, () -> reading.chunks() == wanted);
+        reader.request(1);
+        Wait.until("chunk " + i, () -> reader.chunks() == wanted);
       }
       Wait.value(pair.connection().ping());
-      assertThat(reading.chunks()).isEqualTo(20);
-      reading.more(Long.MAX_VALUE);
-      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(1, 4L * MIB, 50_000));
+      assertThat(reader.chunks()).isEqualTo(20);
+      reader.request(Long.MAX_VALUE);
+      assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(1, 4L * MIB, 50_000));
     }
   }
 
   @Test
-  default void whoCancelsReadingStillWrites() {
+  default void writingContinuesAfterReadingIsCancelled() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      ChunkPublisher feed = ChunkPublisher.random(1, 4L * MIB, 50_000);
-      feed.subscribe(here.outbound());
-      Substream there = pair.listener().nextKept();
-      HashingSubscriber.of(there.inbound(), 1).cancel();
-      Wait.until("all is taken", () -> feed.sent() == 4L * MIB && feed.isOver());
-      HashingSubscriber reading = HashingSubscriber.all(here.inbound());
-      ChunkPublisher.of("answer").subscribe(there.outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("answer");
+      Substream local = pair.open(TransportHost.KEEP);
+      ChunkPublisher publisher = ChunkPublisher.random(1, 4L * MIB, 50_000);
+      publisher.subscribe(local.outbound());
+      Substream remote = pair.listener().nextKept();
+      HashingSubscriber.of(remote.inbound(), 1).cancel();
+      Wait.until("all data is sent", () -> publisher.sent() == 4L * MIB && publisher.isDone());
+      HashingSubscriber reader = HashingSubscriber.all(local.inbound());
+      ChunkPublisher.of("response").subscribe(remote.outbound());
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("response");
     }
   }
 
   @Test
   default void aSecondReaderIsRefused() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.ECHO);
-      HashingSubscriber first = HashingSubscriber.all(here.inbound());
-      assertThat(Wait.failure(HashingSubscriber.all(here.inbound()).end()))
+      Substream local = pair.open(TransportHost.ECHO);
+      HashingSubscriber first = HashingSubscriber.all(local.inbound());
+      assertThat(Wait.failure(HashingSubscriber.all(local.inbound()).hash()))
           .isInstanceOf(IllegalStateException.class);
-      ChunkPublisher.of("one").subscribe(here.outbound());
-      Wait.value(first.end());
+      ChunkPublisher.of("one").subscribe(local.outbound());
+      Wait.value(first.hash());
       assertThat(first.text()).isEqualTo("one");
     }
   }
 
   @Test
-  default void aLazilyNegotiatedSubstream() {
+  default void lazySubstreamEchoes() {
     try (HostPair pair = pair()) {
       Substream known = Wait.value(pair.connection().openKnown(TransportHost.ECHO));
-      HashingSubscriber reading = HashingSubscriber.all(known.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(known.inbound());
       ChunkPublisher.of("at ", "once").subscribe(known.outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("at once");
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("at once");
     }
   }
 
   @Test
-  default void aLazilyNegotiatedSubstreamThatOnlyReads() {
+  default void lazySubstreamIsProposedWithoutAWrite() {
     try (HostPair pair = pair()) {
       Substream known = Wait.value(pair.connection().openKnown(TransportHost.KEEP));
-      HashingSubscriber reading = HashingSubscriber.all(known.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(known.inbound());
       ChunkPublisher.of("for you").subscribe(pair.listener().nextKept().outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("for you");
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("for you");
     }
   }
 
-  /** What is opened while the muxer is at work has its proposal sent, too. */
+  /** A substream that is opened during a flush must still have its proposal sent. */
   @Test
-  default void aLazilyNegotiatedSubstreamThatTheEndOfAnotherOpens() {
+  default void lazySubstreamOpenedFromACloseCallbackIsProposed() {
     try (HostPair pair = pair()) {
       Substream first = pair.open(TransportHost.KEEP);
       ChunkPublisher.of().subscribe(pair.listener().nextKept().outbound());
-      Wait.value(HashingSubscriber.all(first.inbound()).end());
+      Wait.value(HashingSubscriber.all(first.inbound()).hash());
       CompletionStage<Substream> second =
           first.closed().thenCompose(end -> pair.connection().openKnown(TransportHost.KEEP));
       ChunkPublisher.of().subscribe(first.outbound());
-      HashingSubscriber reading = HashingSubscriber.all(Wait.value(second).inbound());
+      HashingSubscriber reader = HashingSubscriber.all(Wait.value(second).inbound());
       ChunkPublisher.of("for you").subscribe(pair.listener().nextKept().outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("for you");
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("for you");
     }
   }
 
   @Test
   default void aLazyProposalMayBeRefused() {
     try (HostPair pair = pair()) {
-      Substream unknown = Wait.value(pair.connection().openKnown("/nobody/1"));
-      ChunkPublisher.of("anybody?").subscribe(unknown.outbound());
+      Substream unknown = Wait.value(pair.connection().openKnown("/unknown/1"));
+      ChunkPublisher.of("request").subscribe(unknown.outbound());
       End refused = Wait.value(unknown.closed());
       assertThat(refused.by()).isEqualTo(End.By.PEER);
       assertThat(refused.code()).isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-      assertThat(Wait.failure(HashingSubscriber.all(unknown.inbound()).end()))
+      assertThat(Wait.failure(HashingSubscriber.all(unknown.inbound()).hash()))
           .isInstanceOf(SubstreamResetException.class)
           .hasMessageContaining(refused.sentence());
     }
   }
 
   @Test
-  default void twoThousandAtOnce() {
+  default void twoThousandConcurrentSubstreams() {
     try (HostPair pair = pair()) {
       List<CompletableFuture<String>> echoes = new ArrayList<>();
       for (int i = 0; i < 2_000; i++) {
@@ -330,9 +330,9 @@ public interface SubstreamContract {
                 .open(List.of(TransportHost.ECHO))
                 .thenCompose(
                     substream -> {
-                      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+                      HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
                       ChunkPublisher.of(text).subscribe(substream.outbound());
-                      return reading.end().thenApply(hash -> reading.text());
+                      return reader.hash().thenApply(hash -> reader.text());
                     })
                 .toCompletableFuture());
       }
@@ -345,34 +345,34 @@ public interface SubstreamContract {
   }
 
   @Test
-  default void aReaderThatThrowsCostsItsSubstreamOnly() {
+  default void throwingSubscriberResetsOnlyItsSubstream() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      pair.listener().nextKept().inbound().subscribe(new Throwing());
-      ChunkPublisher.of("boom").subscribe(here.outbound());
-      assertThat(Wait.value(here.closed()).byRemote()).isTrue();
+      Substream local = pair.open(TransportHost.KEEP);
+      pair.listener().nextKept().inbound().subscribe(new ThrowingSubscriber());
+      ChunkPublisher.of("boom").subscribe(local.outbound());
+      assertThat(Wait.value(local.closed()).byRemote()).isTrue();
       Substream next = pair.open(TransportHost.ECHO);
-      HashingSubscriber reading = HashingSubscriber.all(next.inbound());
+      HashingSubscriber reader = HashingSubscriber.all(next.inbound());
       ChunkPublisher.of("fine").subscribe(next.outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("fine");
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("fine");
     }
   }
 
   @Test
-  default void aSourceThatThrowsWhenCancelledHidesNoEnd() {
+  default void substreamClosesEvenIfCancelThrows() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      HashingSubscriber reading = HashingSubscriber.all(here.inbound());
-      here.outbound().onSubscribe(new ThrowingSubscription());
+      Substream local = pair.open(TransportHost.KEEP);
+      HashingSubscriber reader = HashingSubscriber.all(local.inbound());
+      local.outbound().onSubscribe(new ThrowingSubscription());
       pair.listener().nextKept().reset(ErrorCode.GATED);
-      assertThat(Wait.failure(reading.end())).isInstanceOf(SubstreamResetException.class);
-      assertThat(Wait.value(here.closed()).code()).isEqualTo(ErrorCode.GATED);
+      assertThat(Wait.failure(reader.hash())).isInstanceOf(SubstreamResetException.class);
+      assertThat(Wait.value(local.closed()).code()).isEqualTo(ErrorCode.GATED);
       assertThat(Wait.value(pair.connection().ping())).isPositive();
     }
   }
 
-  /** Breaks rule 3.15. */
+  /** Violates Reactive Streams rule 3.15. */
   final class ThrowingSubscription implements Flow.Subscription {
     @Override
     public void request(long n) {}
@@ -383,8 +383,8 @@ public interface SubstreamContract {
     }
   }
 
-  /** Breaks rule 2.13. */
-  final class Throwing implements Flow.Subscriber<Bytes> {
+  /** Violates Reactive Streams rule 2.13. */
+  final class ThrowingSubscriber implements Flow.Subscriber<Bytes> {
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
       subscription.request(1);

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
-/** What every engine of TCP keeps. */
+/** The behaviour of TCP on every I/O engine. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class TcpContract implements TransportContract, SubstreamContract {
   private final IoEngine engine;
@@ -49,7 +49,8 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   @BeforeAll
   void start() {
     assumeTrue(
-        engine.unavailability() == null, () -> engine + " is not here: " + engine.unavailability());
+        engine.unavailabilityCause() == null,
+        () -> engine + " is unavailable: " + engine.unavailabilityCause());
     NettyConfig config = NettyConfig.defaults();
     netty =
         NettyTransports.start(
@@ -65,7 +66,7 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
             TransportObserver.NONE);
   }
 
-  /** What its connections are secured with. */
+  /** Returns the security protocols to offer. */
   List<Security> securities() {
     return NettyConfig.defaults().security();
   }
@@ -89,59 +90,59 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   }
 
   @Override
-  public long held() {
+  public long bufferedBytes() {
     return netty.bufferedBytes();
   }
 
   @Override
-  public Multiaddr anywhere() {
+  public Multiaddr anyAddress() {
     return Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   }
 
-  /** When both dial at once, one of them has to answer. */
+  /** In a simultaneous open, one of the two dialers must take the responder role. */
   @Test
-  void whoDialsMayAnswer() throws IOException {
+  void dialerCanActAsResponder() throws IOException {
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         TransportHost dialer = host(2)) {
-      Multiaddr there = Multiaddr.of("/ip4/127.0.0.1/tcp/" + other.getLocalPort());
-      CompletionStage<Connection> answered =
-          dialer.transport().dial(Dial.to(there).as(Role.RESPONDER)).connection();
+      Multiaddr remote = Multiaddr.of("/ip4/127.0.0.1/tcp/" + other.getLocalPort());
+      CompletionStage<Connection> dialed =
+          dialer.transport().dial(Dial.to(remote).as(Role.RESPONDER)).connection();
       try (RawYamuxPeer initiator = new RawYamuxPeer(other.accept())) {
         initiator.upgrade();
-        assertThat(Wait.value(answered).direction()).isEqualTo(Direction.OUTBOUND);
+        assertThat(Wait.value(dialed).direction()).isEqualTo(Direction.OUTBOUND);
       }
     }
   }
 
-  /** A NAT lets those in who come to the port that it has seen. */
+  /** Hole punching needs this: a NAT forwards packets only to a port that has sent some. */
   @Test
-  void whoListensDialsFromTheSamePort() {
+  void dialCanReuseTheListenPort() {
     try (TransportHost listener = host(1);
         TransportHost dialer = host(2)) {
-      Multiaddr own = dialer.listen(anywhere()).addresses().getFirst();
-      int port = own.port(Protocol.TCP).orElseThrow();
-      Multiaddr there = listener.listen(anywhere()).addresses().getFirst();
+      Multiaddr listenAddress = dialer.listen(anyAddress()).addresses().getFirst();
+      int port = listenAddress.port(Protocol.TCP).orElseThrow();
+      Multiaddr remote = listener.listen(anyAddress()).addresses().getFirst();
       Connection connection =
-          Wait.value(dialer.transport().dial(Dial.to(there).from(port)).connection());
-      assertThat(connection.facts().localAddress()).isEqualTo(own);
-      assertThat(listener.nextInbound().remoteAddress()).isEqualTo(own);
+          Wait.value(dialer.transport().dial(Dial.to(remote).from(port)).connection());
+      assertThat(connection.facts().localAddress()).isEqualTo(listenAddress);
+      assertThat(listener.nextInbound().remoteAddress()).isEqualTo(listenAddress);
     }
   }
 
-  /** One for TCP, one for the handshake, and one for the question and its answer. */
+  /** One round trip each for TCP, the handshake, and the request and its response. */
   @Test
-  void theFirstAnswerComesAfterThreeRoundTrips() throws IOException {
+  void firstResponseTakesThreeRoundTrips() throws IOException {
     try (TransportHost listener = host(1);
         TransportHost dialer = host(2);
-        DelayingTcpProxy link =
-            new DelayingTcpProxy(listener.listen(anywhere()).addresses().getFirst())) {
-      Dial there = Dial.to(link.address()).expecting(listener.peerId());
-      Connection connection = Wait.value(dialer.transport().dial(there).connection());
+        DelayingTcpProxy proxy =
+            new DelayingTcpProxy(listener.listen(anyAddress()).addresses().getFirst())) {
+      Dial remote = Dial.to(proxy.address()).expecting(listener.peerId());
+      Connection connection = Wait.value(dialer.transport().dial(remote).connection());
       Substream echo = Wait.value(connection.openKnown(TransportHost.ECHO));
-      HashingSubscriber answer = HashingSubscriber.all(echo.inbound());
-      ChunkPublisher.of("question").subscribe(echo.outbound());
-      Wait.until("an answer", () -> answer.size() > 0);
-      assertThat(link.roundTrips()).isEqualTo(3);
+      HashingSubscriber response = HashingSubscriber.all(echo.inbound());
+      ChunkPublisher.of("request").subscribe(echo.outbound());
+      Wait.until("a response arrives", () -> response.size() > 0);
+      assertThat(proxy.roundTrips()).isEqualTo(3);
     }
   }
 

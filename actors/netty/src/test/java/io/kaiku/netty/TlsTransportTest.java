@@ -12,7 +12,7 @@ import io.kaiku.netty.testing.Wait;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** TCP between peers that prefer TLS. */
+/** Runs the TCP contract between peers that prefer TLS. */
 class TlsTransportTest extends TcpContract {
   TlsTransportTest() {
     super(IoEngine.NIO);
@@ -29,15 +29,15 @@ class TlsTransportTest extends TcpContract {
   }
 
   @Test
-  void whoIsRefusedTriesTheNextSecurityProtocol() {
+  void dialerFallsBackToTheNextSecurityProtocol() {
     var noiseOnly = new NioTransportTest();
     noiseOnly.start();
     try (TransportHost listener = noiseOnly.host(1);
         TransportHost dialer = host(2)) {
-      Listener at = listener.listen(anywhere());
-      var there = Dial.to(at.addresses().getFirst()).expecting(listener.peerId());
+      Listener at = listener.listen(anyAddress());
+      var remote = Dial.to(at.addresses().getFirst()).expecting(listener.peerId());
 
-      Connection connection = Wait.value(dialer.transport().dial(there).connection());
+      Connection connection = Wait.value(dialer.transport().dial(remote).connection());
 
       assertThat(connection.facts().security()).isEqualTo("/noise");
     } finally {

@@ -33,65 +33,64 @@ import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What every transport and its connections do, whatever they stand on. */
+/** The behaviour of every transport and its connections. */
 interface TransportContract {
-  /** What its connections are secured with. */
+  /** Returns the expected security protocol. */
   default String security() {
     return "/noise";
   }
 
-  /** Makes transports under test. */
+  /** Returns the factory of the transports under test. */
   Function<Identity, Transport> transports();
 
-  /** The transport of a peer of a network. */
+  /** Creates a transport for a peer with a network name. */
   Transport transport(Identity identity, String network);
 
-  /** An address with a free port. */
-  Multiaddr anywhere();
+  /** Returns a listen address with an ephemeral port. */
+  Multiaddr anyAddress();
 
-  /** Bytes that all connections together hold now. */
-  long held();
+  /** Returns the bytes that all connections currently buffer. */
+  long bufferedBytes();
 
-  /** Whatever a test did, every budget is at zero in the end. */
   @AfterEach
-  default void nothingIsHeldInTheEnd() {
-    Wait.until("nothing is held", () -> held() == 0);
+  default void allMemoryIsReleased() {
+    Wait.until("nothing is buffered", () -> bufferedBytes() == 0);
   }
 
-  /** An address that this transport does not understand. */
-  default Multiaddr foreign() {
+  /** Returns an address that this transport does not support. */
+  default Multiaddr unsupportedAddress() {
     return Multiaddr.of("/ip4/127.0.0.1/udp/1/quic-v1");
   }
 
-  /** What carries its substreams. */
+  /** Returns the expected muxer. */
   default String muxer() {
     return "/yamux/1.0.0";
   }
 
   private HostPair pair() {
-    return HostPair.of(transports(), anywhere());
+    return HostPair.of(transports(), anyAddress());
   }
 
   @Test
-  default void bothSidesKnowOneAnother() {
+  default void bothSidesAreAuthenticated() {
     try (HostPair pair = pair()) {
-      Connection here = pair.connection();
-      Connection there = pair.listener().nextInbound();
-      assertThat(here.remotePeer()).isEqualTo(pair.listener().peerId());
-      assertThat(there.remotePeer()).isEqualTo(pair.dialer().peerId());
-      assertThat(there.facts().remoteKey()).isEqualTo(pair.dialer().identity().publicKey());
-      assertThat(there.remoteAddress()).isEqualTo(here.facts().localAddress());
-      assertThat(there.facts().localAddress()).isEqualTo(here.remoteAddress());
-      assertThat(here.direction()).isEqualTo(Direction.OUTBOUND);
-      assertThat(there.direction()).isEqualTo(Direction.INBOUND);
-      assertThat(there.facts().security()).isEqualTo(security());
-      assertThat(there.facts().muxer()).isEqualTo(muxer());
-      assertThat(there.id()).isNotEqualTo(here.id());
+      Connection local = pair.connection();
+      Connection remote = pair.listener().nextInbound();
+      assertThat(local.remotePeer()).isEqualTo(pair.listener().peerId());
+      assertThat(remote.remotePeer()).isEqualTo(pair.dialer().peerId());
+      assertThat(remote.facts().remoteKey()).isEqualTo(pair.dialer().identity().publicKey());
+      assertThat(remote.remoteAddress()).isEqualTo(local.facts().localAddress());
+      assertThat(remote.facts().localAddress()).isEqualTo(local.remoteAddress());
+      assertThat(local.direction()).isEqualTo(Direction.OUTBOUND);
+      assertThat(remote.direction()).isEqualTo(Direction.INBOUND);
+      assertThat(remote.facts().security()).isEqualTo(security());
+      assertThat(remote.facts().muxer()).isEqualTo(muxer());
+      assertThat(remote.id()).isNotEqualTo(local.id());
     }
   }
 
   @Test
-  default void pingsMeasureTheWay() {
+  default void pingMeasuresTheRoundTripTime() {
     try (HostPair pair = pair()) {
       assertThat(Wait.value(pair.connection().ping())).isPositive();
       assertThat(pair.connection().stats().rttNanos()).isPositive();
@@ -101,22 +100,22 @@ interface TransportContract {
   @Test
   default void bothSidesOpenSubstreams() {
     try (HostPair pair = pair()) {
-      Connection there = pair.listener().nextInbound();
-      Substream substream = Wait.value(there.open(List.of(TransportHost.ECHO)));
-      HashingSubscriber reading = HashingSubscriber.all(substream.inbound());
+      Connection remote = pair.listener().nextInbound();
+      Substream substream = Wait.value(remote.open(List.of(TransportHost.ECHO)));
+      HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
       ChunkPublisher.of("back").subscribe(substream.outbound());
-      Wait.value(reading.end());
-      assertThat(reading.text()).isEqualTo("back");
+      Wait.value(reader.hash());
+      assertThat(reader.text()).isEqualTo("back");
     }
   }
 
   @Test
-  default void anotherPeerThanExpectedFailsTheDial() {
+  default void unexpectedPeerFailsTheDial() {
     CountingGate gate = new CountingGate();
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports());
         TransportHost other = new TransportHost(3, transports())) {
-      Listener at = listener.listen(anywhere(), gate, connection -> {});
+      Listener at = listener.listen(anyAddress(), gate, connection -> {});
       Throwable failure = Wait.failure(dial(dialer, at, Optional.of(other.peerId())).connection());
       assertThat(failure)
           .isInstanceOfSatisfying(
@@ -125,7 +124,7 @@ interface TransportContract {
                 assertThat(e.expected()).isEqualTo(other.peerId());
                 assertThat(e.actual()).isEqualTo(listener.peerId());
               });
-      Wait.until("the permit is back", gate::isEven);
+      Wait.until("the permit is released", gate::allReleased);
     }
   }
 
@@ -133,7 +132,7 @@ interface TransportContract {
   default void thePeerInTheAddressIsExpected() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anywhere());
+      Listener at = listener.listen(anyAddress());
       Multiaddr wrong = at.addresses().getFirst().withPeerId(dialer.peerId());
       assertThat(Wait.failure(dialer.transport().dial(Dial.to(wrong)).connection()))
           .isInstanceOf(TransportException.PeerIdMismatch.class);
@@ -141,47 +140,47 @@ interface TransportContract {
   }
 
   @Test
-  default void theGateRefusesWithoutAWord() {
+  default void refusedAdmissionFailsTheHandshake() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
-          listener.listen(anywhere(), (remote, giveWay) -> Optional.empty(), connection -> {});
+          listener.listen(anyAddress(), (remote, onEvicted) -> Optional.empty(), connection -> {});
       assertThat(Wait.failure(dial(dialer, at, Optional.empty()).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class)
-          .hasMessageContaining("its log says");
+          .hasMessageContaining("check the remote peer's log");
     }
   }
 
   @Test
-  default void whoIsClosedAtOnceHearsTheReason() {
+  default void immediateCloseDeliversItsErrorCode() {
     CountingGate gate = new CountingGate();
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(
-              anywhere(), gate, connection -> connection.close(ErrorCode.GATED, "not wanted"));
+              anyAddress(), gate, connection -> connection.close(ErrorCode.GATED, "not wanted"));
       Connection connection = Wait.value(dial(dialer, at, Optional.empty()).connection());
       assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.GATED);
-      Wait.until("the permit is back", gate::isEven);
+      Wait.until("the permit is released", gate::allReleased);
     }
   }
 
   @Test
-  default void aGateThatThrowsCostsOneConnection() {
+  default void throwingGateFailsOnlyOneConnection() {
     CountingGate gate = new CountingGate();
-    AtomicInteger asked = new AtomicInteger();
+    AtomicInteger calls = new AtomicInteger();
     AdmissionGate throwing =
-        (remote, giveWay) -> {
-          if (asked.getAndIncrement() == 0) {
+        (remote, onEvicted) -> {
+          if (calls.getAndIncrement() == 0) {
             throw new IllegalStateException("a bug in a gate");
           }
-          return gate.admit(remote, giveWay);
+          return gate.admit(remote, onEvicted);
         };
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(
-              anywhere(), throwing, connection -> connection.accept(listener.answering()));
+              anyAddress(), throwing, connection -> connection.accept(listener.handler()));
       assertThat(Wait.failure(dial(dialer, at, Optional.empty()).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class);
       Connection next = dialer.dial(at, listener.peerId());
@@ -190,50 +189,50 @@ interface TransportContract {
   }
 
   @Test
-  default void aHandlerThatThrowsCostsOneConnection() {
+  default void throwingHandlerClosesItsConnection() {
     CountingGate gate = new CountingGate();
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
       Listener at =
           listener.listen(
-              anywhere(),
+              anyAddress(),
               gate,
               connection -> {
                 throw new IllegalStateException("a bug in a handler");
               });
       Connection connection = Wait.value(dial(dialer, at, Optional.empty()).connection());
       assertThat(Wait.value(connection.closed()).byRemote()).isTrue();
-      Wait.until("the permit is back", gate::isEven);
+      Wait.until("the permit is released", gate::allReleased);
     }
   }
 
-  /** A gate may take the place of a connection back, whatever has become of it. */
+  /** Admission control may evict a connection at any point, even after its upgrade. */
   @Test
-  default void aConnectionGivesWay() {
+  default void evictionClosesTheConnection() {
     CountingGate gate = new CountingGate();
     AtomicReference<Runnable> last = new AtomicReference<>();
     AdmissionGate keeping =
-        (remote, giveWay) -> {
-          last.set(giveWay);
-          return gate.admit(remote, giveWay);
+        (remote, onEvicted) -> {
+          last.set(onEvicted);
+          return gate.admit(remote, onEvicted);
         };
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anywhere(), keeping, connection -> {});
+      Listener at = listener.listen(anyAddress(), keeping, connection -> {});
       Connection connection = Wait.value(dial(dialer, at, Optional.empty()).connection());
       last.get().run();
       assertThat(Wait.value(connection.closed()).byRemote()).isTrue();
-      Wait.until("the permit is back", gate::isEven);
+      Wait.until("the permit is released", gate::allReleased);
     }
   }
 
   @Test
-  default void eachSideHearsTheNetworkOfTheOther() {
+  default void networkNamesAreExchanged() {
     try (TransportHost listener =
             new TransportHost(1, identity -> transport(identity, "production"));
         TransportHost dialer = new TransportHost(2, identity -> transport(identity, "staging"));
         TransportHost nameless = new TransportHost(3, transports())) {
-      Listener at = listener.listen(anywhere());
+      Listener at = listener.listen(anyAddress());
       assertThat(dialer.dial(at, listener.peerId()).facts().remoteNetwork())
           .isEqualTo("production");
       assertThat(listener.nextInbound().facts().remoteNetwork()).isEqualTo("staging");
@@ -243,15 +242,16 @@ interface TransportContract {
   }
 
   @Test
-  default void nobodyListens() {
+  default void dialToAClosedPortIsRefused() {
     try (TransportHost dialer = new TransportHost(2, transports())) {
       Multiaddr gone;
       try (TransportHost listener = new TransportHost(1, transports())) {
-        gone = listener.listen(anywhere()).addresses().getFirst();
+        gone = listener.listen(anyAddress()).addresses().getFirst();
       }
-      // io_uring lets go of a port a moment after its close is done: until then it resets.
+      // io_uring releases a port shortly after the close completes, and resets connections until
+      // then.
       Wait.until(
-          "it is refused",
+          "the dial is refused",
           () ->
               Wait.failure(dialer.transport().dial(Dial.to(gone)).connection())
                   instanceof TransportException.Refused);
@@ -259,34 +259,34 @@ interface TransportContract {
   }
 
   @Test
-  default void anAddressIsBoundOnce() {
+  default void listenOnAnAddressInUseFails() {
     try (TransportHost first = new TransportHost(1, transports());
         TransportHost second = new TransportHost(2, transports())) {
-      Multiaddr taken = first.listen(anywhere()).addresses().getFirst();
+      Multiaddr taken = first.listen(anyAddress()).addresses().getFirst();
       assertThat(
               Wait.failure(
-                  second.transport().listen(taken, new CountingGate().then(connection -> {}))))
+                  second.transport().listen(taken, new CountingGate().toInbound(connection -> {}))))
           .isInstanceOf(TransportException.ListenFailed.class);
     }
   }
 
   @Test
-  default void aForeignAddressIsUnsupported() {
+  default void addressOfAnotherTransportIsUnsupported() {
     try (TransportHost host = new TransportHost(1, transports())) {
-      assertThat(host.transport().dials(foreign())).isFalse();
-      assertThat(host.transport().listens(foreign())).isFalse();
-      assertThat(Wait.failure(host.transport().dial(Dial.to(foreign())).connection()))
+      assertThat(host.transport().dials(unsupportedAddress())).isFalse();
+      assertThat(host.transport().listens(unsupportedAddress())).isFalse();
+      assertThat(Wait.failure(host.transport().dial(Dial.to(unsupportedAddress())).connection()))
           .isInstanceOf(TransportException.Unsupported.class);
     }
   }
 
   @Test
-  default void aCancelledDialLeavesNothing() {
+  default void cancelledDialsReleaseTheirPermits() {
     CountingGate gate = new CountingGate();
     List<CompletableFuture<Boolean>> dials = new ArrayList<>();
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anywhere(), gate, connection -> {});
+      Listener at = listener.listen(anyAddress(), gate, connection -> {});
       for (int i = 0; i < 50; i++) {
         PendingDial pending = dial(dialer, at, Optional.of(listener.peerId()));
         pending.cancel();
@@ -295,68 +295,68 @@ interface TransportContract {
             pending
                 .connection()
                 .handle(
-                    (quicker, failure) -> {
-                      if (quicker != null) {
-                        quicker.close(ErrorCode.NO_ERROR, "connected before");
+                    (connected, failure) -> {
+                      if (connected != null) {
+                        connected.close(ErrorCode.NO_ERROR, "connected before");
                       }
-                      return quicker != null || failure instanceof TransportException.Cancelled;
+                      return connected != null || failure instanceof TransportException.Cancelled;
                     })
                 .toCompletableFuture());
       }
       assertThat(dials).allMatch(Wait::value);
       Wait.value(dialer.transport().close());
-      Wait.until("all permits are back", gate::isEven);
+      Wait.until("all permits are released", gate::allReleased);
     }
   }
 
   @Test
   default void anUnknownProtocolIsRefused() {
     try (HostPair pair = pair()) {
-      assertThat(Wait.failure(pair.connection().open(List.of("/nobody/1", "/speaks/2"))))
+      assertThat(Wait.failure(pair.connection().open(List.of("/unknown/1", "/unknown/2"))))
           .isInstanceOf(TransportException.NegotiationFailed.class);
       Substream second =
-          Wait.value(pair.connection().open(List.of("/nobody/1", TransportHost.ECHO)));
+          Wait.value(pair.connection().open(List.of("/unknown/1", TransportHost.ECHO)));
       assertThat(second.protocol()).isEqualTo(TransportHost.ECHO);
     }
   }
 
   @Test
-  default void closingTellsTheOtherSideWhy() {
+  default void closeSendsItsErrorCode() {
     try (HostPair pair = pair()) {
-      Connection there = pair.listener().nextInbound();
+      Connection remote = pair.listener().nextInbound();
       Substream substream = pair.open(TransportHost.KEEP);
       pair.connection().close(ErrorCode.SUPPLANTED, "another one is better");
-      pair.connection().close(ErrorCode.SHUTDOWN, "the first reason stands");
-      assertThat(Wait.value(there.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
-      assertThat(Wait.value(there.closed()).byRemote()).isTrue();
+      pair.connection().close(ErrorCode.SHUTDOWN, "the first reason wins");
+      assertThat(Wait.value(remote.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
+      assertThat(Wait.value(remote.closed()).byRemote()).isTrue();
       assertThat(Wait.value(pair.connection().closed()).byRemote()).isFalse();
       assertThat(Wait.value(substream.closed()).code()).isEqualTo(ErrorCode.SUPPLANTED);
     }
   }
 
   @Test
-  default void closingFlushesWhatWasHandedOver() {
+  default void closeFlushesQueuedData() {
     try (HostPair pair = pair()) {
-      Substream here = pair.open(TransportHost.KEEP);
-      ChunkPublisher feed = ChunkPublisher.random(9, 200_000, 10_000);
-      feed.subscribe(here.outbound());
-      Wait.until("all is handed over", feed::isOver);
+      Substream local = pair.open(TransportHost.KEEP);
+      ChunkPublisher publisher = ChunkPublisher.random(9, 200_000, 10_000);
+      publisher.subscribe(local.outbound());
+      Wait.until("all data is queued", publisher::isDone);
       pair.connection().close(ErrorCode.SHUTDOWN, "done");
-      HashingSubscriber reading = HashingSubscriber.all(pair.listener().nextKept().inbound());
-      assertThat(Wait.value(reading.end())).isEqualTo(ChunkPublisher.hashOf(9, 200_000, 10_000));
+      HashingSubscriber reader = HashingSubscriber.all(pair.listener().nextKept().inbound());
+      assertThat(Wait.value(reader.hash())).isEqualTo(ChunkPublisher.hashOf(9, 200_000, 10_000));
     }
   }
 
   @Test
-  default void aClosedConnectionOpensNothing() {
+  default void closedConnectionFailsOpensAndPings() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anywhere(), new CountingGate(), unanswered -> {});
+      Listener at = listener.listen(anyAddress(), new CountingGate(), unanswered -> {});
       Connection connection = dialer.dial(at, listener.peerId());
-      CompletionStage<Substream> under = connection.open(List.of(TransportHost.ECHO));
+      CompletionStage<Substream> pending = connection.open(List.of(TransportHost.ECHO));
       connection.close(ErrorCode.NO_ERROR, "");
       Wait.value(connection.closed());
-      assertThat(Wait.failure(under)).isInstanceOf(TransportException.ConnectionClosed.class);
+      assertThat(Wait.failure(pending)).isInstanceOf(TransportException.ConnectionClosed.class);
       assertThat(Wait.failure(connection.open(List.of(TransportHost.ECHO))))
           .isInstanceOf(TransportException.ConnectionClosed.class);
       assertThat(Wait.failure(connection.ping()))
@@ -365,18 +365,18 @@ interface TransportContract {
   }
 
   @Test
-  default void substreamsWaitForWhoAcceptsThem() {
+  default void inboundSubstreamsWaitForAHandler() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anywhere(), new CountingGate(), connection -> {});
+      Listener at = listener.listen(anyAddress(), new CountingGate(), connection -> {});
       Connection connection = dialer.dial(at, listener.peerId());
       CompletionStage<Substream> waiting = connection.open(List.of(TransportHost.ECHO));
-      Connection there = listener.nextInbound();
+      Connection remote = listener.nextInbound();
       Wait.value(connection.ping());
       assertThat(waiting.toCompletableFuture().isDone()).isFalse();
-      there.accept(listener.answering());
+      remote.accept(listener.handler());
       assertThat(Wait.value(waiting).protocol()).isEqualTo(TransportHost.ECHO);
-      assertThatThrownBy(() -> there.accept(listener.answering()))
+      assertThatThrownBy(() -> remote.accept(listener.handler()))
           .isInstanceOf(IllegalStateException.class);
     }
   }
@@ -385,7 +385,7 @@ interface TransportContract {
   default void aListenerThatClosesKeepsItsConnections() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anywhere());
+      Listener at = listener.listen(anyAddress());
       Connection connection = dialer.dial(at, listener.peerId());
       listener.nextInbound();
       Multiaddr address = at.addresses().getFirst();
@@ -400,14 +400,16 @@ interface TransportContract {
   @Test
   default void closingTheTransportClosesEverything() {
     try (HostPair pair = pair()) {
-      Connection there = pair.listener().nextInbound();
+      Connection remote = pair.listener().nextInbound();
       Wait.value(pair.dialer().transport().close());
       assertThat(Wait.value(pair.connection().closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
-      assertThat(Wait.value(there.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+      assertThat(Wait.value(remote.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
       Transport closed = pair.dialer().transport();
-      assertThat(Wait.failure(closed.dial(Dial.to(there.facts().localAddress())).connection()))
+      assertThat(Wait.failure(closed.dial(Dial.to(remote.facts().localAddress())).connection()))
           .isInstanceOf(TransportException.TransportClosed.class);
-      assertThat(Wait.failure(closed.listen(anywhere(), new CountingGate().then(connection -> {}))))
+      assertThat(
+              Wait.failure(
+                  closed.listen(anyAddress(), new CountingGate().toInbound(connection -> {}))))
           .isInstanceOf(TransportException.TransportClosed.class);
     }
   }

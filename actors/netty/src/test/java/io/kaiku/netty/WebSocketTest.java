@@ -49,9 +49,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who may come to the port of a WebSocket, and to one that it shares: browsers and worse. */
+/** WebSocket listeners: port sharing, certificates, and clients that are browsers or malformed. */
 class WebSocketTest {
-  private static final Multiaddr ANYWHERE = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
+  private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final String REQUEST =
       """
       GET / HTTP/1.1\r
@@ -68,26 +68,26 @@ class WebSocketTest {
   private NettyTransports netty;
   private TransportHost host;
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @AfterAll
-  static void noBufferWasLost() {
+  static void noBufferLeaked() {
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @AfterEach
   void stop() {
     host.close();
-    Wait.until("all permits are back", gate::isEven);
+    Wait.until("all permits are released", gate::allReleased);
     Wait.value(netty.close());
   }
 
-  /** The first bytes tell them apart; those of a private network are random. */
+  /** The first bytes identify the encapsulation. In a private network they are random. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void onePortTakesAllKinds(boolean isPrivate) throws Exception {
+  void onePortAcceptsAllEncapsulations(boolean isPrivate) throws Exception {
     keys = isPrivate ? List.of(NetworkKey.generate(new SplittableRandom(1))) : List.of();
-    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(folder));
+    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(directory));
     List<Listener> listeners = listen("", "/ws", "/tls/ws");
     try (TransportHost dialer =
         new TransportHost(2, identity -> netty.tcp(identity, "", () -> keys))) {
@@ -96,8 +96,8 @@ class WebSocketTest {
         assertThat(Wait.value(connection.ping())).isPositive();
         assertThat(connection.facts().transport())
             .isEqualTo(listener.equals(listeners.getFirst()) ? "tcp" : "ws");
-        Connection there = host.nextInbound();
-        assertThat(there.facts().localAddress()).isEqualTo(connection.remoteAddress());
+        Connection remote = host.nextInbound();
+        assertThat(remote.facts().localAddress()).isEqualTo(connection.remoteAddress());
       }
       Wait.value(listeners.getFirst().close());
       Wait.value(dialer.dial(listeners.getLast(), host.peerId()).ping());
@@ -105,11 +105,11 @@ class WebSocketTest {
     assertThat(incidents).isEmpty();
   }
 
-  /** Both are told, and may try again. */
+  /** Both listens fail, and can be retried. */
   @Test
-  void aPortThatIsTakenIsTakenForAll() throws Exception {
+  void portInUseFailsEveryEncapsulation() throws Exception {
     use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
-    Inbound inbound = gate.then(host::take);
+    Inbound inbound = gate.toInbound(host::accept);
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       Multiaddr plain = Multiaddr.of("/ip4/127.0.0.1/tcp/" + other.getLocalPort());
       for (int i = 0; i < 3; i++) {
@@ -122,23 +122,23 @@ class WebSocketTest {
   }
 
   @Test
-  void aBrowserIsToldThatThereIsNoPage() throws Exception {
+  void plainHttpRequestGetsUpgradeRequired() throws Exception {
     use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
     int port = portOf(listen("", "/ws"));
-    HttpResponse<String> answer =
+    HttpResponse<String> response =
         HttpClient.newHttpClient()
             .send(
                 HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/page")).build(),
                 HttpResponse.BodyHandlers.ofString());
-    assertThat(answer.statusCode()).isEqualTo(426);
-    assertThat(answer.headers().firstValue("upgrade")).contains("websocket");
-    assertThat(answer.body()).contains("libp2p");
-    Wait.until("its place is free", gate::isEven);
+    assertThat(response.statusCode()).isEqualTo(426);
+    assertThat(response.headers().firstValue("upgrade")).contains("websocket");
+    assertThat(response.body()).contains("libp2p");
+    Wait.until("the permit is released", gate::allReleased);
     assertThat(incidents).isEmpty();
   }
 
   @Test
-  void withoutACertificateNobodyListensWithTls() {
+  void secureListenerRequiresACertificate() {
     assertThat(refusal(WebSocketConfig.defaults()))
         .contains("kaiku.netty.websocket.certificate-file", "needs a certificate");
   }
@@ -149,17 +149,17 @@ class WebSocketTest {
     "/tls/ws, ''",
     "/tls/sni/example.org/ws, example.org",
   })
-  void aNameIsProved(String end, String refusal) throws Exception {
-    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(folder));
+  void dialerVerifiesTheServerName(String suffix, String refusal) throws Exception {
+    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(directory));
     int port = portOf(listen("/wss"));
-    Dial dial = Dial.to(Multiaddr.of("/ip4/127.0.0.1/tcp/" + port + end));
+    Dial dial = Dial.to(Multiaddr.of("/ip4/127.0.0.1/tcp/" + port + suffix));
     if (refusal.isEmpty()) {
       assertThat(Wait.value(host.transport().dial(dial).connection()).remotePeer())
           .isEqualTo(host.peerId());
     } else {
       assertThat(Wait.failure(host.transport().dial(dial).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class)
-          .hasMessageContaining("its certificate is not trusted")
+          .hasMessageContaining("certificate is not trusted")
           .hasMessageContaining(refusal);
       assertThat(incidents).contains("upgrade.untrusted_certificate");
     }
@@ -167,36 +167,36 @@ class WebSocketTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/tls/ws", "/wss", "/tls/sni/localhost/ws"})
-  void othersHearTheNameThatIsProved(String end) throws Exception {
-    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(folder));
-    Multiaddr named = Multiaddr.of("/dns4/localhost/tcp/0" + end);
-    Listener listener = Wait.value(host.transport().listen(named, gate.then(host::take)));
+  void listenAddressCarriesTheNameAsSni(String suffix) throws Exception {
+    use(TimeoutConfig.defaults(), TestCertificate.of("localhost").write(directory));
+    Multiaddr named = Multiaddr.of("/dns4/localhost/tcp/0" + suffix);
+    Listener listener = Wait.value(host.transport().listen(named, gate.toInbound(host::accept)));
     assertThat(listener.addresses().getFirst().toString())
         .startsWith("/ip4/127.0.0.1/tcp/")
         .endsWith("/tls/sni/localhost/ws");
   }
 
   @Test
-  void whoSpeaksNoTlsIsNamed() {
+  void secureDialToAPlainListenerFails() {
     use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
     Multiaddr secure = Multiaddr.of("/ip4/127.0.0.1/tcp/" + portOf(listen("")) + "/tls/ws");
     assertThat(Wait.failure(host.transport().dial(Dial.to(secure)).connection()))
-        .hasMessageContaining("failed: it closed the connection;");
+        .hasMessageContaining("failed: the remote peer closed the connection;");
   }
 
   @Test
-  void aNewCertificateIsShownToNewConnections() throws Exception {
-    WebSocketConfig files = TestCertificate.of("one").write(folder);
+  void renewedCertificateIsReloaded() throws Exception {
+    WebSocketConfig files = TestCertificate.of("one").write(directory);
     use(TimeoutConfig.defaults(), files);
     int port = portOf(listen("/tls/ws"));
-    assertThat(shown(port)).isEqualTo("CN=one");
+    assertThat(presentedSubject(port)).isEqualTo("CN=one");
 
-    TestCertificate.of("two").write(folder);
-    assertThat(shown(port)).isEqualTo("CN=two");
+    TestCertificate.of("two").write(directory);
+    assertThat(presentedSubject(port)).isEqualTo("CN=two");
 
     Files.writeString(files.certificate().orElseThrow(), "nonsense");
-    assertThat(shown(port)).isEqualTo("CN=two");
-    assertThat(shown(port)).isEqualTo("CN=two");
+    assertThat(presentedSubject(port)).isEqualTo("CN=two");
+    assertThat(presentedSubject(port)).isEqualTo("CN=two");
     assertThat(incidents).containsOnlyOnce("listener.certificate_unusable");
   }
 
@@ -205,18 +205,18 @@ class WebSocketTest {
     "certificate.pem, there is no file",
     "key.pem, there is no file",
   })
-  void aFileThatIsMissingIsNamed(String name, String message) throws Exception {
-    WebSocketConfig files = TestCertificate.of("localhost").write(folder);
-    Files.delete(folder.resolve(name));
+  void errorNamesTheMissingFile(String name, String message) throws Exception {
+    WebSocketConfig files = TestCertificate.of("localhost").write(directory);
+    Files.delete(directory.resolve(name));
     assertThat(refusal(files)).contains(message).contains(name);
   }
 
   @Test
-  void aKeyOfAnotherCertificateOrKindIsRefused() throws Exception {
-    WebSocketConfig files = TestCertificate.of("localhost").write(folder);
+  void mismatchedOrNonPkcs8KeyIsRejected() throws Exception {
+    WebSocketConfig files = TestCertificate.of("localhost").write(directory);
     Path key = files.key().orElseThrow();
     Files.writeString(key, TestCertificate.of("another").bundle().getPrivateKeyPEM());
-    assertThat(refusal(files)).contains("has not the key of the certificate");
+    assertThat(refusal(files)).contains("does not match the certificate");
     Files.writeString(key, Files.readString(key).replace("PRIVATE", "EC PRIVATE"));
     assertThat(refusal(files)).contains("openssl pkcs8 -topk8 -nocrypt -in " + key);
   }
@@ -236,28 +236,28 @@ class WebSocketTest {
 
   @ParameterizedTest
   @MethodSource("violations")
-  void whatIsNoWebSocketEndsAtOnce(Bytes sent) {
+  void malformedWebSocketClosesTheConnection(Bytes sent) {
     use(TimeoutConfig.defaults(), WebSocketConfig.defaults());
     try (RawYamuxPeer peer = RawYamuxPeer.connect(portOf(listen("/ws")))) {
       peer.sendRaw(sent);
-      peer.awaitEnd();
+      peer.awaitClose();
     }
     assertThat(incidents).containsExactly("upgrade.malformed_websocket");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "GET", REQUEST, REQUEST + "\r\n"})
-  void whoSaysHalfOfItEndsAtTheDeadline(String half) {
+  void incompleteHandshakeTimesOut(String partial) {
     use(new TimeoutConfig(5_000, 300, 10_000, 2_000, 15_000), WebSocketConfig.defaults());
     try (RawYamuxPeer peer = RawYamuxPeer.connect(portOf(listen("", "/ws")))) {
-      peer.sendRaw(Bytes.utf8(half));
-      peer.awaitEnd();
+      peer.sendRaw(Bytes.utf8(partial));
+      peer.awaitClose();
     }
     assertThat(incidents).containsExactly("upgrade.timeout");
   }
 
-  /** The subject of the certificate that a listener shows. */
-  private static String shown(int port) throws Exception {
+  /** Returns the subject of the certificate that a listener presents. */
+  private static String presentedSubject(int port) throws Exception {
     SSLContext tls = SSLContext.getInstance("TLS");
     tls.init(null, InsecureTrustManagerFactory.INSTANCE.getTrustManagers(), null);
     try (var socket = (SSLSocket) tls.getSocketFactory().createSocket("127.0.0.1", port)) {
@@ -271,21 +271,22 @@ class WebSocketTest {
       stop();
     }
     use(TimeoutConfig.defaults(), files);
-    Multiaddr address = ANYWHERE.encapsulate(Multiaddr.of("/tls/ws"));
-    Throwable failure = Wait.failure(host.transport().listen(address, gate.then(connection -> {})));
+    Multiaddr address = ANY_ADDRESS.encapsulate(Multiaddr.of("/tls/ws"));
+    Throwable failure =
+        Wait.failure(host.transport().listen(address, gate.toInbound(connection -> {})));
     assertThat(failure).isInstanceOf(UnusableFileException.class);
     return failure.getMessage();
   }
 
-  /** Listens at one port for each of these ends of addresses. */
-  private List<Listener> listen(String... ends) {
-    Inbound inbound = gate.then(host::take);
+  /** Listens on one port with each of these address suffixes. */
+  private List<Listener> listen(String... suffixes) {
+    Inbound inbound = gate.toInbound(host::accept);
     List<Listener> listeners = new ArrayList<>();
-    Multiaddr where = ANYWHERE;
-    for (String end : ends) {
-      Multiaddr address = end.isEmpty() ? where : where.encapsulate(Multiaddr.of(end));
+    Multiaddr base = ANY_ADDRESS;
+    for (String suffix : suffixes) {
+      Multiaddr address = suffix.isEmpty() ? base : base.encapsulate(Multiaddr.of(suffix));
       listeners.add(Wait.value(host.transport().listen(address, inbound)));
-      where = Multiaddr.of("/ip4/127.0.0.1/tcp/" + portOf(listeners));
+      base = Multiaddr.of("/ip4/127.0.0.1/tcp/" + portOf(listeners));
     }
     return listeners;
   }
@@ -294,17 +295,17 @@ class WebSocketTest {
     return listeners.getFirst().addresses().getFirst().port(Protocol.TCP).orElseThrow();
   }
 
-  private void use(TimeoutConfig deadlines, WebSocketConfig files) {
-    NettyConfig usual = NettyConfig.defaults();
+  private void use(TimeoutConfig timeouts, WebSocketConfig files) {
+    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
             new NettyConfig(
-                usual.security(),
-                usual.threads(),
-                usual.sockets(),
-                deadlines,
-                usual.substreams(),
-                usual.yamux(),
+                defaults.security(),
+                defaults.threads(),
+                defaults.sockets(),
+                timeouts,
+                defaults.substreams(),
+                defaults.yamux(),
                 files),
             DnsConfig.defaults(),
             (name, remote, detail) -> incidents.add(name));

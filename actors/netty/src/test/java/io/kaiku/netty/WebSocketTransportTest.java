@@ -19,24 +19,24 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** WebSockets are pipes like others. */
+/** Runs the transport contracts over WebSockets. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class WebSocketTransportTest implements TransportContract, SubstreamContract {
   private NettyTransports netty;
 
   @BeforeAll
-  void start(@TempDir Path folder) throws Exception {
-    NettyConfig usual = NettyConfig.defaults();
+  void start(@TempDir Path directory) throws Exception {
+    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
             new NettyConfig(
-                usual.security(),
-                usual.threads(),
-                usual.sockets(),
-                usual.timeouts(),
-                usual.substreams(),
-                usual.yamux(),
-                certificates(folder)),
+                defaults.security(),
+                defaults.threads(),
+                defaults.sockets(),
+                defaults.timeouts(),
+                defaults.substreams(),
+                defaults.yamux(),
+                certificates(directory)),
             DnsConfig.defaults(),
             TransportObserver.NONE);
   }
@@ -47,7 +47,7 @@ class WebSocketTransportTest implements TransportContract, SubstreamContract {
     assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
-  WebSocketConfig certificates(Path folder) throws Exception {
+  WebSocketConfig certificates(Path directory) throws Exception {
     return WebSocketConfig.defaults();
   }
 
@@ -62,12 +62,12 @@ class WebSocketTransportTest implements TransportContract, SubstreamContract {
   }
 
   @Override
-  public long held() {
+  public long bufferedBytes() {
     return netty.bufferedBytes();
   }
 
   @Override
-  public Multiaddr anywhere() {
+  public Multiaddr anyAddress() {
     return Multiaddr.of("/ip4/127.0.0.1/tcp/0/ws");
   }
 }

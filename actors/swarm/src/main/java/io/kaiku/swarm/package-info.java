@@ -1,5 +1,6 @@
 /**
- * Peerstore, dial ranking, connection table, limits and gater. Pure.
+ * The peerstore, the dialer, resource limits and the connection gater. This module is pure: it uses
+ * no clock, thread or I/O.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

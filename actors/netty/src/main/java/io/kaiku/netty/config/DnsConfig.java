@@ -4,24 +4,25 @@ import java.net.InetSocketAddress;
 import java.util.List;
 
 /**
- * How names are looked up.
+ * Settings of the DNS resolver.
  *
- * @param servers asked in this order; empty: those of the system
- * @param timeoutMs of one step of a lookup, all its queries included, in milliseconds
- * @param maxTextBytes the most bytes of TXT records that are taken from one answer; those beyond
- *     are left out
+ * @param servers DNS servers in the order in which they are queried; empty to use the system's
+ * @param timeoutMs time limit for one resolution step, including all its queries
+ * @param maxTextBytes maximum bytes of TXT records read from one response; further records are
+ *     ignored
  */
 public record DnsConfig(List<InetSocketAddress> servers, long timeoutMs, int maxTextBytes) {
 
-  /** The system's servers, 5 s, 64 KiB. */
+  /** Returns the defaults: the system's servers, a timeout of 5 s, and 64 KiB of TXT records. */
   public static DnsConfig defaults() {
     return new DnsConfig(List.of(), 5_000, 64 * 1024);
   }
 
-  /** Refuses bounds that cannot work. */
+  /** Validates the settings. */
   public DnsConfig {
     servers = List.copyOf(servers);
-    NettyConfig.require(timeoutMs >= 1 && timeoutMs <= 600_000, "dns deadline is 1 ms to 10 min");
-    NettyConfig.require(maxTextBytes >= 512, "dns max-text is at least 512 bytes");
+    NettyConfig.require(
+        timeoutMs >= 1 && timeoutMs <= 600_000, "dns timeout must be 1 ms to 10 min");
+    NettyConfig.require(maxTextBytes >= 512, "dns max-text must be at least 512 bytes");
   }
 }

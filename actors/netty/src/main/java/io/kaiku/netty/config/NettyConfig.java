@@ -9,16 +9,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * All settings of the transports of this module.
+ * Settings of all transports in this module.
  *
- * @param security what connections are secured with; the first is tried first, the others with
- *     those who refuse it
- * @param threads which event loops, and how many
- * @param sockets options of sockets and sizes of their buffers
- * @param timeouts how long what may take
- * @param substreams limits of the negotiation of substreams
- * @param yamux limits and windows of the muxer
- * @param webSocket certificates of WebSockets in TLS
+ * @param security security protocols in order of preference; a dialer tries the next one if the
+ *     remote peer rejects the previous one
+ * @param threads I/O engine and number of event loops
+ * @param sockets socket options and buffer sizes
+ * @param timeouts timeouts of connections and substreams
+ * @param substreams limits on substream negotiation and buffering
+ * @param yamux limits and window sizes of the muxer
+ * @param webSocket certificates for secure WebSockets
  */
 public record NettyConfig(
     List<Security> security,
@@ -31,19 +31,19 @@ public record NettyConfig(
 
   /** A security protocol. */
   public enum Security {
-    /** Noise XX, which every libp2p peer speaks. */
+    /** Noise XX, which every libp2p implementation supports. */
     NOISE,
     /** TLS 1.3. */
     TLS
   }
 
-  /** Refuses a peer that would talk to nobody. */
+  /** Requires at least one security protocol. */
   public NettyConfig {
     security = List.copyOf(new LinkedHashSet<>(security));
-    require(!security.isEmpty(), "security names at least one of noise, tls");
+    require(!security.isEmpty(), "security must list at least one of noise, tls");
   }
 
-  /** What Kaiku uses when nothing is configured. */
+  /** Returns the default settings. */
   public static NettyConfig defaults() {
     return new NettyConfig(
         List.of(Security.NOISE, Security.TLS),
@@ -55,26 +55,26 @@ public record NettyConfig(
         WebSocketConfig.defaults());
   }
 
-  static void require(boolean holds, String rule) {
-    if (!holds) {
+  static void require(boolean condition, String rule) {
+    if (!condition) {
       throw new IllegalArgumentException("transport settings: " + rule);
     }
   }
 
   /**
-   * The event loops of TCP.
+   * Settings of the event loops.
    *
-   * @param engines in the order in which they are tried; the first that works here is taken
-   * @param count how many event loops; each connection belongs to one of them
+   * @param engines I/O engines in order of preference; the first available one is used
+   * @param count number of event loops; each connection is bound to one of them
    */
   public record ThreadConfig(List<IoEngine> engines, int count) {
 
     private static final int MAX_COUNT = 1_024;
 
     /**
-     * epoll, then NIO, then io_uring: the order in which they were measured on loopback (NIO 3.0,
-     * epoll 2.9 with less work per idle connection, io_uring 2.4–2.8 GB/s). One event loop for each
-     * processor.
+     * Returns the defaults: one event loop per processor, and the engines epoll, NIO and io_uring
+     * in that order. On loopback NIO reaches 3.0 GB/s, epoll 2.9 GB/s with less work per idle
+     * connection, and io_uring 2.4–2.8 GB/s.
      */
     public static ThreadConfig defaults() {
       return new ThreadConfig(
@@ -82,68 +82,77 @@ public record NettyConfig(
           Runtime.getRuntime().availableProcessors());
     }
 
-    /** Refuses no engine, and fewer than one or more than 1,024 event loops. */
+    /** Requires at least one engine, and 1 to 1,024 event loops. */
     public ThreadConfig {
       engines = List.copyOf(engines);
-      require(!engines.isEmpty(), "engines names at least one of epoll, nio, io_uring");
-      require(count >= 1 && count <= MAX_COUNT, "threads is 1 to 1024");
+      require(!engines.isEmpty(), "engines must list at least one of epoll, nio, io_uring");
+      require(count >= 1 && count <= MAX_COUNT, "threads must be 1 to 1024");
     }
   }
 
   /**
-   * Options of sockets.
+   * Socket options.
    *
-   * @param backlog connections that the system has accepted and we have not
-   * @param maxReadBytes the most bytes taken by one read; reads grow to it as bytes come
-   * @param writeLowWater bytes below which a socket that was full takes more
-   * @param writeHighWater bytes that wait for the socket before substreams are told to wait
+   * @param backlog length of the kernel's accept queue
+   * @param maxReadBytes upper bound of the adaptive read buffer
+   * @param writeLowWater pending outbound bytes below which a full socket becomes writable again
+   * @param writeHighWater pending outbound bytes above which substreams are back-pressured
    */
   public record SocketConfig(int backlog, int maxReadBytes, int writeLowWater, int writeHighWater) {
 
     private static final int KIB = 1024;
     private static final int MAX_BUFFER = 16 * KIB * KIB;
 
-    /** 1,024 connections, reads up to 512 KiB, 128 KiB to 512 KiB waiting to be written. */
+    /**
+     * Returns the defaults: a backlog of 1,024, reads of up to 512 KiB, and water marks of 128 and
+     * 512 KiB.
+     */
     public static SocketConfig defaults() {
       return new SocketConfig(1_024, 512 * KIB, 128 * KIB, 512 * KIB);
     }
 
-    /** Refuses sizes that cannot work. */
+    /** Validates the sizes. */
     public SocketConfig {
-      require(backlog >= 1, "backlog is at least 1");
-      require(maxReadBytes >= 2 * KIB && maxReadBytes <= MAX_BUFFER, "max-read is 2 KiB to 16 MiB");
+      require(backlog >= 1, "backlog must be at least 1");
+      require(
+          maxReadBytes >= 2 * KIB && maxReadBytes <= MAX_BUFFER,
+          "max-read must be 2 KiB to 16 MiB");
       require(
           writeLowWater >= 1 && writeLowWater <= writeHighWater && writeHighWater <= MAX_BUFFER,
-          "1 <= write-low-water <= write-high-water <= 16 MiB");
+          "water marks must satisfy 1 <= write-low-water <= write-high-water <= 16 MiB");
     }
 
-    /** Between which bytes that wait a writer is told to wait, too. */
+    /** Returns the low and high water marks as a Netty channel option. */
     public WriteBufferWaterMark waterMark() {
       return new WriteBufferWaterMark(writeLowWater, writeHighWater);
     }
   }
 
   /**
-   * How long what may take, in milliseconds.
+   * Timeouts, in milliseconds.
    *
-   * @param connectMs establishing a raw connection
-   * @param upgradeMs the whole upgrade of a raw connection, on either side
-   * @param negotiationMs the negotiation of a substream, waiting for room included
-   * @param lingerMs how long a connection that we close waits for the other side to close it, too
-   * @param keepAliveMs after so long without a byte the other side is pinged, and after as long
-   *     again without an answer the connection is closed
+   * @param connectMs for establishing a raw connection
+   * @param upgradeMs for the whole upgrade of a raw connection, inbound or outbound
+   * @param negotiationMs for negotiating a substream's protocol, including the wait for a free
+   *     stream slot
+   * @param lingerMs how long a locally closed connection waits for the remote peer to close too
+   * @param keepAliveMs idle time after which the remote peer is pinged; the connection is closed if
+   *     the same time passes again without a response
    */
   public record TimeoutConfig(
       long connectMs, long upgradeMs, long negotiationMs, long lingerMs, long keepAliveMs) {
 
     private static final long MAX_MS = 24L * 60 * 60 * 1000;
 
-    /** 5 s, 10 s, 10 s, 2 s, 15 s. */
+    /**
+     * Returns the defaults: connect 5 s, upgrade 10 s, negotiation 10 s, linger 2 s, keep-alive 15
+     * s.
+     */
     public static TimeoutConfig defaults() {
       return new TimeoutConfig(5_000, 10_000, 10_000, 2_000, 15_000);
     }
 
-    /** Refuses what is not positive or more than a day. */
+    /** Requires each timeout to be between 1 ms and one day. */
     public TimeoutConfig {
       check("connect", connectMs);
       check("upgrade", upgradeMs);
@@ -153,59 +162,62 @@ public record NettyConfig(
     }
 
     private static void check(String name, long millis) {
-      require(millis >= 1 && millis <= MAX_MS, name + " is 1 ms to 1 day");
+      require(millis >= 1 && millis <= MAX_MS, name + " must be 1 ms to 1 day");
     }
   }
 
   /**
-   * Limits of substreams.
+   * Limits on substreams.
    *
-   * @param maxNegotiating inbound substreams of a connection that are negotiated at a time; more
-   *     wait unacknowledged, within the muxer's backlog
-   * @param maxWaitingOpens outbound substreams of a connection that wait for the muxer's limits at
-   *     a time; more fail
-   * @param maxBufferedBytes bytes that all connections together hold: what nobody has read, or may
-   *     arrive because windows have grown, and what the other sides have not taken
+   * @param maxNegotiating inbound substreams that one connection negotiates concurrently; further
+   *     ones wait, unacknowledged, in the muxer's backlog
+   * @param maxWaitingOpens outbound substreams of one connection that may wait for a free stream
+   *     slot; further opens fail
+   * @param maxBufferedBytes memory budget of all connections together; it covers unread data,
+   *     receive window growth, and data queued for sending
    */
   public record SubstreamConfig(int maxNegotiating, int maxWaitingOpens, long maxBufferedBytes) {
 
-    private static final long LEAST_HELD = 16L * 1024 * 1024;
+    private static final long MIN_BUFFERED_BYTES = 16L * 1024 * 1024;
 
-    /** A quarter of a heap, at least 16 MiB. */
+    /** Returns the memory budget for a heap size: a quarter of it, and at least 16 MiB. */
     public static long maxBufferedBytesFor(long maxHeap) {
-      return Math.max(LEAST_HELD, maxHeap / 4);
+      return Math.max(MIN_BUFFERED_BYTES, maxHeap / 4);
     }
 
-    /** 128 negotiated at a time, 4,096 waiting to be opened, 128 MiB held. */
+    /**
+     * Returns the defaults: 128 concurrent negotiations, 4,096 waiting opens, and a budget of 128
+     * MiB.
+     */
     public static SubstreamConfig defaults() {
       return new SubstreamConfig(128, 4_096, maxBufferedBytesFor(512L * 1024 * 1024));
     }
 
-    /** Refuses limits under which nothing could be opened. */
+    /** Validates the limits. */
     public SubstreamConfig {
-      require(maxNegotiating >= 1, "max-negotiating is at least 1");
-      require(maxWaitingOpens >= 0, "max-waiting-opens is not negative");
-      require(maxBufferedBytes >= 1 << 20, "max-held is at least 1 MiB");
+      require(maxNegotiating >= 1, "max-negotiating must be at least 1");
+      require(maxWaitingOpens >= 0, "max-waiting-opens must not be negative");
+      require(maxBufferedBytes >= 1 << 20, "max-held must be at least 1 MiB");
     }
   }
 
   /**
-   * PEM files for WebSockets in TLS.
+   * PEM files for secure WebSockets.
    *
-   * @param certificate what we show, and after it the certificates up to an authority; without it
-   *     nobody can listen
-   * @param key its private key; empty: it is in the same file
-   * @param trust authorities that we trust beside those of the JVM
+   * @param certificate the server's certificate chain, leaf first; required to listen on {@code
+   *     /tls/ws}
+   * @param key the private key, or empty if it is in the certificate file
+   * @param trust CA certificates to trust in addition to the JVM's
    */
   public record WebSocketConfig(
       Optional<Path> certificate, Optional<Path> key, Optional<Path> trust) {
 
-    /** No certificate, and the trust of the JVM. */
+    /** Returns the defaults: no server certificate, and only the JVM's trust store. */
     public static WebSocketConfig defaults() {
       return new WebSocketConfig(Optional.empty(), Optional.empty(), Optional.empty());
     }
 
-    /** Refuses a key of nothing. */
+    /** Rejects a key without a certificate. */
     public WebSocketConfig {
       require(
           certificate.isPresent() || key.isEmpty(),

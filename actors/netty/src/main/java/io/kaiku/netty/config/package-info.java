@@ -1,5 +1,5 @@
 /**
- * The settings of transports, as records that cannot be constructed wrong.
+ * Transport settings, as validated records.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -3,7 +3,7 @@ package io.kaiku.netty.connection;
 import io.kaiku.kernel.net.Connection;
 import java.util.concurrent.atomic.LongAdder;
 
-/** Counters of a connection, written by its event loop and read by anybody. */
+/** Traffic counters of one connection. Written by its event loop; readable from any thread. */
 final class ConnectionCounters {
   final LongAdder bytesIn = new LongAdder();
   final LongAdder bytesOut = new LongAdder();

@@ -14,44 +14,46 @@ import java.time.InstantSource;
 import java.util.List;
 
 /**
- * What all connections of one transport on one event loop share. Belongs to the event loop's
- * thread.
+ * State shared by all connections of one transport on one event loop. Confined to that event loop.
  *
- * @param offer what connections are upgraded with, which holds the keys and ciphers of handshakes
- * @param config the settings of the transport
- * @param events hears what goes wrong
- * @param memory shared by all connections of the process
+ * @param offer the security protocols and muxers to negotiate; holds the keys and ciphers for
+ *     handshakes
+ * @param config the transport settings
+ * @param observer receives incidents and warnings
+ * @param memory the memory budget that all connections of the process share
  */
 public record EventLoopContext(
     ConnectionUpgrade.Offer offer,
     NettyConfig config,
-    TransportObserver events,
+    TransportObserver observer,
     ReceiveBudget memory) {
-  /** The id of the muxer. */
+  /** Protocol ID of Yamux. */
   static final String YAMUX = "/yamux/1.0.0";
 
   /**
-   * A context with new keys.
+   * Creates a context with fresh handshake keys.
    *
-   * @param network that the peer belongs to; empty: none
+   * @param network the peer's network name, or empty if it has none
    */
   public EventLoopContext(
       Identity identity,
       String network,
       NettyConfig config,
-      TransportObserver events,
+      TransportObserver observer,
       ReceiveBudget memory) {
     this(
         new ConnectionUpgrade.Offer(
-            config.security().stream().map(one -> protocol(one, identity, network)).toList(),
+            config.security().stream()
+                .map(security -> protocol(security, identity, network))
+                .toList(),
             List.of(YAMUX)),
         config,
-        events,
+        observer,
         memory);
   }
 
-  private static SecurityProtocol protocol(Security which, Identity identity, String network) {
-    return switch (which) {
+  private static SecurityProtocol protocol(Security security, Identity identity, String network) {
+    return switch (security) {
       case NOISE -> new NoiseProtocol(identity, network, new ChaChaPoly(), new SecureRandom());
       case TLS -> new TlsProtocol(identity, network, InstantSource.system(), new SecureRandom());
     };

@@ -4,27 +4,28 @@ import io.kaiku.wire.yamux.ReceiveBudget;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Shares memory among connections by dynamic thresholds: each may hold as much as is left for all
- * others. So one alone has half of it, a hundred that take what they can get a hundredth each, and
- * there is always something left for one more. Windows grow within half of it. Thread-safe.
+ * Divides a memory budget among connections with the dynamic threshold algorithm: a connection may
+ * reserve at most as much as remains free. A single connection can therefore use half of the
+ * budget, a hundred greedy ones about a hundredth each, and some memory always remains for a new
+ * connection. Receive windows may grow only within half of the budget. Thread-safe.
  */
 public final class FairMemoryBudget implements ReceiveBudget {
   private final long maxBytes;
   private final AtomicLong used = new AtomicLong();
 
-  /** A budget of so many bytes, none of them taken. */
+  /** Creates an unused budget of {@code maxBytes}. */
   public FairMemoryBudget(long maxBytes) {
     this.maxBytes = maxBytes;
   }
 
   @Override
-  public boolean reserve(long bytes, long held) {
-    return reserve(bytes, held, maxBytes);
+  public boolean reserve(long bytes, long alreadyReserved) {
+    return reserve(bytes, alreadyReserved, maxBytes);
   }
 
   @Override
-  public boolean reserveGrowth(long bytes, long held) {
-    return reserve(bytes, held, maxBytes / 2);
+  public boolean reserveGrowth(long bytes, long alreadyReserved) {
+    return reserve(bytes, alreadyReserved, maxBytes / 2);
   }
 
   @Override
@@ -34,15 +35,15 @@ public final class FairMemoryBudget implements ReceiveBudget {
     }
   }
 
-  /** Bytes that are taken. */
+  /** Returns the bytes currently reserved. */
   public long used() {
     return used.get();
   }
 
-  private boolean reserve(long bytes, long held, long most) {
+  private boolean reserve(long bytes, long alreadyReserved, long limit) {
     while (true) {
       long before = used.get();
-      if (held + bytes > most - before) {
+      if (alreadyReserved + bytes > limit - before) {
         return false;
       }
       if (used.compareAndSet(before, before + bytes)) {

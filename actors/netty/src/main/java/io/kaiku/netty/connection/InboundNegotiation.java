@@ -15,19 +15,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An inbound substream before its protocol is agreed. Until it is begun it only keeps what arrives,
- * unacknowledged and uncredited.
+ * Runs the responder side of multistream-select on an inbound stream. Until {@link #start} is
+ * called, it only buffers received data, without acknowledging the stream or granting window
+ * credit.
  */
 final class InboundNegotiation implements MuxStream.Receiver {
   private final MuxedConnection connection;
   private final MuxStream stream;
-  private final ReceiveBuffer early = new ReceiveBuffer();
+  private final ReceiveBuffer earlyData = new ReceiveBuffer();
   private @Nullable MultistreamResponder responder;
   private @Nullable SubstreamHandler handler;
-  private @Nullable ScheduledFuture<?> deadline;
+  private @Nullable ScheduledFuture<?> timeout;
   private MuxStream.Receiver current = this;
   private boolean remoteFinished;
-  private boolean over;
+  private boolean done;
 
   InboundNegotiation(MuxedConnection connection, MuxStream stream) {
     this.connection = connection;
@@ -35,13 +36,13 @@ final class InboundNegotiation implements MuxStream.Receiver {
     stream.setReceiver(this);
   }
 
-  /** Begins to answer. */
-  void begin(SubstreamHandler answering) {
-    handler = answering;
-    responder = new MultistreamResponder(answering::supports);
-    long withinMs = connection.negotiationMs();
-    deadline = connection.pipe().after(withinMs, () -> timedOut(withinMs));
-    for (Bytes data = early.poll(); data != null; data = early.poll()) {
+  /** Starts the negotiation and its timeout, and processes any data buffered so far. */
+  void start(SubstreamHandler substreamHandler) {
+    handler = substreamHandler;
+    responder = new MultistreamResponder(substreamHandler::supports);
+    long timeoutMs = connection.negotiationTimeoutMs();
+    timeout = connection.raw().schedule(timeoutMs, () -> onTimeout(timeoutMs));
+    for (Bytes data = earlyData.poll(); data != null; data = earlyData.poll()) {
       current.received(data);
     }
     if (remoteFinished) {
@@ -49,55 +50,58 @@ final class InboundNegotiation implements MuxStream.Receiver {
     }
   }
 
-  boolean isOver() {
-    return over;
+  boolean isDone() {
+    return done;
   }
 
   @Override
   public void received(Bytes data) {
-    if (over) {
+    if (done) {
       return;
     }
     if (responder == null) {
-      early.add(data);
+      earlyData.add(data);
       return;
     }
-    List<Bytes> answers = new ArrayList<>(2);
+    List<Bytes> responses = new ArrayList<>(2);
     try {
-      Selected selected = responder.receive(data, answers);
-      answers.forEach(stream::write);
+      Selected selected = responder.receive(data, responses);
+      responses.forEach(stream::write);
       int rest = selected == null ? 0 : selected.rest().size();
       stream.consumed(data.size() - rest, System.nanoTime());
-      connection.touch();
+      connection.scheduleFlush();
       if (selected != null) {
-        agreed(selected);
+        onSelected(selected);
       }
     } catch (WireException e) {
-      answers.forEach(stream::write);
-      connection.pipe().incident("substream", e);
-      refuse(e.code());
+      responses.forEach(stream::write);
+      connection.raw().reportIncident("substream", e);
+      reject(e.code());
     } catch (RuntimeException thrown) {
-      connection.pipe().incident("substream.callback_threw", thrown.toString());
-      refuse(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+      connection.raw().reportIncident("substream.callback_threw", thrown.toString());
+      reject(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
     }
   }
 
   @Override
   public void remoteFinished() {
     remoteFinished = true;
-    if (responder != null && !over) {
-      connection.pipe().incident("substream.ended_early", "it ended before a protocol was agreed");
-      refuse(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+    if (responder != null && !done) {
+      connection
+          .raw()
+          .reportIncident(
+              "substream.ended_early", "the substream ended before a protocol was negotiated");
+      reject(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
     }
   }
 
   @Override
-  public void ended(End how, boolean lost) {
-    end();
+  public void ended(End reason, boolean withConnection) {
+    markDone();
   }
 
-  private void agreed(Selected selected) {
-    end();
+  private void onSelected(Selected selected) {
+    markDone();
     MuxedSubstream substream = new MuxedSubstream(connection, stream, selected.protocol());
     current = substream;
     if (selected.rest().size() > 0) {
@@ -108,30 +112,32 @@ final class InboundNegotiation implements MuxStream.Receiver {
     }
   }
 
-  private void timedOut(long afterMs) {
+  private void onTimeout(long timeoutMs) {
     connection
-        .pipe()
-        .incident("substream.negotiation_timeout", "no protocol within " + afterMs + " ms");
-    refuse(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+        .raw()
+        .reportIncident(
+            "substream.negotiation_timeout",
+            "no protocol was negotiated within " + timeoutMs + " ms");
+    reject(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
   }
 
-  private void refuse(ErrorCode code) {
-    end();
+  private void reject(ErrorCode code) {
+    markDone();
     stream.reset(code);
-    connection.touch();
+    connection.scheduleFlush();
   }
 
-  private void end() {
-    if (over) {
+  private void markDone() {
+    if (done) {
       return;
     }
-    over = true;
-    early.clear();
-    if (deadline != null) {
-      deadline.cancel(false);
+    done = true;
+    earlyData.clear();
+    if (timeout != null) {
+      timeout.cancel(false);
     }
     if (responder != null) {
-      connection.negotiated();
+      connection.onNegotiationDone();
     }
   }
 }

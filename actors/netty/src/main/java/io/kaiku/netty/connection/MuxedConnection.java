@@ -23,38 +23,40 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An upgraded connection; everything happens on its event loop, whoever asks for it. It decides
- * which substreams are negotiated and which wait: inbound ones for a handler and for their turn,
- * outbound ones for room in the muxer.
+ * An upgraded connection on top of a {@link Muxer}. Its public methods may be called from any
+ * thread; all work runs on the connection's event loop.
+ *
+ * <p>It queues substreams that cannot be negotiated yet. Inbound ones wait for a handler and for a
+ * negotiation slot; outbound ones wait until the muxer can open another stream.
  */
 final class MuxedConnection implements Connection, SubstreamExecutor {
   private static final AtomicLong IDS = new AtomicLong();
 
   private final long id = IDS.incrementAndGet();
-  private final RawConnection pipe;
+  private final RawConnection raw;
   private final Facts facts;
-  private final ConnectionCounters traffic;
+  private final ConnectionCounters counters;
   private final AtomicBoolean accepted = new AtomicBoolean();
   private final CompletableFuture<End> closed = new CompletableFuture<>();
-  private final ArrayDeque<InboundNegotiation> arrived = new ArrayDeque<>(0);
-  private final ArrayDeque<OutboundNegotiation> wanted = new ArrayDeque<>(0);
-  private final ArrayDeque<MuxedSubstream> proposing = new ArrayDeque<>(0);
+  private final ArrayDeque<InboundNegotiation> pendingInbound = new ArrayDeque<>(0);
+  private final ArrayDeque<OutboundNegotiation> pendingOutbound = new ArrayDeque<>(0);
+  private final ArrayDeque<MuxedSubstream> pendingProposals = new ArrayDeque<>(0);
   private List<CompletableFuture<Duration>> pings = List.of();
   private @Nullable SubstreamHandler handler;
   private int negotiating;
-  private boolean beginning;
+  private boolean startingNegotiations;
   private @Nullable End end;
   private @Nullable Muxer muxer;
 
-  MuxedConnection(RawConnection pipe, Facts facts, ConnectionCounters traffic) {
-    this.pipe = pipe;
+  MuxedConnection(RawConnection raw, Facts facts, ConnectionCounters counters) {
+    this.raw = raw;
     this.facts = facts;
-    this.traffic = traffic;
+    this.counters = counters;
   }
 
-  /** Says what carries it; called once, first. */
-  void over(Muxer carrying) {
-    muxer = carrying;
+  /** Sets the muxer. Must be called once, before any other method. */
+  void setMuxer(Muxer newMuxer) {
+    muxer = newMuxer;
   }
 
   @Override
@@ -78,40 +80,41 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
   }
 
   @Override
-  public void accept(SubstreamHandler answering) {
-    Objects.requireNonNull(answering, "handler");
+  public void accept(SubstreamHandler substreamHandler) {
+    Objects.requireNonNull(substreamHandler, "handler");
     if (!accepted.compareAndSet(false, true)) {
-      throw new IllegalStateException("somebody answers the substreams of this connection already");
+      throw new IllegalStateException("this connection already has a substream handler");
     }
     run(
         () -> {
-          handler = answering;
-          negotiateArrived();
+          handler = substreamHandler;
+          startInboundNegotiations();
         });
   }
 
   @Override
   public CompletionStage<Duration> ping() {
-    CompletableFuture<Duration> answered = new CompletableFuture<>();
+    CompletableFuture<Duration> pending = new CompletableFuture<>();
     run(
         () -> {
           if (end != null) {
-            answered.completeExceptionally(new TransportException.ConnectionClosed(end));
+            pending.completeExceptionally(new TransportException.ConnectionClosed(end));
             return;
           }
           pings = pings.isEmpty() ? new ArrayList<>(1) : pings;
-          pings.add(answered);
+          pings.add(pending);
           muxer().ping();
-          long withinMs = pipe.context().config().timeouts().keepAliveMs();
-          ScheduledFuture<?> deadline = pipe.after(withinMs, () -> unanswered(answered, withinMs));
-          var unused = answered.whenComplete((roundTrip, cause) -> deadline.cancel(false));
+          long timeoutMs = raw.context().config().timeouts().keepAliveMs();
+          ScheduledFuture<?> timeout =
+              raw.schedule(timeoutMs, () -> onPingTimeout(pending, timeoutMs));
+          var unused = pending.whenComplete((roundTrip, cause) -> timeout.cancel(false));
         });
-    return failingWhenUnreachable(answered);
+    return failIfLoopTerminated(pending);
   }
 
   @Override
-  public void close(ErrorCode code, String why) {
-    run(() -> muxer().close(code, why));
+  public void close(ErrorCode code, String cause) {
+    run(() -> muxer().close(code, cause));
   }
 
   @Override
@@ -126,7 +129,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
 
   @Override
   public Stats stats() {
-    return traffic.stats();
+    return counters.stats();
   }
 
   @Override
@@ -134,14 +137,14 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     return "connection " + id + " " + direction() + " " + remoteAddress() + " " + remotePeer();
   }
 
-  // What substreams need of it.
+  // Called by substreams.
 
-  RawConnection pipe() {
-    return pipe;
+  RawConnection raw() {
+    return raw;
   }
 
-  long negotiationMs() {
-    return pipe.context().config().timeouts().negotiationMs();
+  long negotiationTimeoutMs() {
+    return raw.context().config().timeouts().negotiationMs();
   }
 
   @Override
@@ -157,167 +160,181 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     }
     try {
       loop().execute(task);
-    } catch (RejectedExecutionException loopHasEnded) {
-      // The transport was closed before, and with it everything that this could be for.
+    } catch (RejectedExecutionException loopTerminated) {
+      // The transport is already closed, and so is the connection that this task was for.
       return;
     }
   }
 
-  /** Runs a command on the event loop, and then sends what came of it. */
+  /** Runs a command on the event loop and schedules a flush of its output. */
   void run(Runnable command) {
     execute(
         () -> {
           command.run();
-          touch();
+          scheduleFlush();
         });
   }
 
-  /** Something is to be sent at the end of this turn. */
-  void touch() {
-    muxer().touch();
+  /** Schedules a flush of the muxer's pending output. */
+  void scheduleFlush() {
+    muxer().scheduleFlush();
   }
 
-  void proposesThisTurn(MuxedSubstream substream) {
-    proposing.add(substream);
+  void proposeBeforeFlush(MuxedSubstream substream) {
+    pendingProposals.add(substream);
   }
 
-  /** An inbound substream has its protocol, or will never have one. */
-  void negotiated() {
+  /** Frees the slot of an inbound negotiation that has succeeded or failed. */
+  void onNegotiationDone() {
     negotiating--;
-    negotiateArrived();
+    startInboundNegotiations();
   }
 
   TransportException tooManySubstreams() {
     return new TransportException.TooManySubstreams(
-        pipe.context().config().yamux().limits().maxOutboundStreams());
+        raw.context().config().yamux().limits().maxOutboundStreams());
   }
 
-  // What the muxer tells.
+  // Called by the muxer.
 
-  /** The other side opened a stream; how many may wait is bounded by the muxer's backlog. */
-  void opened(MuxStream stream) {
-    traffic.inbound.increment();
-    arrived.removeIf(InboundNegotiation::isOver);
-    arrived.add(new InboundNegotiation(this, stream));
-    negotiateArrived();
+  /** Queues a stream opened by the remote peer. The muxer's backlog bounds the queue. */
+  void onInboundStream(MuxStream stream) {
+    counters.inbound.increment();
+    pendingInbound.removeIf(InboundNegotiation::isDone);
+    pendingInbound.add(new InboundNegotiation(this, stream));
+    startInboundNegotiations();
   }
 
-  /** A stream that found no room would find it now. */
-  void mayOpen() {
-    while (!wanted.isEmpty()) {
-      OutboundNegotiation next = wanted.element();
-      if (!next.isOver() && !tryOpen(next)) {
+  /** Opens waiting outbound substreams, now that the muxer has a free stream slot. */
+  void onCanOpen() {
+    while (!pendingOutbound.isEmpty()) {
+      OutboundNegotiation next = pendingOutbound.element();
+      if (!next.isDone() && !tryOpen(next)) {
         return;
       }
-      wanted.remove();
+      pendingOutbound.remove();
     }
   }
 
-  /** The other side takes no more streams; what it has opened is negotiated nevertheless. */
-  void goingAway() {
-    failWaiting(shutDown());
+  /**
+   * Fails waiting outbound substreams, because the remote peer accepts no new streams. Streams that
+   * it has already opened are still negotiated.
+   */
+  void onGoAway() {
+    failPendingOutbound(goAwayReceived());
   }
 
-  void ponged(long rttNanos) {
-    List<CompletableFuture<Duration>> answered = pings;
+  void onPingAck(long rttNanos) {
+    List<CompletableFuture<Duration>> pending = pings;
     pings = List.of();
-    answered.forEach(ping -> ping.complete(Duration.ofNanos(rttNanos)));
+    pending.forEach(ping -> ping.complete(Duration.ofNanos(rttNanos)));
   }
 
-  /** Everything of this turn must be written now. */
-  void turnEnds() {
-    for (MuxedSubstream next = proposing.poll(); next != null; next = proposing.poll()) {
+  /**
+   * Writes the proposals of lazily negotiated substreams. The muxer calls this before it flushes.
+   */
+  void sendPendingProposals() {
+    for (MuxedSubstream next = pendingProposals.poll();
+        next != null;
+        next = pendingProposals.poll()) {
       next.propose();
     }
   }
 
-  /** Every stream has ended, and nothing is heard any more but {@link #pipeClosed}. */
-  void ended(End how) {
-    end = how;
-    TransportException why = new TransportException.ConnectionClosed(how);
-    failWaiting(why);
-    List<CompletableFuture<Duration>> unanswered = pings;
+  /**
+   * Fails waiting opens and pings. All streams have ended; only {@link #onChannelClosed} follows.
+   */
+  void onSessionEnded(End reason) {
+    end = reason;
+    TransportException cause = new TransportException.ConnectionClosed(reason);
+    failPendingOutbound(cause);
+    List<CompletableFuture<Duration>> failed = pings;
     pings = List.of();
-    unanswered.forEach(ping -> ping.completeExceptionally(why));
+    failed.forEach(ping -> ping.completeExceptionally(cause));
   }
 
-  void pipeClosed() {
+  void onChannelClosed() {
     closed.complete(Objects.requireNonNull(end));
   }
 
-  private CompletionStage<Substream> open(OutboundNegotiation wish) {
+  private CompletionStage<Substream> open(OutboundNegotiation request) {
     run(
         () -> {
-          wish.begin();
-          if (!wanted.isEmpty() || !tryOpen(wish)) {
-            wanted.removeIf(OutboundNegotiation::isOver);
-            if (wanted.size() < pipe.context().config().substreams().maxWaitingOpens()) {
-              wanted.add(wish);
+          request.start();
+          if (!pendingOutbound.isEmpty() || !tryOpen(request)) {
+            pendingOutbound.removeIf(OutboundNegotiation::isDone);
+            if (pendingOutbound.size() < raw.context().config().substreams().maxWaitingOpens()) {
+              pendingOutbound.add(request);
             } else {
-              wish.fail(tooManySubstreams());
+              request.fail(tooManySubstreams());
             }
           }
         });
-    return failingWhenUnreachable(wish.result());
+    return failIfLoopTerminated(request.result());
   }
 
-  /** Opens a substream; returns false if there is no room. */
-  private boolean tryOpen(OutboundNegotiation wish) {
+  /** Opens or fails the requested substream. Returns false if it must wait for a stream slot. */
+  private boolean tryOpen(OutboundNegotiation request) {
     if (end != null) {
-      wish.fail(new TransportException.ConnectionClosed(end));
+      request.fail(new TransportException.ConnectionClosed(end));
       return true;
     }
-    if (!muxer().takesStreams()) {
-      wish.fail(shutDown());
+    if (!muxer().canOpenStreams()) {
+      request.fail(goAwayReceived());
       return true;
     }
     MuxStream stream = muxer().open();
     if (stream != null) {
-      traffic.outbound.increment();
-      wish.opened(stream);
+      counters.outbound.increment();
+      request.onStreamOpened(stream);
     }
     return stream != null;
   }
 
-  private void failWaiting(TransportException why) {
-    for (OutboundNegotiation wish = wanted.poll(); wish != null; wish = wanted.poll()) {
-      wish.fail(why);
+  private void failPendingOutbound(TransportException cause) {
+    for (OutboundNegotiation request = pendingOutbound.poll();
+        request != null;
+        request = pendingOutbound.poll()) {
+      request.fail(cause);
     }
   }
 
-  private void negotiateArrived() {
-    if (beginning || handler == null) {
+  private void startInboundNegotiations() {
+    if (startingNegotiations || handler == null) {
       return;
     }
-    beginning = true;
-    int most = pipe.context().config().substreams().maxNegotiating();
-    while (negotiating < most && !arrived.isEmpty()) {
-      InboundNegotiation next = arrived.remove();
-      if (!next.isOver()) {
+    startingNegotiations = true;
+    int limit = raw.context().config().substreams().maxNegotiating();
+    while (negotiating < limit && !pendingInbound.isEmpty()) {
+      InboundNegotiation next = pendingInbound.remove();
+      if (!next.isDone()) {
         negotiating++;
-        next.begin(handler);
+        next.start(handler);
       }
     }
-    beginning = false;
+    startingNegotiations = false;
   }
 
-  /** A stage that also ends when the event loop has ended, which no longer runs anything. */
-  private <T> CompletionStage<T> failingWhenUnreachable(CompletableFuture<T> stage) {
+  /**
+   * Fails the future if the event loop is shutting down, since the task that completes it may never
+   * run.
+   */
+  private <T> CompletionStage<T> failIfLoopTerminated(CompletableFuture<T> future) {
     if (loop().isShuttingDown() && !inEventLoop()) {
-      End how = closed.getNow(new End(End.By.US, ErrorCode.SHUTDOWN, "the transport is closed"));
-      stage.completeExceptionally(new TransportException.ConnectionClosed(how));
+      End reason = closed.getNow(new End(End.By.US, ErrorCode.SHUTDOWN, "the transport is closed"));
+      future.completeExceptionally(new TransportException.ConnectionClosed(reason));
     }
-    return stage;
+    return future;
   }
 
-  private static TransportException shutDown() {
-    String why = "the connection takes no more substreams";
-    return new TransportException.ConnectionClosed(new End(End.By.PEER, ErrorCode.SHUTDOWN, why));
+  private static TransportException goAwayReceived() {
+    String cause = "the remote peer accepts no new substreams";
+    return new TransportException.ConnectionClosed(new End(End.By.PEER, ErrorCode.SHUTDOWN, cause));
   }
 
-  private void unanswered(CompletableFuture<Duration> ping, long afterMs) {
-    muxer().giveUpPing();
-    ping.completeExceptionally(new TransportException.PingTimeout(afterMs));
+  private void onPingTimeout(CompletableFuture<Duration> ping, long timeoutMs) {
+    muxer().markPingLost();
+    ping.completeExceptionally(new TransportException.PingTimeout(timeoutMs));
     pings = new ArrayList<>(pings);
     pings.removeIf(CompletableFuture::isDone);
   }
@@ -328,6 +345,6 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
 
   @Override
   public EventLoop loop() {
-    return pipe.channel().eventLoop();
+    return raw.channel().eventLoop();
   }
 }

@@ -23,7 +23,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
-/** A substream that carries its protocol; one that is negotiated lazily may yet be refused. */
+/**
+ * A substream whose protocol is known. If it was opened with lazy negotiation, the remote peer may
+ * still reject the protocol.
+ */
 final class MuxedSubstream
     implements Substream, MuxStream.Receiver, InboundPublisher.Reader, OutboundSubscriber.Writer {
   private final MuxedConnection connection;
@@ -34,14 +37,14 @@ final class MuxedSubstream
   private final CompletableFuture<End> closed = new CompletableFuture<>();
 
   /**
-   * Until the other side has agreed to the protocol, if it was known to speak it: data is sent at
-   * once, and the answer is checked when it comes (libp2p specs: connections; go and rust call it
-   * lazy).
+   * The lazy negotiation in progress, or null. When the remote peer is known to support the
+   * protocol, data is sent immediately and the multistream-select response is checked when it
+   * arrives, as in go-libp2p and rust-libp2p (libp2p specs: connections).
    */
   private @Nullable MultistreamInitiator lazy;
 
   private boolean proposed;
-  private @Nullable ScheduledFuture<?> deadline;
+  private @Nullable ScheduledFuture<?> timeout;
 
   MuxedSubstream(MuxedConnection connection, MuxStream stream, String protocol) {
     this.connection = connection;
@@ -52,17 +55,19 @@ final class MuxedSubstream
     stream.setReceiver(this);
   }
 
-  /** A substream whose protocol is proposed with the first bytes, or at the end of this turn. */
+  /** Creates a substream that proposes its protocol with its first write, or at the next flush. */
   static MuxedSubstream lazy(MuxedConnection connection, MuxStream stream, String protocol) {
     MuxedSubstream substream = new MuxedSubstream(connection, stream, protocol);
     substream.lazy = new MultistreamInitiator(List.of(protocol));
-    long withinMs = connection.negotiationMs();
-    substream.deadline =
+    long timeoutMs = connection.negotiationTimeoutMs();
+    substream.timeout =
         connection
-            .pipe()
-            .after(
-                withinMs,
-                () -> substream.refused("no answer within " + withinMs + " ms", "lazy_timeout"));
+            .raw()
+            .schedule(
+                timeoutMs,
+                () ->
+                    substream.failNegotiation(
+                        "no response to the proposal within " + timeoutMs + " ms", "lazy_timeout"));
     return substream;
   }
 
@@ -111,7 +116,7 @@ final class MuxedSubstream
     return closed.minimalCompletionStage();
   }
 
-  /** Sends the proposal of a lazy negotiation, unless data has taken it along. */
+  /** Sends the proposal of a lazy negotiation, unless it has already been sent. */
   void propose() {
     if (lazy != null && !proposed && !stream.isEnded()) {
       proposed = true;
@@ -127,21 +132,21 @@ final class MuxedSubstream
       inbound.received(data);
       return;
     }
-    Selected agreed;
+    Selected selected;
     try {
-      agreed = lazy.receive(data, List.of()); // which takes no other proposal
+      selected = lazy.receive(data, List.of()); // there is no fallback protocol to propose
     } catch (WireException e) {
-      refused(String.valueOf(e.getMessage()), "lazy_refused");
+      failNegotiation(String.valueOf(e.getMessage()), "lazy_refused");
       return;
     }
-    if (agreed == null) {
+    if (selected == null) {
       consumed(data.size());
       return;
     }
-    confirmed();
-    consumed(data.size() - agreed.rest().size());
-    if (agreed.rest().size() > 0) {
-      inbound.received(agreed.rest());
+    endNegotiation();
+    consumed(data.size() - selected.rest().size());
+    if (selected.rest().size() > 0) {
+      inbound.received(selected.rest());
     }
   }
 
@@ -150,7 +155,8 @@ final class MuxedSubstream
     if (lazy == null) {
       inbound.finish();
     } else {
-      refused("it ended before the peer agreed to " + protocol, "lazy_refused");
+      failNegotiation(
+          "the substream ended before the remote peer accepted " + protocol, "lazy_refused");
     }
   }
 
@@ -165,32 +171,32 @@ final class MuxedSubstream
   }
 
   @Override
-  public void ended(End how, boolean lost) {
-    confirmed();
+  public void ended(End reason, boolean withConnection) {
+    endNegotiation();
     outbound.end();
-    if (!how.finished() && !(lost && inbound.isFinished())) {
-      inbound.fail(new SubstreamResetException(how));
-    } else if (inbound.isUnclaimed()) {
-      awaitReader();
+    if (!reason.finished() && !(withConnection && inbound.isFinished())) {
+      inbound.fail(new SubstreamResetException(reason));
+    } else if (inbound.isAwaitingSubscriber()) {
+      scheduleUnreadTimeout();
     }
-    closed.complete(how);
+    closed.complete(reason);
   }
 
-  // What its reader and its writer need.
+  // Called by the inbound publisher and the outbound subscriber.
 
   @Override
   public void consumed(int bytes) {
     if (bytes > 0) {
       stream.consumed(bytes, System.nanoTime());
-      connection.touch();
+      connection.scheduleFlush();
     }
   }
 
   @Override
   public void subscriberThrew(Throwable thrown) {
-    connection.pipe().incident("substream.callback_threw", protocol + ": " + thrown);
+    connection.raw().reportIncident("substream.callback_threw", protocol + ": " + thrown);
     stream.reset(ErrorCode.NO_ERROR);
-    connection.touch();
+    connection.scheduleFlush();
   }
 
   @Override
@@ -207,14 +213,14 @@ final class MuxedSubstream
   public void write(Bytes data) {
     propose();
     stream.write(data);
-    connection.touch();
+    connection.scheduleFlush();
   }
 
   @Override
   public void finish() {
     propose();
     stream.closeWrite();
-    connection.touch();
+    connection.scheduleFlush();
   }
 
   @Override
@@ -222,38 +228,42 @@ final class MuxedSubstream
     return stream + " of " + protocol + " on " + connection;
   }
 
-  /** What arrived counts as held until it is read, and nobody may ever do that. */
-  private void awaitReader() {
-    long withinMs = connection.negotiationMs();
+  /**
+   * Discards unread data if no subscriber arrives in time. That data counts against the memory
+   * budget, and the application may never read it.
+   */
+  private void scheduleUnreadTimeout() {
+    long timeoutMs = connection.negotiationTimeoutMs();
     var unused =
         connection
-            .pipe()
-            .after(
-                withinMs,
+            .raw()
+            .schedule(
+                timeoutMs,
                 () -> {
-                  if (inbound.isUnclaimed()) {
-                    String why = "nobody read it within " + withinMs + " ms of its end";
-                    End unread = new End(End.By.US, ErrorCode.NO_ERROR, why);
+                  if (inbound.isAwaitingSubscriber()) {
+                    String detail =
+                        "the substream was not read within " + timeoutMs + " ms of closing";
+                    End unread = new End(End.By.US, ErrorCode.NO_ERROR, detail);
                     inbound.fail(new SubstreamResetException(unread));
                   }
                 });
   }
 
-  private void confirmed() {
+  private void endNegotiation() {
     lazy = null;
-    if (deadline != null) {
-      deadline.cancel(false);
-      deadline = null;
+    if (timeout != null) {
+      timeout.cancel(false);
+      timeout = null;
     }
   }
 
-  private void refused(String why, String incident) {
-    confirmed();
-    connection.pipe().incident("substream." + incident, protocol + ": " + why);
-    End how = new End(End.By.PEER, ErrorCode.PROTOCOL_NEGOTIATION_FAILED, why);
-    inbound.fail(new SubstreamResetException(how));
-    closed.complete(how);
+  private void failNegotiation(String detail, String incident) {
+    endNegotiation();
+    connection.raw().reportIncident("substream." + incident, protocol + ": " + detail);
+    End reason = new End(End.By.PEER, ErrorCode.PROTOCOL_NEGOTIATION_FAILED, detail);
+    inbound.fail(new SubstreamResetException(reason));
+    closed.complete(reason);
     stream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-    connection.touch();
+    connection.scheduleFlush();
   }
 }

@@ -5,34 +5,41 @@ import io.kaiku.wire.MuxStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What carries many streams on one connection, and tells the {@link MuxedConnection} above what
- * happens: Yamux over an encrypted pipe, or a transport that brings streams of its own, as QUIC
- * does. Belongs to the event loop of the connection.
+ * Multiplexes streams over one connection and reports events to its {@link MuxedConnection}. The
+ * implementations are Yamux over an encrypted byte stream, and QUIC's native streams. Confined to
+ * the connection's event loop.
  */
 interface Muxer {
-  /** Something is to be sent, or has happened: it is seen to at the end of this turn. */
-  void touch();
+  /**
+   * Schedules a flush of pending output and events. Repeated calls before the flush are coalesced.
+   */
+  void scheduleFlush();
 
   /**
-   * Opens a stream.
+   * Opens an outbound stream.
    *
-   * @return null if there is no room: {@link MuxedConnection#mayOpen} follows, unless the
-   *     connection {@link #takesStreams} no more
+   * @return the stream, or null if the stream limit is reached; {@link MuxedConnection#onCanOpen}
+   *     is called when a slot becomes free, unless {@link #canOpenStreams} has become false
    */
   @Nullable MuxStream open();
 
-  /** Whether streams may be opened at all, for all that is known: its end is told otherwise. */
-  boolean takesStreams();
-
-  /** Sends a ping, or joins the one in flight; {@link MuxedConnection#ponged} follows. */
-  void ping();
-
-  /** Counts the ping in flight as lost. */
-  void giveUpPing();
+  /**
+   * Returns false if the session is still open but accepts no new streams. The end of the session
+   * is reported by {@link MuxedConnection#onSessionEnded} instead.
+   */
+  boolean canOpenStreams();
 
   /**
-   * Tells the other side why, and ends. What substreams have handed over is sent first, as far as
-   * their windows allow.
+   * Sends a ping unless one is in flight. {@link MuxedConnection#onPingAck} reports the response.
    */
-  void close(ErrorCode code, String why);
+  void ping();
+
+  /** Treats the ping in flight as lost, so that the next call sends a new one. */
+  void markPingLost();
+
+  /**
+   * Closes the connection and sends the error code to the remote peer. Data that substreams have
+   * queued is sent first, as far as their windows allow.
+   */
+  void close(ErrorCode code, String reason);
 }

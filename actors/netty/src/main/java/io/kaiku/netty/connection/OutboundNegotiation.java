@@ -16,25 +16,29 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** A substream of ours that waits for room, then for the other side's choice of a protocol. */
+/**
+ * A request to open a substream. It waits for a free stream slot and then runs the initiator side
+ * of multistream-select.
+ */
 final class OutboundNegotiation implements MuxStream.Receiver {
   private final MuxedConnection connection;
   private final List<String> protocols;
-  private final boolean known;
+  private final boolean lazy;
   private final CompletableFuture<Substream> result = new CompletableFuture<>();
   private final MultistreamInitiator initiator;
   private @Nullable MuxStream stream;
-  private @Nullable ScheduledFuture<?> deadline;
+  private @Nullable ScheduledFuture<?> timeout;
 
   /**
-   * Throws {@link IllegalArgumentException} for protocols that cannot be proposed.
+   * Creates a request.
    *
-   * @param known whether the only protocol need not be agreed on before data is sent
+   * @param lazy whether data may be sent before the remote peer confirms the single protocol
+   * @throws IllegalArgumentException if the protocol IDs are not valid proposals
    */
-  OutboundNegotiation(MuxedConnection connection, List<String> protocols, boolean known) {
+  OutboundNegotiation(MuxedConnection connection, List<String> protocols, boolean lazy) {
     this.connection = connection;
     this.protocols = List.copyOf(protocols);
-    this.known = known;
+    this.lazy = lazy;
     this.initiator = new MultistreamInitiator(this.protocols);
   }
 
@@ -42,52 +46,52 @@ final class OutboundNegotiation implements MuxStream.Receiver {
     return result;
   }
 
-  /** The deadline runs from here on. */
-  void begin() {
-    long withinMs = connection.negotiationMs();
-    deadline = connection.pipe().after(withinMs, () -> timedOut(withinMs));
+  /** Starts the timeout, which covers both the wait for a stream and the negotiation. */
+  void start() {
+    long timeoutMs = connection.negotiationTimeoutMs();
+    timeout = connection.raw().schedule(timeoutMs, () -> onTimeout(timeoutMs));
   }
 
-  /** The muxer gave it a stream. */
-  void opened(MuxStream opened) {
-    if (known) {
-      end();
-      MuxedSubstream substream = MuxedSubstream.lazy(connection, opened, protocols.getFirst());
-      connection.proposesThisTurn(substream);
+  /** Starts to negotiate on the stream that the muxer has opened. */
+  void onStreamOpened(MuxStream newStream) {
+    if (lazy) {
+      cancelTimeout();
+      MuxedSubstream substream = MuxedSubstream.lazy(connection, newStream, protocols.getFirst());
+      connection.proposeBeforeFlush(substream);
       result.complete(substream);
       return;
     }
-    stream = opened;
-    opened.setReceiver(this);
+    stream = newStream;
+    newStream.setReceiver(this);
     List<Bytes> out = new ArrayList<>(1);
     initiator.start(out);
-    out.forEach(opened::write);
+    out.forEach(newStream::write);
   }
 
-  void fail(TransportException why) {
-    end();
-    result.completeExceptionally(why);
+  void fail(TransportException reason) {
+    cancelTimeout();
+    result.completeExceptionally(reason);
   }
 
-  boolean isOver() {
+  boolean isDone() {
     return result.isDone();
   }
 
   @Override
   public void received(Bytes data) {
-    MuxStream at = Objects.requireNonNull(stream);
-    if (isOver()) {
+    MuxStream muxStream = Objects.requireNonNull(stream);
+    if (isDone()) {
       return;
     }
     List<Bytes> out = new ArrayList<>(1);
     try {
       Selected selected = initiator.receive(data, out);
-      out.forEach(at::write);
+      out.forEach(muxStream::write);
       int rest = selected == null ? 0 : selected.rest().size();
-      at.consumed(data.size() - rest, System.nanoTime());
+      muxStream.consumed(data.size() - rest, System.nanoTime());
       if (selected != null) {
-        end();
-        MuxedSubstream substream = new MuxedSubstream(connection, at, selected.protocol());
+        cancelTimeout();
+        MuxedSubstream substream = new MuxedSubstream(connection, muxStream, selected.protocol());
         if (rest > 0) {
           substream.received(selected.rest());
         }
@@ -95,52 +99,59 @@ final class OutboundNegotiation implements MuxStream.Receiver {
       }
     } catch (WireException e) {
       if (e.fault() != WireException.Fault.NO_COMMON_PROTOCOL) {
-        connection.pipe().incident("substream", e);
+        connection.raw().reportIncident("substream", e);
       }
-      at.reset(e.code());
-      fail(failed(ErrorCode.PROTOCOL_NEGOTIATION_FAILED, String.valueOf(e.getMessage())));
+      muxStream.reset(e.code());
+      fail(
+          negotiationFailed(ErrorCode.PROTOCOL_NEGOTIATION_FAILED, String.valueOf(e.getMessage())));
     }
-    connection.touch();
+    connection.scheduleFlush();
   }
 
   @Override
   public void remoteFinished() {
-    if (!isOver()) {
+    if (!isDone()) {
       Objects.requireNonNull(stream).reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-      connection.touch();
-      fail(failed(ErrorCode.PROTOCOL_NEGOTIATION_FAILED, "it ended the substream"));
+      connection.scheduleFlush();
+      fail(
+          negotiationFailed(
+              ErrorCode.PROTOCOL_NEGOTIATION_FAILED, "the remote peer closed the substream"));
     }
   }
 
   @Override
-  public void ended(End how, boolean lost) {
-    if (isOver()) {
+  public void ended(End reason, boolean withConnection) {
+    if (isDone()) {
       return;
     }
     fail(
-        lost
-            ? new TransportException.ConnectionClosed(how)
-            : failed(how.code(), "it reset the substream with " + how.code()));
+        withConnection
+            ? new TransportException.ConnectionClosed(reason)
+            : negotiationFailed(
+                reason.code(), "the remote peer reset the substream with " + reason.code()));
   }
 
-  private TransportException failed(ErrorCode code, String why) {
-    return new TransportException.NegotiationFailed(code, protocols, why);
+  private TransportException negotiationFailed(ErrorCode code, String reason) {
+    return new TransportException.NegotiationFailed(code, protocols, reason);
   }
 
-  private void timedOut(long afterMs) {
+  private void onTimeout(long timeoutMs) {
     if (stream == null) {
       fail(connection.tooManySubstreams());
       return;
     }
     stream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-    connection.touch();
-    connection.pipe().incident("substream.negotiation_timeout", "no answer to " + protocols);
-    fail(new TransportException.NegotiationTimeout(protocols, afterMs));
+    connection.scheduleFlush();
+    connection
+        .raw()
+        .reportIncident(
+            "substream.negotiation_timeout", "no response to the proposal of " + protocols);
+    fail(new TransportException.NegotiationTimeout(protocols, timeoutMs));
   }
 
-  private void end() {
-    if (deadline != null) {
-      deadline.cancel(false);
+  private void cancelTimeout() {
+    if (timeout != null) {
+      timeout.cancel(false);
     }
   }
 }

@@ -14,27 +14,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The datagrams of a QUIC connection (RFC 9221). Each begins with the id of the stream that it
- * belongs to (libp2p specs: datagrams, pull request 680).
+ * Sends and receives the unreliable datagrams of a QUIC connection (RFC 9221). Each datagram starts
+ * with the ID of the stream that it belongs to (libp2p specs: datagrams, pull request 680).
  */
 final class QuicDatagrams {
-  /** Datagrams that wait for the event loop; more are dropped. */
-  private static final int MAX_WAITING = 256;
+  /** Maximum outbound datagrams waiting for the event loop; further ones are dropped. */
+  private static final int MAX_QUEUED = 256;
 
-  /** Those that arrive before anybody is there to take them. */
+  /** Maximum datagrams buffered for streams without a receiver; the oldest is dropped first. */
   private static final int MAX_EARLY = 64;
 
-  private static final int LARGEST_ID = 8;
+  private static final int MAX_ID_BYTES = 8;
 
   private final MuxedConnection owner;
   private final QuicMuxer muxer;
   private final QuicChannel channel;
-  private final AtomicInteger waiting = new AtomicInteger();
+  private final AtomicInteger queued = new AtomicInteger();
   private final LongObjectMap<Consumer<Bytes>> receivers = new LongObjectHashMap<>(1);
-  private final ArrayDeque<Early> early = new ArrayDeque<>(0);
-  private volatile int largest;
+  private final ArrayDeque<EarlyDatagram> early = new ArrayDeque<>(0);
+  private volatile int maxSize;
 
-  private record Early(long stream, Bytes data) {}
+  private record EarlyDatagram(long stream, Bytes data) {}
 
   QuicDatagrams(MuxedConnection owner, QuicMuxer muxer, QuicChannel channel) {
     this.owner = owner;
@@ -42,20 +42,22 @@ final class QuicDatagrams {
     this.channel = channel;
   }
 
-  /** The other side takes them up to this size, ids included. */
-  void allow(int bytes) {
-    largest = QuicInternals.sendsDatagrams() ? Math.max(0, bytes - LARGEST_ID) : 0;
+  /** Sets the largest datagram that the remote peer accepts, including the stream ID. */
+  void setRemoteMaxSize(int bytes) {
+    maxSize = QuicInternals.canSendDatagrams() ? Math.max(0, bytes - MAX_ID_BYTES) : 0;
   }
 
-  /** Those of a stream; null if there are none on this connection. */
-  @Nullable Datagrams beside(QuicStream stream) {
-    return largest == 0 ? null : new Beside(stream);
+  /**
+   * Returns the datagram channel of a stream, or null if this connection has no datagram support.
+   */
+  @Nullable Datagrams forStream(QuicStream stream) {
+    return maxSize == 0 ? null : new StreamDatagrams(stream);
   }
 
   void received(ByteBuf datagram) {
     int idSize = datagram.isReadable() ? 1 << (datagram.getUnsignedByte(0) >> 6) : 1;
     if (datagram.readableBytes() < idSize) {
-      muxer.close(ErrorCode.PROTOCOL_VIOLATION, "a datagram without the id of its stream");
+      muxer.close(ErrorCode.PROTOCOL_VIOLATION, "a datagram has no stream ID");
       return;
     }
     long id = datagram.readByte() & 0x3f;
@@ -72,15 +74,15 @@ final class QuicDatagrams {
     if (early.size() == MAX_EARLY) {
       early.remove();
     }
-    early.add(new Early(id, Bytes.wrap(data)));
+    early.add(new EarlyDatagram(id, Bytes.wrap(data)));
   }
 
-  void forget(long stream) {
+  void removeReceiver(long stream) {
     receivers.remove(stream);
   }
 
   private boolean send(long stream, Bytes data) {
-    ByteBuf out = channel.alloc().directBuffer(LARGEST_ID + data.size());
+    ByteBuf out = channel.alloc().directBuffer(MAX_ID_BYTES + data.size());
     try {
       if (stream < 1 << 14) {
         out.writeShort(1 << 14 | (int) stream);
@@ -94,28 +96,28 @@ final class QuicDatagrams {
     }
   }
 
-  private final class Beside implements Datagrams {
+  private final class StreamDatagrams implements Datagrams {
     private final QuicStream stream;
 
-    Beside(QuicStream stream) {
+    StreamDatagrams(QuicStream stream) {
       this.stream = stream;
     }
 
     @Override
     public int largest() {
-      return largest;
+      return maxSize;
     }
 
     @Override
     public void send(Bytes data, Runnable dropped) {
-      if (waiting.incrementAndGet() > MAX_WAITING) {
-        waiting.decrementAndGet();
+      if (queued.incrementAndGet() > MAX_QUEUED) {
+        queued.decrementAndGet();
         dropped.run();
         return;
       }
       owner.run(
           () -> {
-            waiting.decrementAndGet();
+            queued.decrementAndGet();
             if (stream.isEnded() || !QuicDatagrams.this.send(stream.id(), data)) {
               dropped.run();
             }
@@ -128,10 +130,10 @@ final class QuicDatagrams {
           () -> {
             if (!stream.isEnded()) {
               receivers.put(stream.id(), receiver);
-              for (Iterator<Early> all = early.iterator(); all.hasNext(); ) {
-                Early next = all.next();
+              for (Iterator<EarlyDatagram> iterator = early.iterator(); iterator.hasNext(); ) {
+                EarlyDatagram next = iterator.next();
                 if (next.stream == stream.id()) {
-                  all.remove();
+                  iterator.remove();
                   receiver.accept(next.data);
                 }
               }

@@ -3,7 +3,6 @@ package io.kaiku.netty.connection;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.connection.UpgradeHandler.Outcome;
 import io.kaiku.netty.engine.Channels;
 import io.kaiku.netty.tls.TlsProtocol;
 import io.kaiku.wire.WireException;
@@ -21,112 +20,118 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Waits until a QUIC connection has shaken hands within a deadline, and gives its place there to
- * the muxer: what {@link UpgradeHandler} does for pipes.
+ * Waits, with a timeout, for a QUIC handshake to complete, and then replaces itself with a {@link
+ * QuicMuxer}. It is the QUIC counterpart of {@link UpgradeHandler}.
  */
 public final class QuicHandshake extends ChannelInboundHandlerAdapter {
-  /** What the other side says that takes nobody (RFC 9000, 20.1: CONNECTION_REFUSED). */
+  /** The transport error code of a server that refuses a connection (RFC 9000, 20.1). */
   public static final int CONNECTION_REFUSED = 2;
 
   private static final String STEP = "the QUIC handshake";
 
-  private final RawConnection pipe;
-  private final Executor turns;
-  private final long withinMs;
-  private final Outcome outcome;
-  private final ConnectionCounters traffic = new ConnectionCounters();
-  private @Nullable ScheduledFuture<?> deadline;
+  private final RawConnection raw;
+  private final Executor afterRead;
+  private final long timeoutMs;
+  private final UpgradeHandler.Callback callback;
+  private final ConnectionCounters counters = new ConnectionCounters();
+  private @Nullable ScheduledFuture<?> timeout;
   private @Nullable Throwable cause;
-  private boolean over;
-  private long beganNanos;
-  private int largestDatagram;
+  private boolean done;
+  private long startNanos;
+  private int maxDatagramSize;
 
   /**
-   * The handshake of one channel.
+   * Creates the handler for one channel.
    *
-   * @param turns runs what it is given when the event loop has read what there is
-   * @param withinMs how long it may take
+   * @param afterRead runs tasks once the event loop has read all available packets
+   * @param timeoutMs time limit for the handshake
    */
-  public QuicHandshake(RawConnection pipe, Executor turns, long withinMs, Outcome outcome) {
-    this.pipe = pipe;
-    this.turns = turns;
-    this.withinMs = withinMs;
-    this.outcome = outcome;
+  public QuicHandshake(
+      RawConnection raw, Executor afterRead, long timeoutMs, UpgradeHandler.Callback callback) {
+    this.raw = raw;
+    this.afterRead = afterRead;
+    this.timeoutMs = timeoutMs;
+    this.callback = callback;
   }
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
-    beganNanos = System.nanoTime();
-    deadline = pipe.after(withinMs, this::timedOut);
+    startNanos = System.nanoTime();
+    timeout = raw.schedule(timeoutMs, this::onTimeout);
     ctx.channel()
         .closeFuture()
         .addListener(
             closed -> {
-              if (!over) {
-                fail(why());
+              if (!done) {
+                fail(diagnoseFailure());
               }
             });
   }
 
-  /** The connection that shakes hands. */
+  /** Returns the QUIC channel. */
   public Channel channel() {
-    return pipe.channel();
+    return raw.channel();
   }
 
-  /** Fails the handshake, if it is not over; a dialer, who may think that it is, is refused. */
-  public void fail(TransportException why) {
-    if (!over) {
-      end();
-      int code = pipe.direction() == Direction.INBOUND ? CONNECTION_REFUSED : 0;
-      QuicChannel channel = (QuicChannel) pipe.channel();
-      Channels.unwatched(channel.close(false, code, Unpooled.EMPTY_BUFFER));
-      outcome.failed(why);
+  /**
+   * Fails the handshake unless it has finished. An inbound connection is closed with
+   * CONNECTION_REFUSED, because the client may already consider the handshake complete.
+   */
+  public void fail(TransportException failure) {
+    if (!done) {
+      markDone();
+      int code = raw.direction() == Direction.INBOUND ? CONNECTION_REFUSED : 0;
+      QuicChannel channel = (QuicChannel) raw.channel();
+      Channels.ignoreResult(channel.close(false, code, Unpooled.EMPTY_BUFFER));
+      callback.onFailure(failure);
     }
   }
 
-  /** Has the codec look whether it is over; to be called when a packet has been answered. */
-  public void look() {
-    if (!over) {
-      QuicInternals.look((QuicChannel) pipe.channel());
+  /**
+   * Makes the codec check whether the handshake is complete. Call it after each handshake packet.
+   */
+  public void checkCompletion() {
+    if (!done) {
+      QuicInternals.checkHandshakeCompletion((QuicChannel) raw.channel());
     }
   }
 
-  /** The codec has given it up. */
-  public void broken(Throwable thrown) {
-    if (!over) {
+  /** Fails the handshake because the codec's connect operation failed. */
+  public void onCodecFailure(Throwable thrown) {
+    if (!done) {
       cause = thrown;
-      fail(why());
+      fail(diagnoseFailure());
     }
   }
 
   @Override
   public void channelActive(ChannelHandlerContext ctx) {
-    VerifiedIdentity proven = QuicTls.proven((QuicChannel) ctx.channel());
-    if (over || proven == null) {
-      fail(why());
+    VerifiedIdentity identity = QuicTls.remoteIdentity((QuicChannel) ctx.channel());
+    if (done || identity == null) {
+      fail(diagnoseFailure());
       return;
     }
-    end();
+    markDone();
     MuxedConnection connection =
         new MuxedConnection(
-            pipe,
-            pipe.facts(proven.key(), proven.network(), TlsProtocol.ID, QuicMuxer.QUIC),
-            traffic);
-    QuicMuxer muxer = new QuicMuxer(pipe, turns, traffic, connection);
-    connection.over(muxer);
-    muxer.datagrams().allow(largestDatagram);
+            raw,
+            raw.facts(identity.key(), identity.network(), TlsProtocol.ID, QuicMuxer.QUIC),
+            counters);
+    QuicMuxer muxer = new QuicMuxer(raw, afterRead, counters, connection);
+    connection.setMuxer(muxer);
+    muxer.datagrams().setRemoteMaxSize(maxDatagramSize);
     ctx.pipeline().replace(this, null, muxer);
-    pipe.context().events().onUpgraded(pipe.direction(), System.nanoTime() - beganNanos);
-    outcome.upgraded(connection);
-    muxer.begin();
+    raw.context().observer().onUpgraded(raw.direction(), System.nanoTime() - startNanos);
+    callback.onUpgraded(connection);
+    muxer.start();
   }
 
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
-    if (event instanceof QuicDatagramExtensionEvent theirs) {
-      largestDatagram = theirs.maxLength();
+    if (event instanceof QuicDatagramExtensionEvent extension) {
+      maxDatagramSize = extension.maxLength();
     } else if (event instanceof QuicConnectionCloseEvent closed) {
-      fail(new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, STEP, reason(closed)));
+      fail(new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, STEP, describeClose(closed)));
     }
   }
 
@@ -135,37 +140,38 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
     cause = thrown;
   }
 
-  /** Why the other side has closed a connection, if its application has not said it. */
-  static String reason(QuicConnectionCloseEvent closed) {
+  /** Describes a CONNECTION_CLOSE frame that carries a transport error. */
+  static String describeClose(QuicConnectionCloseEvent closed) {
     return closed.error() == CONNECTION_REFUSED && !closed.isApplicationClose()
-        ? "it refused the connection" + UpgradeHandler.REFUSED
-        : "it closed the connection with QUIC error 0x" + Integer.toHexString(closed.error());
+        ? "the remote peer refused the connection" + UpgradeHandler.REFUSAL_HINT
+        : "the remote peer closed the connection with QUIC error 0x"
+            + Integer.toHexString(closed.error());
   }
 
-  private void timedOut() {
-    pipe.incident("upgrade.timeout", "after " + withinMs + " ms, during " + STEP);
-    fail(new TransportException.DialTimeout(pipe.remote(), STEP, withinMs));
+  private void onTimeout() {
+    raw.reportIncident("upgrade.timeout", "after " + timeoutMs + " ms, during " + STEP);
+    fail(new TransportException.DialTimeout(raw.remote(), STEP, timeoutMs));
   }
 
-  private TransportException why() {
-    WireException refused = QuicTls.refused((QuicChannel) pipe.channel());
-    if (refused != null) {
-      pipe.incident("upgrade", refused);
-      return refused instanceof UnexpectedPeer mismatch
+  private TransportException diagnoseFailure() {
+    WireException rejection = QuicTls.rejection((QuicChannel) raw.channel());
+    if (rejection != null) {
+      raw.reportIncident("upgrade", rejection);
+      return rejection instanceof UnexpectedPeer mismatch
           ? new TransportException.PeerIdMismatch(
-              pipe.remote(), mismatch.expected(), mismatch.actual())
+              raw.remote(), mismatch.expected(), mismatch.actual())
           : new TransportException.HandshakeFailed(
-              refused.code(), STEP, String.valueOf(refused.getMessage()));
+              rejection.code(), STEP, String.valueOf(rejection.getMessage()));
     }
-    String how = "the connection broke" + (cause == null ? "" : ": " + cause.getMessage());
-    pipe.incident("upgrade.ended_early", how);
-    return new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, STEP, how);
+    String detail = "the connection was lost" + (cause == null ? "" : ": " + cause.getMessage());
+    raw.reportIncident("upgrade.ended_early", detail);
+    return new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, STEP, detail);
   }
 
-  private void end() {
-    over = true;
-    if (deadline != null) {
-      deadline.cancel(false);
+  private void markDone() {
+    done = true;
+    if (timeout != null) {
+      timeout.cancel(false);
     }
   }
 }

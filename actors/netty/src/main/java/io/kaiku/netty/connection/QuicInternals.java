@@ -20,36 +20,39 @@ import org.jspecify.annotations.Nullable;
  */
 public final class QuicInternals {
   /**
-   * The only version of the codec to which {@link #receive} passes raw pointers. A matching
-   * signature does not show that they still mean the same, and a wrong one crashes the JVM.
+   * The only version of the codec to which {@link #receiveDirectly} passes raw pointers. A matching
+   * signature does not prove that the pointers still mean the same, and a wrong one crashes the
+   * JVM.
    */
   static final String TESTED_VERSION = "4.2.18.Final";
 
   private static final String CODEC = "io.netty.handler.codec.quic.";
 
-  private static final @Nullable MethodHandle FORGET =
+  private static final @Nullable MethodHandle RELEASE_STREAM =
       find("streamClosed", MethodType.methodType(void.class, long.class));
 
-  private static final @Nullable MethodHandle CAPACITY =
+  private static final @Nullable MethodHandle STREAM_CAPACITY =
       find("streamCapacity", MethodType.methodType(long.class, long.class));
 
-  private static final @Nullable MethodHandle HOLD =
+  private static final @Nullable MethodHandle DEFER_SEND =
       find("markInFireChannelReadCompleteQueue", MethodType.methodType(boolean.class));
 
-  private static final @Nullable MethodHandle SEND =
+  private static final @Nullable MethodHandle SEND_DEFERRED =
       find("recvComplete", MethodType.methodType(void.class));
 
-  private static final @Nullable MethodHandle LOOK = findLook();
-  private static final @Nullable MethodHandle TIMEOUT = findTimeout();
+  private static final @Nullable MethodHandle PROCESS_RECEIVED = findProcessReceived();
+  private static final @Nullable MethodHandle NEXT_TIMEOUT = findTimeout();
   private static final @Nullable MethodHandle SEND_DATAGRAM = findSendDatagram();
   private static final @Nullable MethodHandle IDS_LEFT = findIdsLeft();
   private static final @Nullable MethodHandle RECEIVE = findReceive(codecVersion());
 
-  /** The codec has nothing to say about a packet. */
+  /** QUICHE_ERR_DONE: quiche had nothing to do for a packet, which is not an error. */
   private static final int DONE = -1;
 
-  /** The codec awaits an acknowledgement for less, and a sign of life for longer. */
-  private static final long QUIET_NANOS = 2_000_000_000;
+  /**
+   * A quiche timer due within this time is a retransmission timer; a later one is the idle timer.
+   */
+  private static final long MAX_RETRANSMIT_NANOS = 2_000_000_000;
 
   private QuicInternals() {}
 
@@ -64,19 +67,19 @@ public final class QuicInternals {
     if (SEND_DATAGRAM == null) {
       effects.add("QUIC datagrams are off");
     }
-    if (LOOK == null) {
+    if (PROCESS_RECEIVED == null) {
       effects.add("handshakes take longer");
     }
-    if (HOLD == null || SEND == null) {
+    if (DEFER_SEND == null || SEND_DEFERRED == null) {
       effects.add("writes do not share packets");
     }
-    if (FORGET == null) {
+    if (RELEASE_STREAM == null) {
       effects.add("connections are renewed after many reset streams");
     }
-    if (CAPACITY == null) {
+    if (STREAM_CAPACITY == null) {
       effects.add("STOP_SENDING is noticed only by a write");
     }
-    if (TIMEOUT == null) {
+    if (NEXT_TIMEOUT == null) {
       effects.add("data lost just before a close is not retransmitted");
     }
     return effects.isEmpty()
@@ -98,53 +101,56 @@ public final class QuicInternals {
   }
 
   /**
-   * Has the codec notice that a handshake is over, which may happen while it sends. By itself it
-   * notices with the next packet, a round trip later.
+   * Makes the codec check whether the handshake has completed, which can happen while it sends.
+   * Otherwise it would notice only on the next packet, one round trip later.
    */
-  static void look(QuicChannel connection) {
-    if (LOOK == null) {
+  static void checkHandshakeCompletion(QuicChannel connection) {
+    if (PROCESS_RECEIVED == null) {
       return;
     }
     try {
-      LOOK.invokeExact(connection);
+      PROCESS_RECEIVED.invokeExact(connection);
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
   }
 
   /**
-   * Has what streams write wait for {@link #send}, so that it shares packets; else each write makes
-   * a packet of its own.
+   * Defers stream writes until {@link #sendDeferred}, so that they share packets. Otherwise each
+   * write produces its own packet.
    *
-   * @return false if it need not, because the codec is reading and sends when it is done
+   * @return whether the caller must call {@link #sendDeferred}; false if the codec is reading and
+   *     will send when it has finished
    */
-  static boolean hold(QuicChannel connection) {
+  static boolean deferSend(QuicChannel connection) {
     try {
-      return HOLD != null && SEND != null && (boolean) HOLD.invokeExact(connection);
+      return DEFER_SEND != null
+          && SEND_DEFERRED != null
+          && (boolean) DEFER_SEND.invokeExact(connection);
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
   }
 
-  /** Sends what was held. */
-  static void send(QuicChannel connection) {
+  /** Sends the writes that {@link #deferSend} has held back. */
+  static void sendDeferred(QuicChannel connection) {
     try {
-      Objects.requireNonNull(SEND).invokeExact(connection);
+      Objects.requireNonNull(SEND_DEFERRED).invokeExact(connection);
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
   }
 
   /**
-   * Forgets a stream that both sides are done with, which otherwise stays in memory as long as its
-   * connection if it was reset; returns false if it cannot.
+   * Removes a finished stream from the codec, which would otherwise keep a reset stream in memory
+   * until the connection closes. Returns false if this version of Netty does not allow it.
    */
-  static boolean forget(QuicChannel connection, long stream) {
-    if (FORGET == null) {
+  static boolean releaseStream(QuicChannel connection, long stream) {
+    if (RELEASE_STREAM == null) {
       return false;
     }
     try {
-      FORGET.invokeExact(connection, stream);
+      RELEASE_STREAM.invokeExact(connection, stream);
       return true;
     } catch (Throwable e) {
       throw new IllegalStateException(e);
@@ -152,42 +158,43 @@ public final class QuicInternals {
   }
 
   /**
-   * Whether the other side has asked for no more bytes of an open stream (STOP_SENDING), which
-   * otherwise only a write finds out.
+   * Returns whether the remote peer has sent STOP_SENDING for an open stream. The public API
+   * reveals that only on a write.
    */
   static boolean isStopped(QuicChannel connection, long stream) {
     try {
-      return CAPACITY != null && (long) CAPACITY.invokeExact(connection, stream) < 0;
+      return STREAM_CAPACITY != null && (long) STREAM_CAPACITY.invokeExact(connection, stream) < 0;
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
   }
 
   /**
-   * Whether all that was sent has been acknowledged, as far as can be told: then nothing is due
-   * soon.
+   * Returns whether all sent data appears to be acknowledged: no retransmission timer is pending.
    */
-  static boolean isQuiet(QuicChannel connection) {
+  static boolean isAllAcknowledged(QuicChannel connection) {
     try {
-      return TIMEOUT == null || (long) TIMEOUT.invokeExact(connection) > QUIET_NANOS;
+      return NEXT_TIMEOUT == null
+          || (long) NEXT_TIMEOUT.invokeExact(connection) > MAX_RETRANSMIT_NANOS;
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
   }
 
-  /** Whether {@link #receive} can be called with a packet, in which it decrypts. */
-  public static boolean receives(ByteBuf packet) {
+  /** Returns whether {@link #receiveDirectly} can take this packet, which it decrypts in place. */
+  public static boolean canReceiveDirectly(ByteBuf packet) {
     return RECEIVE != null && IDS_LEFT != null && packet.isDirect() && !packet.isReadOnly();
   }
 
   /**
-   * Has an open connection read a packet that has come the same way as the one before, and nothing
-   * else: what follows from it waits until another one goes through the codec, which looks at each
-   * stream of the connection then.
+   * Passes a packet straight to quiche, bypassing the codec, which scans every stream of the
+   * connection for each packet. The packet must belong to an established connection and come from
+   * the same address as the previous one. Its effects surface when a later packet passes through
+   * the codec.
    *
-   * @return false if the connection has to be closed for it
+   * @return false if the packet caused a connection error
    */
-  public static boolean receive(QuicChannel connection, ByteBuf packet) {
+  public static boolean receiveDirectly(QuicChannel connection, ByteBuf packet) {
     try {
       return (int)
               Objects.requireNonNull(RECEIVE)
@@ -198,7 +205,10 @@ public final class QuicInternals {
     }
   }
 
-  /** Returns whether the connection may issue another connection id; see {@link #receives}. */
+  /**
+   * Returns whether the connection may issue another connection ID. Requires {@link
+   * #canReceiveDirectly}.
+   */
   public static boolean lacksConnectionIds(QuicChannel connection) {
     try {
       return (int) Objects.requireNonNull(IDS_LEFT).invokeExact(connection) > 0;
@@ -207,14 +217,14 @@ public final class QuicInternals {
     }
   }
 
-  /** Whether {@link #sendDatagram} can be called. */
-  static boolean sendsDatagrams() {
+  /** Returns whether {@link #sendDatagram} is available. */
+  static boolean canSendDatagrams() {
     return SEND_DATAGRAM != null;
   }
 
   /**
-   * Queues a datagram; false if the codec does not take it, which it keeps for itself when
-   * datagrams are written to the channel.
+   * Queues a datagram, and returns false if quiche rejects it. Writing the datagram to the channel
+   * would hide that rejection.
    */
   static boolean sendDatagram(QuicChannel connection, ByteBuf datagram) {
     try {
@@ -242,7 +252,7 @@ public final class QuicInternals {
         findOnConnection(
             (channel, connection) ->
                 channel.findVirtual(connection, "address", MethodType.methodType(long.class)));
-    MethodHandle whence =
+    MethodHandle recvInfo =
         findOnConnection(
             (channel, connection) ->
                 MethodHandles.filterReturnValue(
@@ -252,7 +262,7 @@ public final class QuicInternals {
                         Class.forName(CODEC + "Quiche"),
                         "memoryAddressWithPosition",
                         MethodType.methodType(long.class, ByteBuffer.class))));
-    if (address == null || whence == null) {
+    if (address == null || recvInfo == null) {
       return null;
     }
     try {
@@ -270,13 +280,13 @@ public final class QuicInternals {
       MethodType type =
           MethodType.methodType(int.class, QuicChannel.class, ByteBuf.class, int.class);
       return MethodHandles.permuteArguments(
-          MethodHandles.filterArguments(receive, 0, address, content, null, whence),
+          MethodHandles.filterArguments(receive, 0, address, content, null, recvInfo),
           type,
           0,
           1,
           2,
           0);
-    } catch (ReflectiveOperationException otherVersion) {
+    } catch (ReflectiveOperationException unsupportedVersion) {
       return null;
     }
   }
@@ -292,7 +302,7 @@ public final class QuicInternals {
                     MethodType.methodType(int.class, long.class))));
   }
 
-  /** When the codec has to do something next, in nanoseconds from now. */
+  /** Finds the method that returns the nanoseconds until quiche's next timer. */
   private static @Nullable MethodHandle findTimeout() {
     return findOnConnection(
         (channel, connection) ->
@@ -304,12 +314,12 @@ public final class QuicInternals {
                     MethodType.methodType(long.class, long.class))));
   }
 
-  private static @Nullable MethodHandle findLook() {
+  private static @Nullable MethodHandle findProcessReceived() {
     try {
       MethodHandles.Lookup channel = lookupIn(CODEC + "QuicheQuicChannel");
       MethodHandles.Lookup inner = lookupIn(CODEC + "QuicheQuicChannel$QuicChannelUnsafe");
       Class<?> connection = Class.forName(CODEC + "QuicheQuicConnection");
-      MethodHandle look =
+      MethodHandle processReceived =
           inner.findVirtual(
               inner.lookupClass(),
               "processReceived",
@@ -320,16 +330,17 @@ public final class QuicInternals {
                   channel.lookupClass(), "unsafe", MethodType.methodType(Channel.Unsafe.class))
               .asType(MethodType.methodType(inner.lookupClass(), channel.lookupClass()));
       MethodHandle onBoth =
-          MethodHandles.filterArguments(look, 0, innerOf, connectionOf(channel, connection));
+          MethodHandles.filterArguments(
+              processReceived, 0, innerOf, connectionOf(channel, connection));
       MethodType onOne = MethodType.methodType(void.class, channel.lookupClass());
       return MethodHandles.permuteArguments(onBoth, onOne, 0, 0)
           .asType(MethodType.methodType(void.class, QuicChannel.class));
-    } catch (ReflectiveOperationException otherVersion) {
+    } catch (ReflectiveOperationException unsupportedVersion) {
       return null;
     }
   }
 
-  /** Finds a method of the codec's own connection, to be called with the channel. */
+  /** Finds a method of the codec's connection object, and adapts it to take the channel instead. */
   private static @Nullable MethodHandle findOnConnection(Finder finder) {
     try {
       MethodHandles.Lookup channel = lookupIn(CODEC + "QuicheQuicChannel");
@@ -338,7 +349,7 @@ public final class QuicInternals {
           MethodHandles.filterArguments(
               finder.find(channel, connection), 0, connectionOf(channel, connection));
       return found.asType(found.type().changeParameterType(0, QuicChannel.class));
-    } catch (ReflectiveOperationException otherVersion) {
+    } catch (ReflectiveOperationException unsupportedVersion) {
       return null;
     }
   }
@@ -357,7 +368,7 @@ public final class QuicInternals {
       MethodHandles.Lookup lookup = lookupIn(CODEC + "QuicheQuicChannel");
       MethodHandle found = lookup.findVirtual(lookup.lookupClass(), method, type);
       return found.asType(found.type().changeParameterType(0, QuicChannel.class));
-    } catch (ReflectiveOperationException otherVersion) {
+    } catch (ReflectiveOperationException unsupportedVersion) {
       return null;
     }
   }

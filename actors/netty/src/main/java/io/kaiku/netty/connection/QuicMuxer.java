@@ -31,60 +31,62 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The streams of a QUIC connection (RFC 9000), which encrypts and multiplexes by itself.
+ * Adapts the native streams of a QUIC connection (RFC 9000) to {@link Muxer}.
  *
- * <p>It also finds out whether the other side is gone without a word: it has something acknowledged
- * when it was silent for an interval, and closes what is still silent after another.
+ * <p>It also detects dead peers: after one keep-alive interval without a received packet it sends
+ * an ack-eliciting probe, and after a second one it closes the connection.
  */
 final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
-  /** What a muxer is called that is part of its transport, and the security that comes with it. */
+  /** The muxer name that QUIC connections report. */
   static final String QUIC = "/quic-v1";
 
   /**
-   * A third of what rust waits for a sign of life; a peer that vanished is noticed within three of
-   * them.
+   * Upper bound of the keep-alive interval: a third of rust-libp2p's idle timeout. A dead peer is
+   * detected within three intervals.
    */
   private static final long MAX_INTERVAL_MS = 3_300;
 
-  private static final long LONGEST_LOOK_MS = 50;
+  private static final long MAX_POLL_MS = 50;
 
-  /** Bytes that a stream may queue although others have taken the memory. */
-  private static final int CROWDED_QUEUE_BYTES = 16 * 1024;
+  /** Bytes that each stream may queue even when the memory budget is exhausted. */
+  private static final int GUARANTEED_QUEUE_BYTES = 16 * 1024;
 
-  /** Streams that were reset and are let go at the next interval. */
-  private static final int MAX_RESET = 1_024;
+  /** Maximum reset streams whose channels stay open until the next keep-alive check. */
+  private static final int MAX_RESET_STREAMS = 1_024;
 
-  /** Streams that the codec may fail to forget before the connection is renewed. */
-  private static final int MAX_LEFT_BEHIND = 8_192;
+  /** Streams that may leak inside the codec before the connection is closed to free them. */
+  private static final int MAX_LEAKED_STREAMS = 8_192;
 
-  private final RawConnection pipe;
+  private final RawConnection raw;
   private final QuicChannel channel;
-  private final Executor turns;
-  private final ConnectionCounters traffic;
+  private final Executor afterRead;
+  private final ConnectionCounters counters;
   private final MuxedConnection owner;
-  private final YamuxConfig limits;
+  private final YamuxConfig config;
   private final MemoryReservation memory;
   private final QuicDatagrams datagrams;
   private final long intervalMs;
-  private final @Nullable SocketAddress peer;
+  private final @Nullable SocketAddress remoteAddress;
   private final Set<QuicStream> streams = new LinkedHashSet<>();
-  private final ArrayDeque<QuicStream> touched = new ArrayDeque<>(0);
-  private final ArrayDeque<QuicStreamChannel> reset = new ArrayDeque<>(0);
+  private final ArrayDeque<QuicStream> markDirty = new ArrayDeque<>(0);
+  private final ArrayDeque<QuicStreamChannel> resetStreams = new ArrayDeque<>(0);
   private long unreadBytes;
   private long queuedBytes;
-  private int outbound;
-  private int leftBehind;
+  private int outboundStreams;
+  private int leakedStreams;
   private long rttNanos;
-  private boolean scheduled;
-  private boolean mayOpen;
+  private boolean flushScheduled;
+  private boolean canOpen;
 
-  /** What the other side has closed the connection with, until what it sent before is read. */
+  /**
+   * The remote peer's close reason. It takes effect once the data received before it has been read.
+   */
   private @Nullable End remoteEnd;
 
   private @Nullable End end;
-  private ErrorCode farewell = ErrorCode.NO_ERROR;
+  private ErrorCode closeCode = ErrorCode.NO_ERROR;
   private boolean closing;
-  private @Nullable ScheduledFuture<?> check;
+  private @Nullable ScheduledFuture<?> keepAliveTimer;
   private long checkedNanos;
   private long packetsBefore;
   private boolean probed;
@@ -92,42 +94,45 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private long packetsAtPing;
 
   /**
-   * The muxer of a connection that has shaken hands.
+   * Creates the muxer of a connection whose handshake is complete.
    *
-   * @param turns runs what it is given when the event loop has read what there is
+   * @param afterRead runs tasks once the event loop has read all available packets
    */
-  QuicMuxer(RawConnection pipe, Executor turns, ConnectionCounters traffic, MuxedConnection owner) {
-    this.pipe = pipe;
-    this.channel = (QuicChannel) pipe.channel();
-    this.turns = turns;
-    this.traffic = traffic;
+  QuicMuxer(
+      RawConnection raw, Executor afterRead, ConnectionCounters counters, MuxedConnection owner) {
+    this.raw = raw;
+    this.channel = (QuicChannel) raw.channel();
+    this.afterRead = afterRead;
+    this.counters = counters;
     this.owner = owner;
-    this.peer = channel.remoteSocketAddress();
-    this.limits = pipe.context().config().yamux();
-    this.memory = new MemoryReservation(pipe.context().memory(), 0);
+    this.remoteAddress = channel.remoteSocketAddress();
+    this.config = raw.context().config().yamux();
+    this.memory = new MemoryReservation(raw.context().memory(), 0);
     this.datagrams = new QuicDatagrams(owner, this, channel);
-    this.intervalMs = Math.min(MAX_INTERVAL_MS, pipe.context().config().timeouts().keepAliveMs());
+    this.intervalMs = Math.min(MAX_INTERVAL_MS, raw.context().config().timeouts().keepAliveMs());
   }
 
-  /** Whether all goes well is looked at from now on. */
-  void begin() {
+  /** Starts the keep-alive timer. */
+  void start() {
     checkedNanos = System.nanoTime();
-    check = pipe.after(intervalMs, this::checkLife);
+    keepAliveTimer = raw.schedule(intervalMs, this::checkKeepAlive);
   }
 
   @Override
-  public void touch() {
-    if (!scheduled) {
-      scheduled = true;
-      turns.execute(this::turn);
+  public void scheduleFlush() {
+    if (!flushScheduled) {
+      flushScheduled = true;
+      afterRead.execute(this::flush);
     }
   }
 
-  /** Asks for the peer's leave first, because the codec spends a number on each attempt. */
+  /**
+   * Checks the remote peer's stream limit first, because even a failed attempt uses up a stream ID.
+   */
   @Override
   public @Nullable MuxStream open() {
     if (end != null
-        || outbound >= limits.limits().maxOutboundStreams()
+        || outboundStreams >= config.limits().maxOutboundStreams()
         || channel.peerAllowedStreams(QuicStreamType.BIDIRECTIONAL) <= 0) {
       return null;
     }
@@ -136,51 +141,53 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     if (!stream.isOpen()) {
       return null;
     }
-    outbound++;
+    outboundStreams++;
     add(stream);
     return stream;
   }
 
   @Override
-  public boolean takesStreams() {
+  public boolean canOpenStreams() {
     return true;
   }
 
-  /** Nothing answers a ping of QUIC but its acknowledgement, which the codec does not tell. */
+  /**
+   * Sends a probe and polls the packet counter, because the codec does not report acknowledgements.
+   */
   @Override
   public void ping() {
     if (!pinging) {
       pinging = true;
       packetsAtPing = packetsReceived();
       probe();
-      awaitPong(1);
+      pollForPingAck(1);
     }
   }
 
   @Override
-  public void giveUpPing() {
+  public void markPingLost() {
     pinging = false;
   }
 
   @Override
-  public void close(ErrorCode code, String why) {
+  public void close(ErrorCode code, String reason) {
     if (end == null) {
-      owner.turnEnds();
-      farewell = code;
+      owner.sendPendingProposals();
+      closeCode = code;
       closing = true;
-      end(new End(End.By.US, code, why));
-      var unused = pipe.after(pipe.context().config().timeouts().lingerMs(), this::closeChannel);
+      end(new End(End.By.US, code, reason));
+      var unused = raw.schedule(raw.context().config().timeouts().lingerMs(), this::closeChannel);
     }
   }
 
-  // What its streams need of it.
+  // Called by streams.
 
-  /** It has something to do when the turn ends. */
-  void touched(QuicStream stream) {
-    if (!stream.touched) {
-      stream.touched = true;
-      touched.add(stream);
-      touch();
+  /** Schedules a stream for the next flush. */
+  void markDirty(QuicStream stream) {
+    if (!stream.dirty) {
+      stream.dirty = true;
+      markDirty.add(stream);
+      scheduleFlush();
     }
   }
 
@@ -188,109 +195,113 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     return datagrams;
   }
 
-  /** It has said its first word. */
-  void introduce(QuicStream stream) {
-    owner.opened(stream);
+  /** Hands an inbound stream to the connection when its first data or FIN arrives. */
+  void announce(QuicStream stream) {
+    owner.onInboundStream(stream);
   }
 
-  /** Makes room for received bytes; false if there is none. */
-  boolean received(int bytes) {
-    traffic.bytesIn.add(bytes);
+  /** Reserves memory for received bytes. Returns false if the budget is exhausted. */
+  boolean reserveReceived(int bytes) {
+    counters.bytesIn.add(bytes);
     unreadBytes += bytes;
     return memory.tryReserve(unreadBytes, queuedBytes);
   }
 
-  void consumed(int bytes) {
+  void onConsumed(int bytes) {
     unreadBytes -= bytes;
     memory.releaseUnused(unreadBytes, queuedBytes);
   }
 
-  void queued(int bytes) {
+  void onQueued(int bytes) {
     queuedBytes += bytes;
   }
 
-  void sent(int bytes) {
-    traffic.bytesOut.add(bytes);
-    unqueued(bytes);
+  void onSent(int bytes) {
+    counters.bytesOut.add(bytes);
+    onDequeued(bytes);
   }
 
-  void unqueued(int bytes) {
+  void onDequeued(int bytes) {
     queuedBytes -= bytes;
     memory.releaseUnused(unreadBytes, queuedBytes);
   }
 
-  /** Whether a stream that has queued so much has to wait. */
+  /** Returns whether a stream with this many queued bytes must stop writing. */
   boolean isFull(int queued) {
-    return queued >= limits.sending().streamQueueBytes()
-        || (queued >= CROWDED_QUEUE_BYTES && !memory.tryReserve(unreadBytes, queuedBytes));
+    return queued >= config.sending().streamQueueBytes()
+        || (queued >= GUARANTEED_QUEUE_BYTES && !memory.tryReserve(unreadBytes, queuedBytes));
   }
 
-  /** Whether a stream that had to wait may go on. */
+  /** Returns whether a paused stream with this many queued bytes may resume writing. */
   boolean hasRoom(int queued) {
-    return 2L * queued <= limits.sending().streamQueueBytes() && !isFull(queued);
+    return 2L * queued <= config.sending().streamQueueBytes() && !isFull(queued);
   }
 
-  /** Whether all that has arrived is wanted now, because the connection ends. */
-  boolean isEnding() {
+  /**
+   * Returns whether the remote peer has closed the connection, so streams must read all their data
+   * now.
+   */
+  boolean isClosedByRemote() {
     return remoteEnd != null;
   }
 
-  void ended(QuicStream stream) {
+  void onStreamEnded(QuicStream stream) {
     if (streams.remove(stream)) {
-      datagrams.forget(stream.id());
-      observe();
+      datagrams.removeReceiver(stream.id());
+      updateCounters();
       if (stream.direction() == Direction.OUTBOUND) {
-        outbound--;
-        mayOpen = true;
-        touch();
+        outboundStreams--;
+        canOpen = true;
+        scheduleFlush();
       }
     }
   }
 
   /**
-   * Ends both directions of a stream with a code.
+   * Resets both directions of a stream.
    *
-   * @param writing whether the codec still holds something that was written
+   * @param writing whether the codec still holds an incomplete write of the stream
    */
-  void shutDown(QuicStreamChannel stream, ErrorCode code, boolean writing) {
-    Channels.unwatched(stream.shutdown(wire(code)));
-    forget(stream);
-    reset.add(stream);
+  void resetStream(QuicStreamChannel stream, ErrorCode code, boolean writing) {
+    Channels.ignoreResult(stream.shutdown(toQuicCode(code)));
+    releaseStream(stream);
+    resetStreams.add(stream);
     if (writing) {
       Channels.close(stream);
     }
-    if (reset.size() > MAX_RESET) {
-      Channels.close(reset.remove());
+    if (resetStreams.size() > MAX_RESET_STREAMS) {
+      Channels.close(resetStreams.remove());
     }
   }
 
-  /** Both sides are done with a stream. */
-  void forget(QuicStreamChannel stream) {
-    if (!QuicInternals.forget(channel, stream.streamId()) && ++leftBehind == MAX_LEFT_BEHIND) {
-      close(ErrorCode.GARBAGE_COLLECTED, "the codec remembers too many of its streams");
+  /** Frees the codec's state for a stream that both sides have finished. */
+  void releaseStream(QuicStreamChannel stream) {
+    if (!QuicInternals.releaseStream(channel, stream.streamId())
+        && ++leakedStreams == MAX_LEAKED_STREAMS) {
+      close(ErrorCode.GARBAGE_COLLECTED, "the QUIC codec has leaked too many reset streams");
     }
   }
 
-  /** A bug of ours costs its connection: half a turn must not be all that ever happens to it. */
-  void bug(Throwable cause) {
-    pipe.incident("connection.internal_error", cause.toString());
+  /** Closes the connection after an unexpected exception, which may have left a flush half done. */
+  void onInternalError(Throwable cause) {
+    raw.reportIncident("connection.internal_error", cause.toString());
     if (end == null) {
       end(new End(End.By.US, ErrorCode.NO_ERROR, "internal error: " + cause));
     }
     closeChannel();
   }
 
-  // What the codec tells.
+  // Events from the codec.
 
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
-    if (message instanceof QuicStreamChannel arrived) {
+    if (message instanceof QuicStreamChannel streamChannel) {
       QuicStream stream = new QuicStream(this, Direction.INBOUND);
-      arrived.pipeline().addLast(stream);
+      streamChannel.pipeline().addLast(stream);
       if (end == null) {
         add(stream);
       }
-      Channels.unwatched(ctx.channel().eventLoop().register(arrived));
+      Channels.ignoreResult(ctx.channel().eventLoop().register(streamChannel));
     } else {
       ByteBuf datagram = (ByteBuf) message;
       try {
@@ -305,17 +316,17 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     switch (event) {
       case QuicStreamLimitChangedEvent changed -> {
-        mayOpen = true;
-        touch();
+        canOpen = true;
+        scheduleFlush();
       }
       case QuicConnectionCloseEvent closed -> {
         remoteEnd = endOf(closed);
-        touch();
+        scheduleFlush();
       }
-      case QuicPathEvent.PeerMigrated moved -> {
-        if (end == null && !moved.remote().equals(peer)) {
-          end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the address of the peer has changed"));
-          closeChannel(); // for the codec does not send again what was on its way there
+      case QuicPathEvent.PeerMigrated migration -> {
+        if (end == null && !migration.remote().equals(remoteAddress)) {
+          end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer's address has changed"));
+          closeChannel(); // the codec does not resend data in flight to the old address
         }
       }
       default -> {}
@@ -325,100 +336,106 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
     if (end == null) {
-      String why = channel.isTimedOut() ? "it is silent" : "the connection broke";
-      end(Objects.requireNonNullElse(remoteEnd, new End(End.By.NETWORK, ErrorCode.NO_ERROR, why)));
+      String reason = channel.isTimedOut() ? "idle timeout" : "the connection was lost";
+      end(
+          Objects.requireNonNullElse(
+              remoteEnd, new End(End.By.NETWORK, ErrorCode.NO_ERROR, reason)));
     }
-    if (check != null) {
-      check.cancel(false);
+    if (keepAliveTimer != null) {
+      keepAliveTimer.cancel(false);
     }
     packetsReceived();
     memory.close();
-    owner.pipeClosed();
+    owner.onChannelClosed();
   }
 
-  /** Packets that cannot be read are the business of the codec. */
+  /** Reports protocol errors without closing; the codec decides how to handle a bad packet. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     if (cause instanceof RuntimeException) {
-      bug(cause);
+      onInternalError(cause);
     } else {
-      pipe.incident("connection.muxer_violation", cause.toString());
+      raw.reportIncident("connection.muxer_violation", cause.toString());
     }
   }
 
-  private void turn() {
-    boolean held = QuicInternals.hold(channel);
+  private void flush() {
+    boolean held = QuicInternals.deferSend(channel);
     try {
       if (remoteEnd != null && end == null) {
         List.copyOf(streams).forEach(QuicStream::readAll);
         end(remoteEnd);
         closeChannel();
       }
-      owner.turnEnds();
-      for (int i = touched.size(); i > 0; i--) {
-        QuicStream next = touched.remove();
-        next.touched = false;
-        next.turn();
+      owner.sendPendingProposals();
+      for (int i = markDirty.size(); i > 0; i--) {
+        QuicStream next = markDirty.remove();
+        next.dirty = false;
+        next.flush();
       }
-      if (mayOpen && end == null) {
-        mayOpen = false;
-        owner.mayOpen();
-        owner.turnEnds();
+      if (canOpen && end == null) {
+        canOpen = false;
+        owner.onCanOpen();
+        owner.sendPendingProposals();
       }
-    } catch (RuntimeException bug) {
-      bug(bug);
+    } catch (RuntimeException e) {
+      onInternalError(e);
     } finally {
       if (held) {
-        QuicInternals.send(channel);
+        QuicInternals.sendDeferred(channel);
       }
     }
-    scheduled = false;
+    flushScheduled = false;
     if (closing && streams.stream().allMatch(QuicStream::isSent)) {
       closing = false;
-      var unused = pipe.after(1, () -> closeWhenQuiet(2)); // the codec may not have sent it yet
-    } else if (!touched.isEmpty()) {
-      touch();
+      var unused =
+          raw.schedule(1, () -> closeWhenAcknowledged(2)); // the codec may not have sent it yet
+    } else if (!markDirty.isEmpty()) {
+      scheduleFlush();
     }
   }
 
   private void add(QuicStream stream) {
     streams.add(stream);
-    observe();
+    updateCounters();
   }
 
-  private void observe() {
-    traffic.observe(streams.size(), rttNanos);
+  private void updateCounters() {
+    counters.observe(streams.size(), rttNanos);
   }
 
-  /** Every stream hears of it; what they have queued may still be sent. */
-  private void end(End how) {
-    end = how;
-    List.copyOf(streams).forEach(stream -> stream.lost(how));
-    owner.ended(how);
-    touch();
+  /** Notifies all streams that the connection has ended. Their queued data may still be sent. */
+  private void end(End reason) {
+    end = reason;
+    List.copyOf(streams).forEach(stream -> stream.onConnectionEnded(reason));
+    owner.onSessionEnded(reason);
+    scheduleFlush();
   }
 
-  /** What is lost on the way is not sent again once the connection is closed. */
-  private void closeWhenQuiet(long delayMs) {
-    if (!channel.isOpen() || QuicInternals.isQuiet(channel)) {
+  /**
+   * Closes the channel once all data is acknowledged, since nothing is retransmitted after the
+   * close.
+   */
+  private void closeWhenAcknowledged(long delayMs) {
+    if (!channel.isOpen() || QuicInternals.isAllAcknowledged(channel)) {
       closeChannel();
     } else {
-      long nextMs = Math.min(2 * delayMs, LONGEST_LOOK_MS);
-      var unused = pipe.after(delayMs, () -> closeWhenQuiet(nextMs));
+      long nextMs = Math.min(2 * delayMs, MAX_POLL_MS);
+      var unused = raw.schedule(delayMs, () -> closeWhenAcknowledged(nextMs));
     }
   }
 
   private void closeChannel() {
     if (channel.isOpen()) {
-      Channels.unwatched(channel.close(true, wire(farewell), Unpooled.EMPTY_BUFFER));
+      Channels.ignoreResult(channel.close(true, toQuicCode(closeCode), Unpooled.EMPTY_BUFFER));
     }
   }
 
-  private void checkLife() {
+  private void checkKeepAlive() {
     if (end != null) {
       return;
     }
-    for (QuicStreamChannel done = reset.poll(); done != null; done = reset.poll()) {
+    for (QuicStreamChannel done = resetStreams.poll(); done != null; done = resetStreams.poll()) {
       Channels.close(done);
     }
     for (QuicStream stream : List.copyOf(streams)) {
@@ -430,24 +447,24 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     if (packets != packetsBefore) {
       probed = false;
     } else if (probed && !late) {
-      dead();
+      closeAsDead();
       return;
     } else {
       probed = probe();
     }
     packetsBefore = packets;
     checkedNanos = now;
-    check = pipe.after(intervalMs, this::checkLife);
+    keepAliveTimer = raw.schedule(intervalMs, this::checkKeepAlive);
   }
 
-  private void dead() {
-    String why = "nothing was heard of it for " + 2 * intervalMs + " ms";
-    pipe.incident("connection.dead", why);
-    end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer is dead: " + why));
+  private void closeAsDead() {
+    String reason = "no packet received for " + 2 * intervalMs + " ms";
+    raw.reportIncident("connection.dead", reason);
+    end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer is unresponsive: " + reason));
     closeChannel();
   }
 
-  /** Sends something that is to be acknowledged: a stream that ends before its first byte. */
+  /** Sends an ack-eliciting packet by opening a stream and resetting it before its first byte. */
   private boolean probe() {
     if (channel.peerAllowedStreams(QuicStreamType.BIDIRECTIONAL) <= 0) {
       return false;
@@ -456,61 +473,64 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     return true;
   }
 
-  private void awaitPong(long delayMs) {
+  private void pollForPingAck(long delayMs) {
     var unused =
-        pipe.after(
+        raw.schedule(
             delayMs,
             () -> {
               if (pinging && end == null) {
                 if (packetsReceived() > packetsAtPing) {
                   pinging = false;
-                  owner.ponged(rttNanos);
+                  owner.onPingAck(rttNanos);
                 } else {
-                  awaitPong(Math.min(2 * delayMs, LONGEST_LOOK_MS));
+                  pollForPingAck(Math.min(2 * delayMs, MAX_POLL_MS));
                 }
               }
             });
   }
 
-  /** Asks the codec for its counters; until then only payload was counted. */
+  /**
+   * Returns the number of packets received, and updates the RTT and byte counters from the codec.
+   * Between calls the counters include only payload.
+   */
   private long packetsReceived() {
     QuicConnectionPathStats path = channel.collectPathStats(0).getNow();
     if (path != null) {
       rttNanos = path.rtt();
     }
-    observe();
+    updateCounters();
     QuicConnectionStats stats = channel.collectStats().getNow();
     if (stats == null) {
       return 0;
     }
-    traffic.bytesIn.add(Math.max(0, stats.recvBytes() - traffic.bytesIn.sum()));
-    traffic.bytesOut.add(Math.max(0, stats.sentBytes() - traffic.bytesOut.sum()));
+    counters.bytesIn.add(Math.max(0, stats.recvBytes() - counters.bytesIn.sum()));
+    counters.bytesOut.add(Math.max(0, stats.sentBytes() - counters.bytesOut.sum()));
     return stats.recv();
   }
 
   private static End endOf(QuicConnectionCloseEvent closed) {
     return closed.isApplicationClose()
         ? new End(End.By.PEER, ErrorCode.ofWire(closed.error()), "")
-        : new End(End.By.PEER, ErrorCode.NO_ERROR, QuicHandshake.reason(closed));
+        : new End(End.By.PEER, ErrorCode.NO_ERROR, QuicHandshake.describeClose(closed));
   }
 
-  /** The codec ends the whole process when it is given a code beyond 31 bits. */
-  static int wire(ErrorCode code) {
+  /** Maps an error code to 31 bits, because a larger one makes the codec abort the process. */
+  static int toQuicCode(ErrorCode code) {
     long value = code.value();
     return (int) (value > Integer.MAX_VALUE ? ErrorCode.CODE_OUT_OF_RANGE.value() : value);
   }
 
-  /** Resets its stream at once, and lets go of it when the other side has ended it, too. */
+  /** Resets a probe stream immediately, and releases it when the remote peer has reset it too. */
   private final class Probe extends ChannelInboundHandlerAdapter {
     @Override
     public void channelActive(ChannelHandlerContext ctx) {
-      Channels.unwatched(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
+      Channels.ignoreResult(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
     }
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
       Channels.close(ctx);
-      forget((QuicStreamChannel) ctx.channel());
+      releaseStream((QuicStreamChannel) ctx.channel());
     }
   }
 }

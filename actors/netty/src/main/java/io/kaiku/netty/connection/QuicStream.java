@@ -23,19 +23,19 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One stream of a QUIC connection (RFC 9000, 2). It is read while little of it waits here, so that
- * the other side is credited as the application consumes; what is written is gathered and handed to
- * the codec once a turn.
+ * One stream of a QUIC connection (RFC 9000, 2). It reads from the codec only while little unread
+ * data is buffered, so the remote peer gets flow-control credit as the application consumes. Writes
+ * are queued and passed to the codec once per flush.
  */
 final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream {
-  /** Unread bytes beyond which it is not read, and so its window not opened, for the time being. */
+  /** Unread bytes at which reading pauses, so that the receive window stops advancing. */
   private static final int READ_AHEAD = 64 * 1024;
 
-  /** The most bytes that are handed over at once. */
-  private static final int LARGEST_WRITE = 256 * 1024;
+  /** Maximum bytes passed to the codec in one write. */
+  private static final int MAX_WRITE_BYTES = 256 * 1024;
 
-  /** As a {@link io.kaiku.kernel.net.Substream} promises, chunks have at most 64 KiB. */
-  private static final RecvByteBufAllocator READS =
+  /** Limits chunks to 64 KiB, as {@link io.kaiku.kernel.net.Substream} requires. */
+  private static final RecvByteBufAllocator READ_ALLOCATOR =
       new AdaptiveRecvByteBufAllocator(512, 4 * 1024, 64 * 1024);
 
   private final QuicMuxer muxer;
@@ -45,7 +45,7 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   private @Nullable Receiver receiver;
   private @Nullable End end;
 
-  /** Bytes in the queue, and those of the write that the codec has not taken yet. */
+  /** Bytes in the queue, plus those of the write that the codec has not completed yet. */
   private int queuedBytes;
 
   private boolean writing;
@@ -56,22 +56,22 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   private boolean finSent;
   private boolean remoteFinished;
 
-  /** The other side reads no more, although we had more to say. */
-  private boolean cutShort;
+  /** Whether STOP_SENDING arrived before all data was written. */
+  private boolean truncated;
 
-  /** The codec is done with it. */
-  private boolean shut;
+  /** Whether the stream is closed in the codec, so that nothing more is read or written. */
+  private boolean released;
 
-  /** It stands in the muxer's list of streams that have something to do. */
-  boolean touched;
+  /** Whether the stream is in the muxer's queue for the next flush. */
+  boolean dirty;
 
-  /** The connection above has heard of it. */
-  private boolean known;
+  /** Whether the {@link MuxedConnection} knows of this stream. */
+  private boolean announced;
 
   QuicStream(QuicMuxer muxer, Direction direction) {
     this.muxer = muxer;
     this.direction = direction;
-    this.known = direction == Direction.OUTBOUND;
+    this.announced = direction == Direction.OUTBOUND;
   }
 
   @Override
@@ -105,8 +105,8 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
     if (data.size() > 0) {
       queue.add(data);
       queuedBytes += data.size();
-      muxer.queued(data.size());
-      muxer.touched(this);
+      muxer.onQueued(data.size());
+      muxer.markDirty(this);
     }
     writerPaused = muxer.isFull(queuedBytes);
     return !writerPaused;
@@ -121,16 +121,16 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   public void closeWrite() {
     if (end == null) {
       finishing = true;
-      muxer.touched(this);
+      muxer.markDirty(this);
     }
   }
 
   @Override
   public void reset(ErrorCode code) {
     if (end == null) {
-      conclude(new End(End.By.US, code, ""));
-      muxer.shutDown(channel(), code, writing);
-      muxer.touched(this); // which tells the receiver
+      terminate(new End(End.By.US, code, ""));
+      muxer.resetStream(channel(), code, writing);
+      muxer.markDirty(this); // the flush notifies the receiver
     }
   }
 
@@ -138,15 +138,15 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   public void consumed(int bytes, long nowNanos) {
     int counted = Math.min(bytes, unread);
     unread -= counted;
-    muxer.consumed(counted);
+    muxer.onConsumed(counted);
     if (readPaused && unread < READ_AHEAD) {
-      muxer.touched(this);
+      muxer.markDirty(this);
     }
   }
 
   @Override
   public @Nullable Datagrams datagrams() {
-    return muxer.datagrams().beside(this);
+    return muxer.datagrams().forStream(this);
   }
 
   @Override
@@ -159,61 +159,67 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
     return "substream " + (channel == null ? "?" : channel.streamId()) + " " + direction;
   }
 
-  // What the muxer has it do.
+  // Called by the muxer.
 
-  /** Whether the codec has made it. */
+  /** Returns whether the codec has created the stream's channel. */
   boolean isOpen() {
     return channel != null;
   }
 
-  /** Whether everything that was written is with the codec. */
+  /** Returns whether all written data has been passed to the codec. */
   boolean isSent() {
     return queuedBytes == 0 && (!finishing || finSent);
   }
 
-  /** Sends and reads what it can; called once a turn after it was touched. */
-  void turn() {
-    if (shut) {
-      tellEnd(false);
+  /**
+   * Sends queued data and resumes reading. The muxer calls this once per flush for a dirty stream.
+   */
+  void flush() {
+    if (released) {
+      notifyEnded(false);
       return;
     }
     send();
-    if (readPaused && unread < READ_AHEAD && !shut) {
+    if (readPaused && unread < READ_AHEAD && !released) {
       readPaused = false;
       channel().read();
     }
   }
 
-  /** Finds out whether the other side, which writes no more, does not read any more either. */
+  /** Checks a stream that the remote peer has finished for STOP_SENDING, which raises no event. */
   void checkStopped(QuicChannel connection) {
-    if (remoteFinished && !finSent && !shut && QuicInternals.isStopped(connection, id())) {
-      stopped();
+    if (remoteFinished && !finSent && !released && QuicInternals.isStopped(connection, id())) {
+      onStopSending();
     }
   }
 
-  /** Takes all that has arrived, whether anybody reads it or not: the connection is ending. */
+  /** Reads all received data regardless of demand, because the connection or stream is ending. */
   void readAll() {
-    if (!shut) {
+    if (!released) {
       readPaused = false;
       channel().read();
     }
   }
 
-  /** The connection has ended below it; what is queued may still be sent. */
-  void lost(End how) {
+  /** Notifies the receiver that the connection has ended. Queued data may still be sent. */
+  void onConnectionEnded(End reason) {
     if (end == null) {
-      end = how;
-      tellEnd(true);
+      end = reason;
+      notifyEnded(true);
     }
   }
 
-  // What the codec tells.
+  // Events from the codec.
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
-    QuicStreamChannel made = (QuicStreamChannel) ctx.channel();
-    made.config().setAutoRead(false).setAllowHalfClosure(true).setRecvByteBufAllocator(READS);
-    channel = made;
+    QuicStreamChannel streamChannel = (QuicStreamChannel) ctx.channel();
+    streamChannel
+        .config()
+        .setAutoRead(false)
+        .setAllowHalfClosure(true)
+        .setRecvByteBufAllocator(READ_ALLOCATOR);
+    channel = streamChannel;
   }
 
   @Override
@@ -232,16 +238,16 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
       return;
     }
     unread += data.length;
-    if (!muxer.received(data.length)) {
+    if (!muxer.reserveReceived(data.length)) {
       reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       return;
     }
     receiver().received(Bytes.wrap(data));
-    if (muxer.isEnding() || (full && unread < READ_AHEAD)) {
+    if (muxer.isClosedByRemote() || (full && unread < READ_AHEAD)) {
       ctx.read();
     } else {
-      readPaused = true; // the rest of this turn's packets is read at once, when it ends
-      muxer.touched(this);
+      readPaused = true; // the next flush reads the rest of this batch at once
+      muxer.markDirty(this);
     }
   }
 
@@ -259,22 +265,22 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     if (cause instanceof RuntimeException) {
-      muxer.bug(cause);
+      muxer.onInternalError(cause);
     } else if (end == null) {
       long code =
           cause instanceof QuicStreamResetException reset ? reset.applicationProtocolCode() : 0;
-      conclude(new End(End.By.PEER, ErrorCode.ofWire(code), ""));
-      muxer.shutDown(channel(), ErrorCode.ofWire(code), writing);
-      tellEnd(false);
+      terminate(new End(End.By.PEER, ErrorCode.ofWire(code), ""));
+      muxer.resetStream(channel(), ErrorCode.ofWire(code), writing);
+      notifyEnded(false);
     }
   }
 
   private void send() {
-    while (!writing && !shut && !finSent && (queuedBytes > 0 || finishing)) {
-      ByteBuf out = channel().alloc().directBuffer(Math.min(queuedBytes, LARGEST_WRITE));
-      while (!queue.isEmpty() && out.readableBytes() < LARGEST_WRITE) {
+    while (!writing && !released && !finSent && (queuedBytes > 0 || finishing)) {
+      ByteBuf out = channel().alloc().directBuffer(Math.min(queuedBytes, MAX_WRITE_BYTES));
+      while (!queue.isEmpty() && out.readableBytes() < MAX_WRITE_BYTES) {
         Bytes next = queue.remove();
-        int size = Math.min(next.size(), LARGEST_WRITE - out.readableBytes());
+        int size = Math.min(next.size(), MAX_WRITE_BYTES - out.readableBytes());
         out.writeBytes(next.array(), next.offset(), size);
         if (size < next.size()) {
           queue.addFirst(next.slice(size));
@@ -283,35 +289,35 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
       boolean last = finishing && queue.isEmpty();
       int size = out.readableBytes();
       writing = true;
-      ChannelFuture taken = channel().write(last ? new DefaultQuicStreamFrame(out, true) : out);
-      if (taken.isDone()) {
-        taken(taken, size, last);
+      ChannelFuture write = channel().write(last ? new DefaultQuicStreamFrame(out, true) : out);
+      if (write.isDone()) {
+        onWriteComplete(write, size, last);
       } else {
-        taken.addListener(
+        write.addListener(
             done -> {
               try {
-                taken(taken, size, last);
-                muxer.touched(this);
-              } catch (RuntimeException bug) {
-                muxer.bug(bug);
+                onWriteComplete(write, size, last);
+                muxer.markDirty(this);
+              } catch (RuntimeException e) {
+                muxer.onInternalError(e);
               }
             });
       }
     }
   }
 
-  /** The codec has taken a write, or never will. */
-  private void taken(ChannelFuture write, int size, boolean last) {
+  /** Handles the success or failure of a write to the codec. */
+  private void onWriteComplete(ChannelFuture write, int size, boolean last) {
     writing = false;
-    if (shut) {
+    if (released) {
       return;
     }
     if (write.cause() instanceof ChannelOutputShutdownException) {
-      stopped();
+      onStopSending();
       return;
     }
     queuedBytes -= size;
-    muxer.sent(size);
+    muxer.onSent(size);
     finSent |= last;
     if (end != null) {
       return;
@@ -323,47 +329,47 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
     }
   }
 
-  /** The other side reads no more (STOP_SENDING), which is no fault when all was said. */
-  private void stopped() {
-    cutShort = !finishing || queuedBytes > 0;
+  /** Handles STOP_SENDING, which is not an error if all data had already been written. */
+  private void onStopSending() {
+    truncated = !finishing || queuedBytes > 0;
     finSent = true;
-    drop();
+    discardQueue();
     if (end == null) {
       receiver().remoteStopped();
       endIfDone();
-      readAll(); // for it may have reset the other direction, too
+      readAll(); // the remote peer may also have reset its own direction
     }
   }
 
   private void endIfDone() {
     if (end == null && remoteFinished && finSent) {
-      conclude(
-          cutShort
-              ? new End(End.By.PEER, ErrorCode.NO_ERROR, "the other side stopped reading")
+      terminate(
+          truncated
+              ? new End(End.By.PEER, ErrorCode.NO_ERROR, "the remote peer stopped reading")
               : End.FINISHED);
-      muxer.forget(channel());
-      tellEnd(false);
+      muxer.releaseStream(channel());
+      notifyEnded(false);
     }
   }
 
-  private void conclude(End how) {
-    end = how;
-    shut = true;
-    drop();
-    if (!how.finished()) {
-      muxer.consumed(unread);
+  private void terminate(End reason) {
+    end = reason;
+    released = true;
+    discardQueue();
+    if (!reason.finished()) {
+      muxer.onConsumed(unread);
       unread = 0;
     }
-    muxer.ended(this);
+    muxer.onStreamEnded(this);
   }
 
-  private void drop() {
+  private void discardQueue() {
     queue.clear();
-    muxer.unqueued(queuedBytes);
+    muxer.onDequeued(queuedBytes);
     queuedBytes = 0;
   }
 
-  private void tellEnd(boolean withConnection) {
+  private void notifyEnded(boolean withConnection) {
     Receiver last = receiver;
     receiver = null;
     if (last != null) {
@@ -371,11 +377,14 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
     }
   }
 
-  /** Who hears of it; a stream that is reset before it says anything is never heard of. */
+  /**
+   * Returns the receiver, announcing an inbound stream on first use. A stream that is reset before
+   * it carries data, such as a probe, is therefore never announced.
+   */
   private Receiver receiver() {
-    if (!known) {
-      known = true;
-      muxer.introduce(this);
+    if (!announced) {
+      announced = true;
+      muxer.announce(this);
     }
     return Objects.requireNonNull(receiver, "receiver");
   }

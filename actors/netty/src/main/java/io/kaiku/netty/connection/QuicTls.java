@@ -20,68 +20,70 @@ import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The TLS 1.3 inside of QUIC, in which both sides prove their PeerIds (libp2p specs: quic, "Peer
- * Authentication"). Thread-safe.
+ * Creates the TLS 1.3 engines for a peer's QUIC handshakes, which authenticate both peer IDs
+ * (libp2p specs: quic, "Peer Authentication"). Thread-safe.
  */
 public final class QuicTls {
-  /** The only peer that will do, on a channel that dials; unset if any will. */
-  public static final AttributeKey<PeerId> EXPECTED =
+  /**
+   * Attribute of an outbound channel: the required remote peer ID. Unset if any peer is acceptable.
+   */
+  public static final AttributeKey<PeerId> EXPECTED_PEER =
       AttributeKey.valueOf(QuicTls.class, "expected");
 
-  private static final String PROTOCOL = "libp2p";
+  private static final String ALPN = "libp2p";
 
-  private final QuicSslContext dialing;
-  private final QuicSslContext answering;
+  private final QuicSslContext clientEngine;
+  private final QuicSslContext serverEngine;
 
   /**
-   * The handshakes of a peer, with a certificate of their own.
+   * Generates a certificate and the TLS contexts for a peer.
    *
-   * @param network that it belongs to; empty: none
+   * @param network the peer's network name, or empty if it has none
    */
   public QuicTls(Identity identity, String network) {
-    PeerTrustManager verifier = new PeerTrustManager(InstantSource.system());
-    PeerKeyManager own =
+    PeerTrustManager trustManager = new PeerTrustManager(InstantSource.system());
+    PeerKeyManager keyManager =
         new PeerKeyManager(
             PeerCertificate.of(identity, network, Instant.now(), new SecureRandom()));
-    dialing =
+    clientEngine =
         QuicSslContextBuilder.forClient()
-            .keyManager(own, null)
-            .trustManager(verifier)
+            .keyManager(keyManager, null)
+            .trustManager(trustManager)
             .endpointIdentificationAlgorithm(null)
-            .applicationProtocols(PROTOCOL)
+            .applicationProtocols(ALPN)
             .build();
-    answering =
-        QuicSslContextBuilder.forServer(own, null)
-            .trustManager(verifier)
+    serverEngine =
+        QuicSslContextBuilder.forServer(keyManager, null)
+            .trustManager(trustManager)
             .clientAuth(ClientAuth.REQUIRE)
-            .applicationProtocols(PROTOCOL)
+            .applicationProtocols(ALPN)
             .build();
   }
 
-  /** The handshake of a channel that dials. */
-  public QuicSslEngine dialing(QuicChannel channel) {
-    QuicSslEngine engine = dialing.newEngine(channel.alloc());
-    PeerId expected = channel.attr(EXPECTED).get();
+  /** Creates the engine for an outbound connection. */
+  public QuicSslEngine clientEngine(QuicChannel channel) {
+    QuicSslEngine engine = clientEngine.newEngine(channel.alloc());
+    PeerId expected = channel.attr(EXPECTED_PEER).get();
     if (expected != null) {
       PeerTrustManager.expect(engine, expected);
     }
     return engine;
   }
 
-  /** The handshake of a channel that was accepted. */
-  public QuicSslEngine answering(QuicChannel channel) {
-    return answering.newEngine(channel.alloc());
+  /** Creates the engine for an inbound connection. */
+  public QuicSslEngine serverEngine(QuicChannel channel) {
+    return serverEngine.newEngine(channel.alloc());
   }
 
-  /** Who the other side is; null as long as it has not proved it. */
-  static @Nullable VerifiedIdentity proven(QuicChannel channel) {
+  /** Returns the remote peer's identity, or null if its certificate has not been verified. */
+  static @Nullable VerifiedIdentity remoteIdentity(QuicChannel channel) {
     SSLEngine engine = channel.sslEngine();
-    return engine == null ? null : PeerTrustManager.proven(engine);
+    return engine == null ? null : PeerTrustManager.remoteIdentity(engine);
   }
 
-  /** Why we have refused the other side; null if we have not. */
-  static @Nullable WireException refused(QuicChannel channel) {
+  /** Returns why the remote peer's certificate was rejected, or null if it was not. */
+  static @Nullable WireException rejection(QuicChannel channel) {
     SSLEngine engine = channel.sslEngine();
-    return engine == null ? null : PeerTrustManager.refused(engine);
+    return engine == null ? null : PeerTrustManager.rejection(engine);
   }
 }

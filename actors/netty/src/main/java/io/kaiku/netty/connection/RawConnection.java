@@ -16,17 +16,17 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A connection before it is upgraded: any channel that carries bytes in their order, be it a
- * socket, a WebSocket behind a handler that unwraps its frames, or a relayed substream.
+ * A connection before its upgrade: a channel and what is known about it. The channel may be a
+ * socket, a WebSocket, a relayed substream or a QUIC connection.
  *
- * @param channel carries {@link io.netty.buffer.ByteBuf}s, or streams of its own
- * @param context of its event loop
- * @param transport the name of its transport
- * @param direction who dialed
- * @param role who speaks first
- * @param local our end
- * @param remote their end
- * @param limited whether a relay bounds it in time or bytes
+ * @param channel carries an ordered stream of {@link io.netty.buffer.ByteBuf}s, or QUIC streams
+ * @param context the context of the channel's event loop
+ * @param transport the transport name
+ * @param direction whether the connection was dialed or accepted
+ * @param role the local role in the handshake
+ * @param local the local address
+ * @param remote the remote address
+ * @param limited whether a relay limits the connection's duration or bytes
  */
 public record RawConnection(
     Channel channel,
@@ -38,11 +38,12 @@ public record RawConnection(
     Multiaddr remote,
     boolean limited) {
   /**
-   * Ends what we send, and not what we receive. It goes up the pipeline as an event, for a handler
-   * that knows how; a channel that is no socket finds it in what is written.
+   * A request to half-close the connection. It is fired as a user event, so that a handler such as
+   * the WebSocket codec can act on it. A channel that is not a socket receives it as a written
+   * message.
    */
-  public enum EndOfPipe {
-    MARK
+  public enum OutputShutdown {
+    INSTANCE
   }
 
   Connection.Facts facts(Upgraded upgraded) {
@@ -50,7 +51,7 @@ public record RawConnection(
     return facts(secured.remoteKey(), secured.network(), upgraded.security(), upgraded.muxer());
   }
 
-  /** What is known once the other side has proved its key. */
+  /** Returns the properties of the connection once the remote peer is authenticated. */
   Connection.Facts facts(PublicKey key, String network, String security, String muxer) {
     return new Connection.Facts(
         direction,
@@ -65,30 +66,32 @@ public record RawConnection(
         limited);
   }
 
-  /** Runs a task on the event loop later; a bug in it costs this connection. */
-  ScheduledFuture<?> after(long delayMs, Runnable task) {
+  /** Schedules a task on the event loop. An exception from the task closes this connection. */
+  ScheduledFuture<?> schedule(long delayMs, Runnable task) {
     return channel
         .eventLoop()
         .schedule(
             () -> {
               try {
                 task.run();
-              } catch (RuntimeException bug) {
-                channel.pipeline().fireExceptionCaught(bug);
+              } catch (RuntimeException e) {
+                channel.pipeline().fireExceptionCaught(e);
               }
             },
             delayMs,
             TimeUnit.MILLISECONDS);
   }
 
-  /** Tells of something that the other side did wrong. */
-  void incident(String name, String detail) {
-    context.events().onIncident(name, remote, detail);
+  /** Reports an incident caused by the remote peer. */
+  void reportIncident(String name, String detail) {
+    context.observer().onIncident(name, remote, detail);
   }
 
-  /** The same, counted under the name of the fault, such as {@code upgrade.forged_record}. */
-  void incident(String scope, WireException fault) {
+  /**
+   * Reports a protocol error as an incident named after it, such as {@code upgrade.forged_record}.
+   */
+  void reportIncident(String scope, WireException fault) {
     String name = scope + "." + fault.fault().name().toLowerCase(Locale.ROOT);
-    incident(name, Objects.requireNonNull(fault.getMessage()));
+    reportIncident(name, Objects.requireNonNull(fault.getMessage()));
   }
 }

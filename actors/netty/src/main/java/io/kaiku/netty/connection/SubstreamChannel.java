@@ -21,12 +21,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A substream as a channel of bytes, so that a connection can be made of it. Lives on the event
- * loop of the connection that carries it, and keeps its back-pressure both ways.
+ * Presents a substream as a Netty channel, so that a relayed connection can be upgraded like a
+ * socket. It runs on the event loop of the substream's connection and preserves back-pressure in
+ * both directions.
  */
 public final class SubstreamChannel extends AbstractChannel
     implements Flow.Subscriber<Bytes>, Flow.Subscription {
-  private static final SocketAddress SOMEWHERE = new LocalAddress("substream");
+  private static final SocketAddress PLACEHOLDER_ADDRESS = new LocalAddress("substream");
   private static final ChannelMetadata METADATA = new ChannelMetadata(false);
 
   private final ChannelConfig config = new DefaultChannelConfig(this);
@@ -36,25 +37,25 @@ public final class SubstreamChannel extends AbstractChannel
   private long demand;
   private volatile boolean open = true;
 
-  /** The channel of a substream whose bytes nobody else reads or writes. */
+  /** Wraps a substream. The channel becomes its only reader and writer. */
   public SubstreamChannel(Substream substream) {
     super(null);
     this.substream = substream;
-    this.loop = ((MuxedConnection) substream.connection()).pipe().channel().eventLoop();
+    this.loop = ((MuxedConnection) substream.connection()).raw().channel().eventLoop();
   }
 
-  /** Where it will live. */
-  public EventLoop home() {
+  /** Returns the event loop on which this channel will be registered. */
+  public EventLoop substreamEventLoop() {
     return loop;
   }
 
-  /** Begins to carry bytes through a handler. */
-  public void begin(ChannelHandler first) {
+  /** Registers the channel, adds the handler to its pipeline, and starts to read. */
+  public void start(ChannelHandler handler) {
     ChannelFuture registered = loop.register(this);
     registered.addListener(
         done -> {
           if (registered.isSuccess()) {
-            pipeline().addLast(first);
+            pipeline().addLast(handler);
             substream.outbound().onSubscribe(this);
             substream.inbound().subscribe(this);
           }
@@ -69,22 +70,25 @@ public final class SubstreamChannel extends AbstractChannel
   }
 
   @Override
-  protected void doWrite(ChannelOutboundBuffer waiting) {
-    for (Object next = waiting.current(); next != null; next = waiting.current()) {
+  protected void doWrite(ChannelOutboundBuffer outboundBuffer) {
+    for (Object next = outboundBuffer.current(); next != null; next = outboundBuffer.current()) {
       if (next instanceof ByteBuf bytes && bytes.isReadable()) {
         if (demand == 0) {
           return;
         }
         demand--;
         substream.outbound().onNext(Bytes.copyOf(bytes.nioBuffer()));
-      } else if (next == RawConnection.EndOfPipe.MARK) {
+      } else if (next == RawConnection.OutputShutdown.INSTANCE) {
         substream.outbound().onComplete();
       }
-      waiting.remove();
+      outboundBuffer.remove();
     }
   }
 
-  /** The other side has some time to end its direction, too. */
+  /**
+   * Half-closes the substream, and resets it after the linger time if the remote peer has not
+   * closed it.
+   */
   @Override
   protected void doClose() {
     open = false;
@@ -93,12 +97,12 @@ public final class SubstreamChannel extends AbstractChannel
       source.cancel();
     }
     long lingerMs =
-        ((MuxedConnection) substream.connection()).pipe().context().config().timeouts().lingerMs();
+        ((MuxedConnection) substream.connection()).raw().context().config().timeouts().lingerMs();
     var unused =
         loop.schedule(() -> substream.reset(ErrorCode.NO_ERROR), lingerMs, TimeUnit.MILLISECONDS);
   }
 
-  // What the substream asks for, and what it brings.
+  // Signals from the substream.
 
   @Override
   public void request(long n) {
@@ -108,7 +112,7 @@ public final class SubstreamChannel extends AbstractChannel
     }
   }
 
-  /** Nobody takes what we send; if there is a reason, it comes next. */
+  /** Closes the channel in a later task, so that an error from the substream is delivered first. */
   @Override
   public void cancel() {
     loop.execute(() -> unsafe().close(voidPromise()));
@@ -120,7 +124,7 @@ public final class SubstreamChannel extends AbstractChannel
     subscription.request(1);
   }
 
-  /** Copied, for whoever decrypts it does so in place. */
+  /** Copies the chunk, because the security handler decrypts in place. */
   @Override
   public void onNext(Bytes chunk) {
     ByteBuf bytes = alloc().ioBuffer(chunk.size());
@@ -131,7 +135,9 @@ public final class SubstreamChannel extends AbstractChannel
 
   @Override
   public void onError(Throwable cause) {
-    pipeline().fireExceptionCaught(new IOException("the relay cut it off: " + cause.getMessage()));
+    pipeline()
+        .fireExceptionCaught(
+            new IOException("the relayed stream was reset: " + cause.getMessage()));
     unsafe().close(voidPromise());
   }
 
@@ -140,7 +146,7 @@ public final class SubstreamChannel extends AbstractChannel
     unsafe().close(voidPromise());
   }
 
-  // What every channel has.
+  // Channel boilerplate.
 
   @Override
   public ChannelConfig config() {
@@ -164,22 +170,22 @@ public final class SubstreamChannel extends AbstractChannel
 
   @Override
   protected boolean isCompatible(EventLoop candidate) {
-    return true; // only begin registers it
+    return true; // only start() registers this channel
   }
 
   @Override
   protected SocketAddress localAddress0() {
-    return SOMEWHERE;
+    return PLACEHOLDER_ADDRESS;
   }
 
   @Override
   protected SocketAddress remoteAddress0() {
-    return SOMEWHERE;
+    return PLACEHOLDER_ADDRESS;
   }
 
   @Override
-  protected void doBind(SocketAddress where) {
-    throw new UnsupportedOperationException("it is bound to its substream");
+  protected void doBind(SocketAddress address) {
+    throw new UnsupportedOperationException("a substream channel cannot be bound");
   }
 
   @Override
@@ -192,7 +198,8 @@ public final class SubstreamChannel extends AbstractChannel
     return new AbstractUnsafe() {
       @Override
       public void connect(SocketAddress remote, SocketAddress local, ChannelPromise promise) {
-        promise.setFailure(new UnsupportedOperationException("it is connected already"));
+        promise.setFailure(
+            new UnsupportedOperationException("a substream channel is already connected"));
       }
     };
   }

@@ -4,44 +4,45 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.machine.Direction;
 
 /**
- * Hears of handshakes, and of what remote peers did wrong: the place where counters and logs hang.
- * Called on event loops, so implementations are thread-safe, cheap and do not block; and a remote
- * peer decides how often, so what they write must be limited in rate.
+ * Receives handshake timings, warnings and incidents from the transports, for metrics and logging.
+ *
+ * <p>Methods are called on event loops, so they must be thread-safe, fast and non-blocking. Remote
+ * peers control how often incidents occur, so implementations must rate-limit their logging.
  */
 @FunctionalInterface
 public interface TransportObserver {
 
-  /** Hears nothing. */
+  /** An observer that ignores everything. */
   TransportObserver NONE = (name, remote, detail) -> {};
 
   /**
-   * Something went wrong that a remote peer caused.
+   * Reports an error that a remote peer caused.
    *
-   * @param name its class and the name of its counter, such as {@code upgrade.forged_record}: from
-   *     code, one of a few dozen
-   * @param remote the other end
-   * @param detail one sentence, which may contain text of the remote peer's
+   * @param name the incident type, which also names its counter, such as {@code
+   *     upgrade.forged_record}; one of a few dozen constants
+   * @param remote the remote address
+   * @param detail a one-sentence description, which may contain untrusted text from the remote peer
    */
   void onIncident(String name, Multiaddr remote, String detail);
 
-  /** The same, so many times. */
-  default void onIncidents(String name, Multiaddr remote, long times, String detail) {
-    for (long i = 0; i < times; i++) {
+  /** Reports {@code count} occurrences of the same incident. */
+  default void onIncidents(String name, Multiaddr remote, long count, String detail) {
+    for (long i = 0; i < count; i++) {
       onIncident(name, remote, detail);
     }
   }
 
   /**
-   * The host or a library limits the transports, and the operator can change that.
+   * Reports that the host or a library limits the transports in a way that the operator can fix.
    *
-   * @param sentence says how; always the same for the same cause
+   * @param message the problem and its remedy; always the same text for the same cause
    */
-  default void onWarning(String sentence) {}
+  default void onWarning(String message) {}
 
   /**
-   * A connection is upgraded.
+   * Reports a successful connection upgrade.
    *
-   * @param nanos how long that took from its first byte
+   * @param nanos the duration of the upgrade
    */
   default void onUpgraded(Direction direction, long nanos) {}
 }

@@ -24,65 +24,66 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Upgrades a pipe within a deadline, and gives its place there to the muxer. Added to a channel
- * that is active.
+ * Drives the libp2p upgrade (security handshake and muxer negotiation) of a raw connection, with a
+ * timeout, and then replaces itself with a {@link YamuxMuxer}. It must be added to an active
+ * channel.
  */
 public final class UpgradeHandler extends ChannelDuplexHandler {
-  static final String REFUSED =
-      "; the peer may have refused us for its limits, its gater or its network key, which its log"
-          + " says, or no libp2p peer listens there";
+  static final String REFUSAL_HINT =
+      "; check the remote peer's log for a refusal by its limits, its gater or its network key,"
+          + " and that a libp2p peer listens at that address";
 
-  private final RawConnection pipe;
+  private final RawConnection raw;
   private final ConnectionUpgrade upgrade;
-  private final Outcome outcome;
-  private final ConnectionCounters traffic = new ConnectionCounters();
-  private @Nullable ScheduledFuture<?> deadline;
-  private boolean over;
-  private boolean closedHere;
-  private long beganNanos;
+  private final Callback callback;
+  private final ConnectionCounters counters = new ConnectionCounters();
+  private @Nullable ScheduledFuture<?> timeout;
+  private boolean done;
+  private boolean closedLocally;
+  private long startNanos;
 
-  /** What becomes of an upgrade: one call of {@link #upgraded} or {@link #failed}. */
-  public interface Outcome {
-    /** The receiver owns the connection. */
-    void upgraded(Connection connection);
+  /** Receives the result of an upgrade. Exactly one method is called, once. */
+  public interface Callback {
+    /** Receives the upgraded connection, and takes ownership of it. */
+    void onUpgraded(Connection connection);
 
-    /** The pipe is closed, or about to be. */
-    void failed(TransportException why);
+    /** Receives the failure. The channel is closed or about to close. */
+    void onFailure(TransportException reason);
   }
 
   /**
-   * The upgrade of one pipe.
+   * Creates the handler for one connection.
    *
-   * @param offer what it is upgraded with
-   * @param expected the only peer that will do; empty if any will
+   * @param offer the security protocols and muxers to negotiate
+   * @param expected the required remote peer ID, or empty to accept any peer
    */
   public UpgradeHandler(
-      RawConnection pipe,
+      RawConnection raw,
       ConnectionUpgrade.Offer offer,
       Optional<PeerId> expected,
-      Outcome outcome) {
-    this.pipe = pipe;
-    this.outcome = outcome;
-    this.upgrade = new ConnectionUpgrade(offer, pipe.role(), expected);
+      Callback callback) {
+    this.raw = raw;
+    this.callback = callback;
+    this.upgrade = new ConnectionUpgrade(offer, raw.role(), expected);
   }
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
-    beganNanos = System.nanoTime();
+    startNanos = System.nanoTime();
     List<Bytes> out = new ArrayList<>(2);
     upgrade.start(out);
     send(ctx, out);
-    long withinMs = pipe.context().config().timeouts().upgradeMs();
-    deadline = pipe.after(withinMs, () -> timedOut(withinMs));
+    long timeoutMs = raw.context().config().timeouts().upgradeMs();
+    timeout = raw.schedule(timeoutMs, () -> onTimeout(timeoutMs));
   }
 
-  /** Fails the upgrade from outside, because nobody wants it any more. */
-  public void fail(TransportException why) {
-    if (!over) {
-      end();
+  /** Aborts the upgrade and closes the channel, unless the upgrade has finished. */
+  public void fail(TransportException reason) {
+    if (!done) {
+      markDone();
       upgrade.abort();
-      Channels.close(pipe.channel());
-      outcome.failed(why);
+      Channels.close(raw.channel());
+      callback.onFailure(reason);
     }
   }
 
@@ -93,8 +94,8 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
       return;
     }
     try {
-      if (!over) {
-        traffic.bytesIn.add(in.readableBytes());
+      if (!done) {
+        counters.bytesIn.add(in.readableBytes());
         receive(ctx, in);
       }
     } finally {
@@ -104,33 +105,38 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
 
   @Override
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
-    closedHere = true;
-    Channels.unwatched(ctx.close(promise));
+    closedLocally = true;
+    Channels.ignoreResult(ctx.close(promise));
   }
 
-  /** What we have closed ourselves, for a dial was cancelled, is no fault of the other side. */
+  /** Fails the upgrade. A local close, such as a cancelled dial, is not reported as an incident. */
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
-    if (closedHere) {
-      fail(handshakeFailed(ErrorCode.NO_ERROR, "it was closed here"));
-    } else if (!over) {
-      failed(upgrade.endedEarly());
+    if (closedLocally) {
+      fail(handshakeFailed(ErrorCode.NO_ERROR, "the connection was closed locally"));
+    } else if (!done) {
+      onProtocolError(upgrade.endedEarly());
     }
   }
 
-  /** A handler below may refuse the other side, too. */
+  /**
+   * Fails the upgrade. A {@link WireException} means that an earlier handler rejected the remote
+   * peer.
+   */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-    if (cause instanceof WireException below) {
-      if (!over) {
-        failed(below);
+    if (cause instanceof WireException rejection) {
+      if (!done) {
+        onProtocolError(rejection);
       }
       return;
     }
     if (!(cause instanceof IOException)) {
-      pipe.incident("upgrade.internal_error", cause.toString());
+      raw.reportIncident("upgrade.internal_error", cause.toString());
     }
-    fail(gone(ErrorCode.NO_ERROR, "the connection broke: " + TransportException.describe(cause)));
+    fail(
+        closedByRemote(
+            ErrorCode.NO_ERROR, "the connection was lost: " + TransportException.describe(cause)));
   }
 
   private void receive(ChannelHandlerContext ctx, ByteBuf in) {
@@ -140,64 +146,68 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
       upgraded = upgrade.receive(in, out);
     } catch (WireException e) {
       send(ctx, out);
-      failed(e);
+      onProtocolError(e);
       return;
     }
     send(ctx, out);
     if (upgraded != null) {
-      succeeded(ctx, upgraded, in);
+      onUpgraded(ctx, upgraded, in);
     }
   }
 
-  private void succeeded(ChannelHandlerContext ctx, Upgraded upgraded, ByteBuf ciphertext) {
-    end();
-    MuxedConnection connection = new MuxedConnection(pipe, pipe.facts(upgraded), traffic);
-    YamuxMuxer muxer = new YamuxMuxer(pipe, upgraded.secured().channel(), traffic, connection);
-    connection.over(muxer);
+  private void onUpgraded(ChannelHandlerContext ctx, Upgraded upgraded, ByteBuf ciphertext) {
+    markDone();
+    MuxedConnection connection = new MuxedConnection(raw, raw.facts(upgraded), counters);
+    YamuxMuxer muxer = new YamuxMuxer(raw, upgraded.secured().channel(), counters, connection);
+    connection.setMuxer(muxer);
     ctx.pipeline().replace(this, null, muxer);
-    pipe.context().events().onUpgraded(pipe.direction(), System.nanoTime() - beganNanos);
-    outcome.upgraded(connection);
-    muxer.begin(upgraded.received(), ciphertext);
+    raw.context().observer().onUpgraded(raw.direction(), System.nanoTime() - startNanos);
+    callback.onUpgraded(connection);
+    muxer.start(upgraded.received(), ciphertext);
   }
 
-  private void timedOut(long afterMs) {
+  private void onTimeout(long timeoutMs) {
     String step = upgrade.phase().toString();
-    pipe.incident("upgrade.timeout", "after " + afterMs + " ms, during " + step);
-    fail(new TransportException.DialTimeout(pipe.remote(), step, afterMs));
+    raw.reportIncident("upgrade.timeout", "after " + timeoutMs + " ms, during " + step);
+    fail(new TransportException.DialTimeout(raw.remote(), step, timeoutMs));
   }
 
-  private void failed(WireException e) {
-    pipe.incident("upgrade", e);
+  private void onProtocolError(WireException e) {
+    raw.reportIncident("upgrade", e);
     fail(
         switch (e) {
-          case WireException foreign
-              when foreign.fault() == WireException.Fault.NO_COMMON_PROTOCOL
+          case WireException unsupported
+              when unsupported.fault() == WireException.Fault.NO_COMMON_PROTOCOL
                   && upgrade.phase() == ConnectionUpgrade.Phase.SECURITY ->
               new TransportException.NoCommonSecurity(
-                  pipe.context().offer().securities().stream()
+                  raw.context().offer().securities().stream()
                       .filter(SecurityProtocol::isAvailable)
                       .map(SecurityProtocol::id)
                       .toList());
           case UnexpectedPeer mismatch ->
               new TransportException.PeerIdMismatch(
-                  pipe.remote(), mismatch.expected(), mismatch.actual());
+                  raw.remote(), mismatch.expected(), mismatch.actual());
           case WireException early when early.fault() == WireException.Fault.ENDED_EARLY ->
-              gone(early.code(), "it closed the connection");
+              closedByRemote(early.code(), "the remote peer closed the connection");
           case WireException garbled
               when garbled.fault() == WireException.Fault.MALFORMED_NEGOTIATION ->
-              gone(garbled.code(), String.valueOf(garbled.getMessage()));
+              closedByRemote(garbled.code(), String.valueOf(garbled.getMessage()));
           case WireException other ->
               handshakeFailed(other.code(), String.valueOf(other.getMessage()));
         });
   }
 
-  /** Who is refused before a byte is read hears no reason, so the dialer is told where it is. */
-  private TransportException gone(ErrorCode code, String how) {
-    return handshakeFailed(code, pipe.direction() == Direction.OUTBOUND ? how + REFUSED : how);
+  /**
+   * Creates the failure for a connection that the remote peer dropped. A listener that refuses a
+   * connection sends no reason, so the dialer's message lists the likely ones.
+   */
+  private TransportException closedByRemote(ErrorCode code, String detail) {
+    return handshakeFailed(
+        code, raw.direction() == Direction.OUTBOUND ? detail + REFUSAL_HINT : detail);
   }
 
-  private TransportException handshakeFailed(ErrorCode code, String why) {
-    return new TransportException.HandshakeFailed(code, upgrade.phase().toString(), why);
+  private TransportException handshakeFailed(ErrorCode code, String reason) {
+    return new TransportException.HandshakeFailed(code, upgrade.phase().toString(), reason);
   }
 
   private void send(ChannelHandlerContext ctx, List<Bytes> out) {
@@ -205,15 +215,15 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     if (all.size() > 0) {
       ByteBuf buffer = ctx.alloc().ioBuffer(all.size());
       buffer.writeBytes(all.array(), all.offset(), all.size());
-      traffic.bytesOut.add(all.size());
-      Channels.unwatched(ctx.writeAndFlush(buffer));
+      counters.bytesOut.add(all.size());
+      Channels.ignoreResult(ctx.writeAndFlush(buffer));
     }
   }
 
-  private void end() {
-    over = true;
-    if (deadline != null) {
-      deadline.cancel(false);
+  private void markDone() {
+    done = true;
+    if (timeout != null) {
+      timeout.cancel(false);
     }
   }
 }

@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.connection.RawConnection.EndOfPipe;
+import io.kaiku.netty.connection.RawConnection.OutputShutdown;
 import io.kaiku.netty.engine.Channels;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.SecureChannel;
@@ -28,80 +28,83 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Yamux over a secured pipe: decrypts what a read brought, and at the end of each turn of the event
- * loop encrypts what substreams have to send, as far as the pipe takes it, and flushes once.
+ * Runs a {@link YamuxSession} over an encrypted channel. It decrypts each read. Output of all
+ * substreams is encrypted and flushed together, after a read or in a scheduled task, for as long as
+ * the channel is writable.
  *
- * <p>It also finds out whether the other side is gone without a word, or takes nothing any more: it
- * pings what was silent for an interval, and closes what has not answered after another.
+ * <p>It also detects dead peers: it pings after one interval without received bytes, and closes the
+ * connection if the ping is unanswered after another, or if the remote peer has stopped reading.
  */
 final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
-  /** Records that are encrypted into one buffer. */
-  private static final int RECORDS = 4;
+  /** Maximum records encrypted into one buffer. */
+  private static final int RECORDS_PER_BUFFER = 4;
 
-  /** Flushes of one turn, after which other connections have theirs. */
-  private static final int FLUSHES = 4;
+  /** Maximum channel flushes in one pass, before other connections of the event loop get to run. */
+  private static final int MAX_FLUSHES_PER_PASS = 4;
 
-  /** Bytes that are sent on closing although the pipe is full. */
-  private static final int MAX_FAREWELL = 16 * 1024 * 1024;
+  /** Maximum queued bytes written on close, even if the channel is not writable. */
+  private static final int MAX_BYTES_ON_CLOSE = 16 * 1024 * 1024;
 
-  private final RawConnection pipe;
+  private final RawConnection raw;
   private final Channel channel;
   private final SecureChannel secure;
   private final YamuxSession session;
-  private final ConnectionCounters traffic;
+  private final ConnectionCounters counters;
   private final MuxedConnection owner;
   private final long keepAliveMs;
 
-  /** Of looks at it; who has vanished is noticed within three. */
+  /** Interval of the keep-alive check. A dead peer is detected within three intervals. */
   private final long intervalMs;
 
   private final List<Bytes> parts = new ArrayList<>(0);
   private boolean reading;
-  private boolean pumping;
-  private boolean draining;
-  private boolean scheduled;
+  private boolean flushing;
+  private boolean dispatching;
+  private boolean flushScheduled;
   private boolean ending;
 
-  /** Whether the end is ours because we were asked for it, and not for a fault that was told. */
-  private boolean asked;
+  /**
+   * Whether the close was requested or already reported, as opposed to a Yamux protocol violation.
+   */
+  private boolean closeRequested;
 
-  private boolean endIsOurs;
-  private String lost = "the remote peer closed the socket";
-  private @Nullable ScheduledFuture<?> check;
+  private boolean closedLocally;
+  private String closeDetail = "the remote peer closed the socket";
+  private @Nullable ScheduledFuture<?> keepAliveTimer;
   private long receivedBefore = -1;
   private long sentBefore = -1;
   private long stuckBefore = -1;
   private long stuckMs;
 
   YamuxMuxer(
-      RawConnection pipe, SecureChannel secure, ConnectionCounters traffic, MuxedConnection owner) {
-    this.pipe = pipe;
-    this.channel = pipe.channel();
+      RawConnection raw, SecureChannel secure, ConnectionCounters counters, MuxedConnection owner) {
+    this.raw = raw;
+    this.channel = raw.channel();
     this.secure = secure;
     this.session =
-        new YamuxSession(pipe.role(), pipe.context().config().yamux(), pipe.context().memory());
-    this.traffic = traffic;
+        new YamuxSession(raw.role(), raw.context().config().yamux(), raw.context().memory());
+    this.counters = counters;
     this.owner = owner;
-    this.keepAliveMs = pipe.context().config().timeouts().keepAliveMs();
-    this.intervalMs = pipe.remote().scope().isFar() ? 1 + keepAliveMs * 22 / 100 : keepAliveMs;
+    this.keepAliveMs = raw.context().config().timeouts().keepAliveMs();
+    this.intervalMs = raw.remote().scope().isFar() ? 1 + keepAliveMs * 22 / 100 : keepAliveMs;
   }
 
-  /** Takes what came together with the end of the upgrade. */
-  void begin(Bytes plaintext, ByteBuf ciphertext) {
-    check = pipe.after(intervalMs, this::checkLife);
+  /** Starts the session with the bytes that arrived together with the end of the upgrade. */
+  void start(Bytes plaintext, ByteBuf ciphertext) {
+    keepAliveTimer = raw.schedule(intervalMs, this::checkKeepAlive);
     reading = true;
     session.receive(plaintext, System.nanoTime());
-    drain();
+    dispatchEvents();
     decrypt(ciphertext);
     reading = false;
-    pump();
+    flush();
   }
 
   @Override
-  public void touch() {
-    if (!reading && !pumping && !scheduled) {
-      scheduled = true;
-      channel.eventLoop().execute(this::turn);
+  public void scheduleFlush() {
+    if (!reading && !flushing && !flushScheduled) {
+      flushScheduled = true;
+      channel.eventLoop().execute(this::runScheduledFlush);
     }
   }
 
@@ -111,7 +114,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   }
 
   @Override
-  public boolean takesStreams() {
+  public boolean canOpenStreams() {
     return session.canOpenStreams() || session.isEnded();
   }
 
@@ -121,27 +124,27 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   }
 
   @Override
-  public void giveUpPing() {
+  public void markPingLost() {
     session.markPingLost();
   }
 
   @Override
-  public void close(ErrorCode code, String why) {
+  public void close(ErrorCode code, String reason) {
     if (session.isEnded()) {
       return;
     }
-    asked = true;
-    owner.turnEnds();
-    int left = MAX_FAREWELL;
+    closeRequested = true;
+    owner.sendPendingProposals();
+    int left = MAX_BYTES_ON_CLOSE;
     while (left > 0 && session.wantsTransmit()) {
       int size = transmit();
       left = size == 0 ? 0 : left - size;
     }
-    session.close(code, why);
-    touch();
+    session.close(code, reason);
+    scheduleFlush();
   }
 
-  // What the pipe does.
+  // Channel events.
 
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
@@ -150,7 +153,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       return;
     }
     try {
-      traffic.bytesIn.add(in.readableBytes());
+      counters.bytesIn.add(in.readableBytes());
       reading = true;
       decrypt(in);
     } finally {
@@ -161,160 +164,164 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   @Override
   public void channelReadComplete(ChannelHandlerContext ctx) {
     reading = false;
-    pump();
+    flush();
   }
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext ctx) {
     if (channel.isWritable()) {
-      touch();
+      scheduleFlush();
     }
   }
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
     reading = false;
-    session.transportClosed(lost);
-    drain();
-    if (check != null) {
-      check.cancel(false);
+    session.transportClosed(closeDetail);
+    dispatchEvents();
+    if (keepAliveTimer != null) {
+      keepAliveTimer.cancel(false);
     }
     secure.close();
-    owner.pipeClosed();
+    owner.onChannelClosed();
   }
 
-  /** No handler below has an end of its own: it is that of the channel. */
+  /** Half-closes the channel, since no earlier handler has consumed the shutdown event. */
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
-    if (event == EndOfPipe.MARK) {
-      Channels.unwatched(
+    if (event == OutputShutdown.INSTANCE) {
+      Channels.ignoreResult(
           channel instanceof DuplexChannel duplex
               ? duplex.shutdownOutput()
               : channel.writeAndFlush(event));
     }
   }
 
-  /** A bug of ours costs its connection: half a turn must not be all that ever happens to it. */
+  /** Closes the connection. An unexpected exception may have left a flush half done. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-    if (cause instanceof WireException below) {
-      broken(below);
+    if (cause instanceof WireException e) {
+      onProtocolError(e);
       return;
     }
     if (cause instanceof IOException) {
-      lost = TransportException.describe(cause);
+      closeDetail = TransportException.describe(cause);
       Channels.close(ctx);
       return;
     }
     try {
       abort(ErrorCode.NO_ERROR, "internal error: " + cause);
     } finally {
-      pipe.incident("connection.internal_error", cause.toString());
+      raw.reportIncident("connection.internal_error", cause.toString());
     }
   }
 
-  /** What comes after the end is not looked at: the other side may not know of it yet. */
+  /**
+   * Decrypts input and feeds it to the session. Input after the session's end is ignored, because
+   * the remote peer may not have seen the close yet.
+   */
   private void decrypt(ByteBuf in) {
-    List<Bytes> answers = new ArrayList<>(0);
+    List<Bytes> responses = new ArrayList<>(0);
     try {
       long nowNanos = System.nanoTime();
       while (!session.isEnded()) {
-        Bytes plain = secure.open(in, answers);
-        if (!answers.isEmpty()) {
-          answers.forEach(answer -> write(Unpooled.wrappedBuffer(answer.toArray())));
-          answers.clear();
+        Bytes plain = secure.open(in, responses);
+        if (!responses.isEmpty()) {
+          responses.forEach(response -> write(Unpooled.wrappedBuffer(response.toArray())));
+          responses.clear();
         }
         if (plain == null) {
           return;
         }
         session.receive(plain, nowNanos);
-        drain();
+        dispatchEvents();
       }
     } catch (WireException e) {
-      broken(e);
+      onProtocolError(e);
     }
   }
 
-  private void broken(WireException e) {
-    pipe.incident("connection", e);
+  private void onProtocolError(WireException e) {
+    raw.reportIncident("connection", e);
     abort(e.code(), Objects.requireNonNull(e.getMessage()));
   }
 
-  /** Ends everything without a further byte, because of an incident that is told. */
-  private void abort(ErrorCode code, String why) {
-    asked = true;
-    session.close(code, why);
+  /** Closes the connection without sending anything more. The caller reports the incident. */
+  private void abort(ErrorCode code, String reason) {
+    closeRequested = true;
+    session.close(code, reason);
     try {
-      drain();
+      dispatchEvents();
     } finally {
       Channels.close(channel);
     }
   }
 
-  private void turn() {
-    scheduled = false;
+  private void runScheduledFlush() {
+    flushScheduled = false;
     try {
-      drain();
-      pump();
-    } catch (RuntimeException bug) {
-      channel.pipeline().fireExceptionCaught(bug);
+      dispatchEvents();
+      flush();
+    } catch (RuntimeException e) {
+      channel.pipeline().fireExceptionCaught(e);
     }
   }
 
-  private void pump() {
-    if (pumping || reading) {
+  private void flush() {
+    if (flushing || reading) {
       return;
     }
-    pumping = true;
-    turnEnds();
-    for (int i = 0; i < FLUSHES && fill(); i++) {
+    flushing = true;
+    sendProposalsAndReportViolations();
+    for (int i = 0; i < MAX_FLUSHES_PER_PASS && writeWhileWritable(); i++) {
       channel.flush();
-      drain();
+      dispatchEvents();
     }
-    drain();
-    turnEnds(); // for what was opened while the muxer was at work
-    pumping = false;
+    dispatchEvents();
+    sendProposalsAndReportViolations(); // covers substreams opened during this flush
+    flushing = false;
     if (session.wantsTransmit() && channel.isWritable()) {
-      touch();
+      scheduleFlush();
     }
     if (session.isEnded() && !ending) {
-      end();
+      finishClose();
     }
   }
 
-  private void turnEnds() {
-    owner.turnEnds();
+  private void sendProposalsAndReportViolations() {
+    owner.sendPendingProposals();
     session
         .drainViolations()
         .forEach(
-            (offence, times) -> {
-              String name = "muxer." + offence.name().toLowerCase(Locale.ROOT);
-              pipe.context().events().onIncidents(name, pipe.remote(), times, offence.toString());
+            (violation, count) -> {
+              String name = "muxer." + violation.name().toLowerCase(Locale.ROOT);
+              raw.context().observer().onIncidents(name, raw.remote(), count, violation.toString());
             });
   }
 
-  /** Writes as much as the pipe takes; returns whether there was anything. */
-  private boolean fill() {
+  /** Writes session output while the channel is writable. Returns whether anything was written. */
+  private boolean writeWhileWritable() {
     boolean any = false;
     while (session.wantsTransmit() && channel.isWritable()) {
       if (transmit() == 0) {
         return any;
       }
       any = true;
-      drain();
+      dispatchEvents();
     }
     return any;
   }
 
   private int transmit() {
-    int size = session.transmit(RECORDS * secure.maxPlaintext(), parts, System.nanoTime());
+    int size =
+        session.transmit(RECORDS_PER_BUFFER * secure.maxPlaintext(), parts, System.nanoTime());
     if (size > 0) {
       ByteBuf sealed = channel.alloc().ioBuffer(secure.sealedSize(size));
       try {
         secure.seal(parts, sealed);
       } catch (WireException e) {
         sealed.release();
-        broken(e);
+        onProtocolError(e);
         return 0;
       } finally {
         parts.clear();
@@ -325,42 +332,42 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   }
 
   private void write(ByteBuf sealed) {
-    traffic.bytesOut.add(sealed.readableBytes());
-    Channels.unwatched(channel.write(sealed));
+    counters.bytesOut.add(sealed.readableBytes());
+    Channels.ignoreResult(channel.write(sealed));
   }
 
-  private void drain() {
-    if (draining) {
+  private void dispatchEvents() {
+    if (dispatching) {
       return;
     }
-    draining = true;
+    dispatching = true;
     try {
       for (YamuxEvent event = session.pollEvent(); event != null; event = session.pollEvent()) {
-        traffic.observe(session.streams(), session.rttNanos());
-        happened(event);
+        counters.observe(session.streams(), session.rttNanos());
+        onEvent(event);
       }
     } finally {
-      draining = false;
+      dispatching = false;
     }
   }
 
-  private void happened(YamuxEvent event) {
+  private void onEvent(YamuxEvent event) {
     switch (event) {
-      case YamuxEvent.Opened(YamuxStream stream) -> owner.opened(stream);
+      case YamuxEvent.Opened(YamuxStream stream) -> owner.onInboundStream(stream);
       case YamuxEvent.Received(YamuxStream stream, Bytes data) -> receiver(stream).received(data);
       case YamuxEvent.RemoteFinished(YamuxStream stream) -> receiver(stream).remoteFinished();
       case YamuxEvent.Writable(YamuxStream stream) -> receiver(stream).writable();
-      case YamuxEvent.Ended(YamuxStream stream, End how, boolean withSession) ->
-          receiver(stream).ended(how, withSession);
-      case YamuxEvent.CanOpen mayOpen -> owner.mayOpen();
-      case YamuxEvent.PingAcknowledged(long rttNanos) -> owner.ponged(rttNanos);
-      case YamuxEvent.GoingAway goingAway -> owner.goingAway();
-      case YamuxEvent.SessionEnded(End how) -> {
-        endIsOurs = how.by() == End.By.US;
-        if (endIsOurs && !asked) {
-          pipe.incident("connection.muxer_violation", how.detail());
+      case YamuxEvent.Ended(YamuxStream stream, End reason, boolean withSession) ->
+          receiver(stream).ended(reason, withSession);
+      case YamuxEvent.CanOpen canOpen -> owner.onCanOpen();
+      case YamuxEvent.PingAcknowledged(long rttNanos) -> owner.onPingAck(rttNanos);
+      case YamuxEvent.GoingAway goingAway -> owner.onGoAway();
+      case YamuxEvent.SessionEnded(End reason) -> {
+        closedLocally = reason.by() == End.By.US;
+        if (closedLocally && !closeRequested) {
+          raw.reportIncident("connection.muxer_violation", reason.detail());
         }
-        owner.ended(how);
+        owner.onSessionEnded(reason);
       }
     }
   }
@@ -370,10 +377,11 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   }
 
   /**
-   * Sends what is left, which is the go-away. When the end was ours the other side closes the pipe,
-   * for closing it with unread bytes would lose the go-away on its way.
+   * Sends the final GoAway frame and closes the channel. After a local close it only half-closes
+   * and waits for the remote peer, because closing a socket with unread data could discard the
+   * GoAway.
    */
-  private void end() {
+  private void finishClose() {
     ending = true;
     while (channel.isActive() && session.wantsTransmit() && transmit() > 0) {
       channel.flush();
@@ -382,46 +390,46 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
         .writeAndFlush(Unpooled.EMPTY_BUFFER)
         .addListener(
             flushed -> {
-              if (endIsOurs) {
-                channel.pipeline().fireUserEventTriggered(EndOfPipe.MARK);
+              if (closedLocally) {
+                channel.pipeline().fireUserEventTriggered(OutputShutdown.INSTANCE);
               } else {
                 Channels.close(channel);
               }
             });
-    long lingerMs = pipe.context().config().timeouts().lingerMs();
-    var unused = pipe.after(lingerMs, () -> Channels.close(channel));
+    long lingerMs = raw.context().config().timeouts().lingerMs();
+    var unused = raw.schedule(lingerMs, () -> Channels.close(channel));
   }
 
-  private void checkLife() {
+  private void checkKeepAlive() {
     if (session.isEnded()) {
       return;
     }
-    long received = traffic.bytesIn.sum();
-    long sent = traffic.bytesOut.sum();
+    long received = counters.bytesIn.sum();
+    long sent = counters.bytesOut.sum();
     long stuck = channel.bytesBeforeWritable();
     long waitingMs = TimeUnit.NANOSECONDS.toMillis(session.pingWaitingNanos(System.nanoTime()));
     stuckMs = stuck > 0 && stuck == stuckBefore && sent == sentBefore ? stuckMs + intervalMs : 0;
     if (received == receivedBefore && waitingMs >= intervalMs / 2) {
-      dead("no answer to a ping for " + waitingMs + " ms");
+      closeAsDead("no response to a ping for " + waitingMs + " ms");
     } else if (stuckMs >= keepAliveMs) {
-      dead("it has taken no byte for " + keepAliveMs + " ms");
+      closeAsDead("the socket has accepted no data for " + keepAliveMs + " ms");
     } else {
       if (received == receivedBefore) {
         session.ping();
-        touch();
+        scheduleFlush();
       }
       receivedBefore = received;
       sentBefore = sent;
       stuckBefore = stuck;
-      check = pipe.after(intervalMs, this::checkLife);
+      keepAliveTimer = raw.schedule(intervalMs, this::checkKeepAlive);
     }
   }
 
-  /** Ends everything as if the pipe had been closed. */
-  private void dead(String why) {
-    pipe.incident("connection.dead", why);
-    session.transportClosed("the remote peer is dead: " + why);
-    drain();
+  /** Reports a dead peer, and ends the session as if the channel had closed. */
+  private void closeAsDead(String reason) {
+    raw.reportIncident("connection.dead", reason);
+    session.transportClosed("the remote peer is unresponsive: " + reason);
+    dispatchEvents();
     Channels.close(channel);
   }
 }

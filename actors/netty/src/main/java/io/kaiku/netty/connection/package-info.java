@@ -1,5 +1,6 @@
 /**
- * A connection on one event loop, from the raw channel to negotiated substreams.
+ * The life cycle of one connection on its event loop: upgrade, multiplexing and substream
+ * negotiation.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

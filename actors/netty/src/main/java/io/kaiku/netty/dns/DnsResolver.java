@@ -55,9 +55,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds what names stand for as the machine does: in its hosts file, then by DNS with its servers
- * and search domains. Netty asks, on one event loop. Nothing is remembered: who answers says for
- * how long, and remote peers say of how many names. Thread-safe.
+ * Resolves {@code /dns}, {@code /dns4}, {@code /dns6} and {@code /dnsaddr} addresses as the
+ * operating system would: first from the hosts file, then by DNS with the system's servers and
+ * search domains. Queries run on one event loop. Thread-safe.
+ *
+ * <p>Nothing is cached, because remote peers would control both the number of cached names and
+ * their TTLs.
  */
 public final class DnsResolver implements NameResolver {
   private static final boolean WINDOWS = File.separatorChar == '\\';
@@ -69,23 +72,23 @@ public final class DnsResolver implements NameResolver {
   private static final int DNS_PORT = 53;
   private static final int MAX_QUERIES = 8;
 
-  /** What stands before the host in an SRV record. */
-  private static final int SERVICE_BYTES = 6;
+  /** Bytes of priority, weight and port that precede the target in an SRV record. */
+  private static final int SRV_TARGET_OFFSET = 6;
 
-  private static final String DNSADDR_HOST = "_dnsaddr.";
-  private static final String DNSADDR_TEXT = "dnsaddr=";
+  private static final String DNSADDR_DOMAIN_PREFIX = "_dnsaddr.";
+  private static final String DNSADDR_TXT_PREFIX = "dnsaddr=";
 
-  private static final String NO_ANSWER =
-      "no DNS server answers; name one that does in kaiku.netty.dns.servers, or give an IP address";
+  private static final String NO_RESPONSE =
+      "no DNS server responded; set kaiku.netty.dns.servers to a working one, or use an IP address";
 
   private final EventLoop loop;
   private final DnsConfig config;
-  private final Fresh<HostsFileEntriesProvider> hosts;
+  private final ReloadingFile<HostsFileEntriesProvider> hosts;
   private final DnsNameResolver anyFamily;
   private final DnsNameResolver ip4Only;
   private final DnsNameResolver ip6Only;
 
-  /** A resolver with sockets of an engine on an event loop of that engine. */
+  /** Creates a resolver. The event loop must belong to the given engine. */
   public DnsResolver(EventLoop loop, IoEngine engine, DnsConfig config) {
     this(
         loop,
@@ -96,13 +99,13 @@ public final class DnsResolver implements NameResolver {
             .socketChannelType(engine.socketChannel().asSubclass(SocketChannel.class)));
   }
 
-  /** With another hosts file, and other search domains than those of the system. */
+  /** Creates a resolver with a custom hosts file and resolver options, for tests. */
   DnsResolver(EventLoop loop, DnsConfig config, File hosts, DnsNameResolverBuilder dns) {
     this.loop = loop;
     this.config = config;
-    this.hosts = new Fresh<>(hosts, HostsFileEntriesProvider.parser()::parseSilently);
+    this.hosts = new ReloadingFile<>(hosts, HostsFileEntriesProvider.parser()::parseSilently);
     dns.nameServerProvider(servers(config))
-        .hostsFileEntriesResolver((host, types) -> null) // we have looked there
+        .hostsFileEntriesResolver((host, types) -> null) // we check the hosts file ourselves
         .queryTimeoutMillis(Math.max(1, config.timeoutMs() / 5))
         .maxQueriesPerResolve(MAX_QUERIES)
         .resolveCache(NoopDnsCache.INSTANCE)
@@ -117,8 +120,8 @@ public final class DnsResolver implements NameResolver {
   public CompletionStage<List<Multiaddr>> resolve(Multiaddr name, int maxAddresses) {
     CompletableFuture<List<Multiaddr>> result = new CompletableFuture<>();
     try {
-      loop.execute(() -> begin(name, maxAddresses, result));
-    } catch (RejectedExecutionException loopHasEnded) {
+      loop.execute(() -> startLookup(name, maxAddresses, result));
+    } catch (RejectedExecutionException loopTerminated) {
       fail(result, name, "the transports are closed");
     }
     return result;
@@ -131,16 +134,21 @@ public final class DnsResolver implements NameResolver {
     ip6Only.close();
   }
 
-  private void begin(Multiaddr name, int maxAddresses, CompletableFuture<List<Multiaddr>> result) {
-    Future<?> deadline =
+  private void startLookup(
+      Multiaddr name, int maxAddresses, CompletableFuture<List<Multiaddr>> result) {
+    Future<?> timeout =
         loop.schedule(
-            () -> fail(result, name, NO_ANSWER), config.timeoutMs(), TimeUnit.MILLISECONDS);
-    CompletionStage<?> unused = result.whenComplete((found, failure) -> deadline.cancel(false));
-    ask(name, maxAddresses, result);
+            () -> fail(result, name, NO_RESPONSE), config.timeoutMs(), TimeUnit.MILLISECONDS);
+    CompletionStage<?> unused = result.whenComplete((found, failure) -> timeout.cancel(false));
+    lookUpWithRetries(name, maxAddresses, result);
   }
 
-  /** Asks until there is an answer or the time is up, for datagrams may be lost. */
-  private void ask(Multiaddr name, int maxAddresses, CompletableFuture<List<Multiaddr>> result) {
+  /**
+   * Repeats the lookup after each query timeout until the overall timeout, since UDP may lose
+   * packets.
+   */
+  private void lookUpWithRetries(
+      Multiaddr name, int maxAddresses, CompletableFuture<List<Multiaddr>> result) {
     CompletionStage<?> unused =
         lookUp(name)
             .whenComplete(
@@ -148,11 +156,11 @@ public final class DnsResolver implements NameResolver {
                   if (failure == null && !found.isEmpty()) {
                     result.complete(found.stream().distinct().limit(maxAddresses).toList());
                   } else if (failure == null) {
-                    fail(result, name, "it has no usable record");
+                    fail(result, name, "the name has no usable record");
                   } else if (!DnsNameResolver.isTimeoutError(failure)) {
                     fail(result, name, reason(failure));
                   } else if (!result.isDone()) {
-                    ask(name, maxAddresses, result);
+                    lookUpWithRetries(name, maxAddresses, result);
                   }
                 });
   }
@@ -162,29 +170,29 @@ public final class DnsResolver implements NameResolver {
       return CompletableFuture.completedFuture(List.of());
     }
     Component first = name.components().getFirst();
-    Multiaddr rest = proving(first, name.components().subList(1, name.components().size()));
+    Multiaddr rest = withSni(first, name.components().subList(1, name.components().size()));
     return switch (first.protocol()) {
       case DNS ->
           first.text().startsWith("_") && rest.isEmpty()
-              ? services(first.text())
+              ? lookUpSrv(first.text())
               : host(first.text(), anyFamily, InetAddress.class, rest);
       case DNS4 -> host(first.text(), ip4Only, Inet4Address.class, rest);
       case DNS6 -> host(first.text(), ip6Only, Inet6Address.class, rest);
-      case DNSADDR -> texts(first.text(), rest);
+      case DNSADDR -> lookUpDnsaddr(first.text(), rest);
       default -> CompletableFuture.completedFuture(List.of(name));
     };
   }
 
   /**
-   * The rest of an address; where the other side proves its name by TLS, that stands on there
-   * (addressing/README.md, "sni").
+   * Returns the components after the host name, with that name added as {@code /sni} where TLS must
+   * verify it (libp2p specs: addressing, "sni").
    */
-  private static Multiaddr proving(Component host, List<Component> rest) {
-    boolean proved = rest.stream().anyMatch(part -> part.protocol() == Protocol.SNI);
+  private static Multiaddr withSni(Component host, List<Component> rest) {
+    boolean hasSni = rest.stream().anyMatch(part -> part.protocol() == Protocol.SNI);
     List<Component> parts = new ArrayList<>();
     for (Component part : rest) {
       boolean secureWebSocket = part.protocol() == Protocol.WSS;
-      if (proved || host.protocol() == Protocol.DNSADDR) {
+      if (hasSni || host.protocol() == Protocol.DNSADDR) {
         parts.add(part);
       } else if (secureWebSocket || part.protocol() == Protocol.TLS) {
         String end = secureWebSocket ? "/ws" : "";
@@ -196,7 +204,7 @@ public final class DnsResolver implements NameResolver {
     return Multiaddr.of(parts);
   }
 
-  /** The addresses of a host in one or both families, each with the rest behind it. */
+  /** Resolves a host name to addresses of the given family, and appends {@code rest} to each. */
   private CompletableFuture<List<Multiaddr>> host(
       String name, DnsNameResolver dns, Class<? extends InetAddress> family, Multiaddr rest) {
     Function<List<InetAddress>, List<Multiaddr>> reader =
@@ -209,28 +217,28 @@ public final class DnsResolver implements NameResolver {
             .flatMap(ips -> reader.apply(ips.getOrDefault(listed, List.of())).stream())
             .toList();
     return found.isEmpty()
-        ? answer(dns.resolveAll(name), reader)
+        ? readResponse(dns.resolveAll(name), reader)
         : CompletableFuture.completedFuture(found);
   }
 
   /**
-   * The hosts and ports of a service such as {@code _kaiku._tcp.example.org} (RFC 2782), those with
-   * the best priority first.
+   * Resolves an SRV name such as {@code _kaiku._tcp.example.org} (RFC 2782) to hosts and ports,
+   * most preferred first.
    */
-  private CompletableFuture<List<Multiaddr>> services(String name) {
+  private CompletableFuture<List<Multiaddr>> lookUpSrv(String name) {
     DefaultDnsQuestion question;
     try {
       question = new DefaultDnsQuestion(name, DnsRecordType.SRV);
-    } catch (IllegalArgumentException notAName) {
-      return CompletableFuture.failedFuture(notAName);
+    } catch (IllegalArgumentException invalidName) {
+      return CompletableFuture.failedFuture(invalidName);
     }
-    return answer(
+    return readResponse(
         anyFamily.resolveAll(question),
         records ->
             records.stream()
                 .filter(DnsRawRecord.class::isInstance)
                 .map(entry -> ((DnsRawRecord) entry).content())
-                .filter(service -> service.readableBytes() > SERVICE_BYTES)
+                .filter(service -> service.readableBytes() > SRV_TARGET_OFFSET)
                 .sorted(
                     Comparator.comparingInt(
                         service -> service.getUnsignedShort(service.readerIndex())))
@@ -244,10 +252,10 @@ public final class DnsResolver implements NameResolver {
    * @param service a view of the whole message, to which a compressed target points back
    */
   private static Stream<Multiaddr> host(ByteBuf service) {
-    int port = service.getUnsignedShort(service.readerIndex() + SERVICE_BYTES - 2);
+    int port = service.getUnsignedShort(service.readerIndex() + SRV_TARGET_OFFSET - 2);
     try {
       String host =
-          DefaultDnsRecordDecoder.decodeName(service.duplicate().skipBytes(SERVICE_BYTES));
+          DefaultDnsRecordDecoder.decodeName(service.duplicate().skipBytes(SRV_TARGET_OFFSET));
       String name = host.endsWith(".") ? host.substring(0, host.length() - 1) : host;
       return Stream.of(Multiaddr.parse("/dns/" + name + "/tcp/" + port));
     } catch (MalformedException | DecoderException e) {
@@ -260,17 +268,17 @@ public final class DnsResolver implements NameResolver {
   }
 
   /**
-   * The addresses in the {@code dnsaddr=} texts of a domain that end as the name did
-   * (addressing/README.md, "dnsaddr"); what is malformed is left out.
+   * Returns the addresses in a domain's {@code dnsaddr=} TXT records that end with {@code rest}
+   * (libp2p specs: addressing, "dnsaddr"). Malformed records are skipped.
    */
-  private CompletableFuture<List<Multiaddr>> texts(String domain, Multiaddr rest) {
+  private CompletableFuture<List<Multiaddr>> lookUpDnsaddr(String domain, Multiaddr rest) {
     DefaultDnsQuestion question;
     try {
-      question = new DefaultDnsQuestion(DNSADDR_HOST + domain, DnsRecordType.TXT);
-    } catch (IllegalArgumentException notAName) {
-      return CompletableFuture.failedFuture(notAName);
+      question = new DefaultDnsQuestion(DNSADDR_DOMAIN_PREFIX + domain, DnsRecordType.TXT);
+    } catch (IllegalArgumentException invalidName) {
+      return CompletableFuture.failedFuture(invalidName);
     }
-    return answer(
+    return readResponse(
         anyFamily.resolveAll(question),
         records -> {
           List<Multiaddr> found = new ArrayList<>();
@@ -278,9 +286,9 @@ public final class DnsResolver implements NameResolver {
           for (DnsRecord entry : records) {
             if (entry instanceof DnsRawRecord raw) {
               left -= raw.content().readableBytes();
-              String text = left < 0 ? "" : text(raw.content());
-              if (text.startsWith(DNSADDR_TEXT)) {
-                addIfEndsIn(rest, text.substring(DNSADDR_TEXT.length()), found);
+              String text = left < 0 ? "" : decodeTxt(raw.content());
+              if (text.startsWith(DNSADDR_TXT_PREFIX)) {
+                addIfEndsWith(rest, text.substring(DNSADDR_TXT_PREFIX.length()), found);
               }
             }
           }
@@ -288,7 +296,7 @@ public final class DnsResolver implements NameResolver {
         });
   }
 
-  private static void addIfEndsIn(Multiaddr rest, String text, List<Multiaddr> found) {
+  private static void addIfEndsWith(Multiaddr rest, String text, List<Multiaddr> found) {
     try {
       Multiaddr address = Multiaddr.parse(text);
       List<Component> all = address.components();
@@ -297,12 +305,12 @@ public final class DnsResolver implements NameResolver {
         found.add(address);
       }
     } catch (MalformedException e) {
-      // Others of the answer may be of use.
+      // Skip this record; the remaining ones may be valid.
     }
   }
 
-  /** The strings of a TXT record, each with its length in front, as one text. */
-  private static String text(ByteBuf content) {
+  /** Concatenates the length-prefixed strings of a TXT record. Returns "" if it is malformed. */
+  private static String decodeTxt(ByteBuf content) {
     StringBuilder text = new StringBuilder(content.readableBytes());
     while (content.isReadable()) {
       int size = content.readUnsignedByte();
@@ -316,46 +324,47 @@ public final class DnsResolver implements NameResolver {
     return text.toString();
   }
 
-  /** What an answer says, read before its records are released. */
-  private static <T> CompletableFuture<List<Multiaddr>> answer(
+  /** Converts the records of a response to addresses, and then releases the records. */
+  private static <T> CompletableFuture<List<Multiaddr>> readResponse(
       Future<List<T>> query, Function<List<T>, List<Multiaddr>> reader) {
-    CompletableFuture<List<Multiaddr>> answer = new CompletableFuture<>();
+    CompletableFuture<List<Multiaddr>> result = new CompletableFuture<>();
     query.addListener(
         done -> {
           if (!query.isSuccess()) {
-            answer.completeExceptionally(query.cause());
+            result.completeExceptionally(query.cause());
             return;
           }
           List<T> records = query.getNow();
           try {
-            answer.complete(reader.apply(records));
+            result.complete(reader.apply(records));
           } catch (RuntimeException e) {
-            answer.completeExceptionally(e); // Netty would only log it
+            result.completeExceptionally(e); // Netty would only log it
           } finally {
             records.forEach(ReferenceCountUtil::release);
           }
         });
-    return answer;
+    return result;
   }
 
   private static String reason(Throwable failure) {
     if (DnsNameResolver.isTransportOrTimeoutError(failure)) {
       Throwable socket = Objects.requireNonNull(failure.getCause()).getCause();
       return socket == null
-          ? NO_ANSWER
-          : NO_ANSWER + " (" + TransportException.describe(socket) + ")";
+          ? NO_RESPONSE
+          : NO_RESPONSE + " (" + TransportException.describe(socket) + ")";
     }
     if (failure.getCause() instanceof DnsErrorCauseException error
         && !error.getCode().equals(DnsResponseCode.NXDOMAIN)) {
       return "the DNS server responded with " + error.getCode();
     }
     return failure instanceof UnknownHostException
-        ? "neither the hosts file nor DNS has an address for it"
+        ? "neither the hosts file nor DNS has an address for the name"
         : String.valueOf(failure.getMessage());
   }
 
-  private static void fail(CompletableFuture<List<Multiaddr>> result, Multiaddr name, String why) {
-    result.completeExceptionally(new TransportException.ResolutionFailed(name, why));
+  private static void fail(
+      CompletableFuture<List<Multiaddr>> result, Multiaddr name, String reason) {
+    result.completeExceptionally(new TransportException.ResolutionFailed(name, reason));
   }
 
   private static DnsServerAddressStreamProvider servers(DnsConfig config) {
@@ -365,13 +374,14 @@ public final class DnsResolver implements NameResolver {
     if (WINDOWS) {
       return DefaultDnsServerAddressStreamProvider.INSTANCE;
     }
-    Fresh<DnsServerAddressStreamProvider> system = new Fresh<>(RESOLV_CONF, DnsResolver::servers);
+    ReloadingFile<DnsServerAddressStreamProvider> system =
+        new ReloadingFile<>(RESOLV_CONF, DnsResolver::servers);
     return host -> system.get().nameServerAddressStream(host);
   }
 
   /**
-   * The servers of the system; if it names none, the one on this machine (resolv.conf(5)). Netty
-   * would tell a public server the names of this network.
+   * Returns the system's DNS servers, or localhost if none is configured, as resolv.conf(5)
+   * specifies. Netty's own fallback would leak internal names to a public server.
    */
   private static DnsServerAddressStreamProvider servers(File resolvConf) {
     try {
@@ -386,17 +396,17 @@ public final class DnsResolver implements NameResolver {
   }
 
   /**
-   * What a file says, read again when it has changed: Compose and Kubernetes rewrite theirs while
-   * we run. Confined to the event loop.
+   * The parsed content of a file, reloaded when the file changes, because Compose and Kubernetes
+   * rewrite the hosts and resolver files at run time. Confined to the event loop.
    */
-  private static final class Fresh<T> {
+  private static final class ReloadingFile<T> {
     private final File file;
     private final Function<File, T> reader;
     private @Nullable T value;
     private long modifiedMs;
     private long size;
 
-    Fresh(File file, Function<File, T> reader) {
+    ReloadingFile(File file, Function<File, T> reader) {
       this.file = file;
       this.reader = reader;
     }

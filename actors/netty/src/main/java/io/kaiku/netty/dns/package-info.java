@@ -1,5 +1,5 @@
 /**
- * Names in addresses, looked up by DNS.
+ * DNS resolution of multiaddrs.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

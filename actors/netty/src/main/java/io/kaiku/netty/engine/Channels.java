@@ -3,18 +3,18 @@ package io.kaiku.netty.engine;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOutboundInvoker;
 
-/** Operations on channels whose outcome shows elsewhere: as the end of the channel. */
+/** Helpers for channel operations whose failure surfaces as the channel closing. */
 public final class Channels {
 
   private Channels() {}
 
-  /** Closes, if it is open; {@code channelInactive} follows. */
+  /** Closes a channel without waiting for the result. */
   public static void close(ChannelOutboundInvoker channel) {
-    unwatched(channel.close());
+    ignoreResult(channel.close());
   }
 
-  /** Says that nobody needs the outcome: when it fails, so does the channel. */
-  public static void unwatched(ChannelFuture outcome) {
+  /** Marks a future as deliberately ignored: if the operation fails, the channel closes. */
+  public static void ignoreResult(ChannelFuture future) {
     // A failed write closes the channel, and closing does not fail.
   }
 }

@@ -32,53 +32,62 @@ import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** An interface of the operating system for many sockets on few threads. */
+/**
+ * An I/O multiplexing mechanism of the operating system, with its Netty channels and socket
+ * options.
+ */
 public enum IoEngine {
-  /** Linux, with the native library of Netty. */
+  /** Linux epoll. Requires Netty's native library. */
   EPOLL,
-  /** Everywhere. */
+  /** Java NIO, available on every platform. */
   NIO,
-  /** Linux with a recent kernel that allows it, with the native library of Netty. */
+  /** Linux io_uring. Requires Netty's native library, and a recent kernel that permits io_uring. */
   IO_URING;
 
-  private static final ChannelOption<Integer> REUSE_PORT =
+  private static final ChannelOption<Integer> SO_REUSEPORT =
       new IntegerUnixChannelOption("SO_REUSEPORT", /* SOL_SOCKET */ 1, /* SO_REUSEPORT */ 15);
 
-  private static final ChannelOption<Integer> LONGEST_RETRY =
+  private static final ChannelOption<Integer> TCP_RTO_MAX_MS =
       new IntegerUnixChannelOption("TCP_RTO_MAX_MS", /* IPPROTO_TCP */ 6, /* TCP_RTO_MAX_MS */ 44);
 
-  private static final ChannelOption<Integer> FIRST_PROBE =
+  private static final ChannelOption<Integer> TCP_KEEPIDLE =
       new IntegerUnixChannelOption("TCP_KEEPIDLE", /* IPPROTO_TCP */ 6, /* TCP_KEEPIDLE */ 4);
-  private static final ChannelOption<Integer> NEXT_PROBE =
+  private static final ChannelOption<Integer> TCP_KEEPINTVL =
       new IntegerUnixChannelOption("TCP_KEEPINTVL", /* IPPROTO_TCP */ 6, /* TCP_KEEPINTVL */ 5);
-  private static final ChannelOption<Integer> SILENCE =
+  private static final ChannelOption<Integer> TCP_USER_TIMEOUT =
       new IntegerUnixChannelOption(
           "TCP_USER_TIMEOUT", /* IPPROTO_TCP */ 6, /* TCP_USER_TIMEOUT */ 18);
-  private static final ChannelOption<Integer> TTL =
+  private static final ChannelOption<Integer> IP_TTL =
       new IntegerUnixChannelOption("IP_TTL", /* IPPROTO_IP */ 0, /* IP_TTL */ 2);
-  private static final ChannelOption<Integer> LEAST_TTL =
+  private static final ChannelOption<Integer> IP_MINTTL =
       new IntegerUnixChannelOption("IP_MINTTL", /* IPPROTO_IP */ 0, /* IP_MINTTL */ 21);
-  private static final int USUAL_TTL = -1;
+  private static final int DEFAULT_TTL = -1;
 
   private static final int IPPROTO_IPV6 = 41;
   private static final int IPV6_V6ONLY = 26;
 
-  /** The first that works on this machine; throws {@link IllegalStateException} if none does. */
+  /**
+   * Returns the first available engine, or throws {@link IllegalStateException} if there is none.
+   */
   public static IoEngine firstAvailable(List<IoEngine> preferred) {
     StringBuilder causes = new StringBuilder();
     for (IoEngine engine : preferred) {
-      Throwable cause = engine.unavailability();
+      Throwable cause = engine.unavailabilityCause();
       if (cause == null) {
         return engine;
       }
       causes.append(causes.isEmpty() ? "" : "; ").append(engine).append(": ").append(cause);
     }
     throw new IllegalStateException(
-        "none of the engines " + preferred + " works here (" + causes + "); nio works everywhere");
+        "none of the engines "
+            + preferred
+            + " is available ("
+            + causes
+            + "); nio works everywhere");
   }
 
-  /** Why it does not work on this machine, or null if it does. */
-  public @Nullable Throwable unavailability() {
+  /** Returns why this engine is unavailable on this machine, or null if it is available. */
+  public @Nullable Throwable unavailabilityCause() {
     return switch (this) {
       case EPOLL -> Epoll.unavailabilityCause();
       case NIO -> null;
@@ -95,13 +104,13 @@ public enum IoEngine {
     }
   }
 
-  /** As it stands in configuration: {@code epoll}, {@code nio} or {@code io_uring}. */
+  /** Returns the name used in settings: {@code epoll}, {@code nio} or {@code io_uring}. */
   @Override
   public String toString() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Makes what its event loops run on. */
+  /** Returns the I/O handler factory for event loops of this engine. */
   public IoHandlerFactory ioHandlers() {
     return switch (this) {
       case EPOLL -> EpollIoHandler.newFactory();
@@ -110,7 +119,7 @@ public enum IoEngine {
     };
   }
 
-  /** The class of TCP sockets. */
+  /** Returns the TCP channel class. */
   public Class<? extends Channel> socketChannel() {
     return switch (this) {
       case EPOLL -> EpollSocketChannel.class;
@@ -119,7 +128,10 @@ public enum IoEngine {
     };
   }
 
-  /** Makes TCP server sockets of one family. Those of {@link #IO_URING} take both. */
+  /**
+   * Returns a factory for TCP server channels of one address family. With {@link #IO_URING} they
+   * always accept both families.
+   */
   public ChannelFactory<ServerChannel> serverChannels(SocketProtocolFamily family) {
     return switch (this) {
       case EPOLL -> () -> new EpollServerSocketChannel(family);
@@ -129,43 +141,42 @@ public enum IoEngine {
   }
 
   /**
-   * The option that keeps IPv4 away from a server socket of IPv6, so that another may listen at the
-   * same port of IPv4; empty where such sockets always take both.
+   * Returns the IPV6_V6ONLY option, which lets separate IPv4 and IPv6 sockets bind the same port.
+   * Empty if this engine's IPv6 sockets are always dual-stack.
    */
-  public Optional<ChannelOption<Integer>> ip6Only() {
+  public Optional<ChannelOption<Integer>> ip6OnlyOption() {
     return this == EPOLL
         ? Optional.of(new IntegerUnixChannelOption("IPV6_V6ONLY", IPPROTO_IPV6, IPV6_V6ONLY))
         : Optional.empty();
   }
 
-  /** Lets a socket that will be made bind a port that another of this process has. */
-  public void sharePort(Bootstrap sockets) {
-    sockets.option(ChannelOption.SO_REUSEADDR, true);
+  /** Allows the bootstrap's sockets to bind a port that this process already uses. */
+  public void reusePort(Bootstrap bootstrap) {
+    bootstrap.option(ChannelOption.SO_REUSEADDR, true);
     if (this == NIO) {
-      sockets.option(NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT), true);
+      bootstrap.option(NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT), true);
     } else {
-      sockets.option(REUSE_PORT, 1);
+      bootstrap.option(SO_REUSEPORT, 1);
     }
   }
 
-  /** Lets others of this process bind the port that a socket has. */
-  public void sharePort(Channel bound) {
+  /** Allows other sockets to bind the port of this bound channel. */
+  public void reusePort(Channel bound) {
     if (this == NIO) {
       bound.config().setOption(NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT), true);
     } else {
-      bound.config().setOption(REUSE_PORT, 1);
+      bound.config().setOption(SO_REUSEPORT, 1);
     }
   }
 
   /**
-   * Has TCP send again every second what nobody has acknowledged, where the kernel can (Linux
-   * 6.15). Else it waits twice as long each time, and finds a path that was away for ten seconds up
-   * to ten seconds after it is back.
+   * Caps TCP's retransmission timeout at one second, if the kernel supports it (Linux 6.15). With
+   * the default exponential back-off, recovery from a ten-second outage can take ten more seconds.
    */
-  public void retryEverySecond(Channel connected) {
+  public void capRetransmissionTimeout(Channel connected) {
     if (this != NIO) {
       try {
-        connected.config().setOption(LONGEST_RETRY, 1_000);
+        connected.config().setOption(TCP_RTO_MAX_MS, 1_000);
       } catch (ChannelException olderKernel) {
         return;
       }
@@ -173,42 +184,46 @@ public enum IoEngine {
   }
 
   /**
-   * Has the kernel end a connection whose other host takes and acknowledges nothing for so long.
-   * The kernel of a process that stands still does, while its buffer has room. NIO has no such
-   * option.
+   * Makes the kernel close the connection if the remote host accepts and acknowledges nothing for
+   * the given time. A paused remote process does not trigger this while its kernel's buffer has
+   * room. Has no effect with NIO.
    */
-  public void giveUpAfter(Channel connected, long silenceMs) {
+  public void setUserTimeout(Channel connected, long timeoutMs) {
     if (this != NIO) {
-      connected.config().setOption(FIRST_PROBE, Math.clamp(silenceMs / 2_000, 1, Short.MAX_VALUE));
-      connected.config().setOption(NEXT_PROBE, 1);
-      connected.config().setOption(SILENCE, Math.clamp(silenceMs, 1, Integer.MAX_VALUE));
+      connected.config().setOption(TCP_KEEPIDLE, Math.clamp(timeoutMs / 2_000, 1, Short.MAX_VALUE));
+      connected.config().setOption(TCP_KEEPINTVL, 1);
+      connected.config().setOption(TCP_USER_TIMEOUT, Math.clamp(timeoutMs, 1, Integer.MAX_VALUE));
     }
   }
 
-  /** Whether {@link #withHops} works: NIO has no such option, and io_uring sends too late. */
-  public boolean limitsHops() {
+  /**
+   * Returns whether {@link #withTtl} works. NIO has no TTL option, and io_uring sends only after
+   * the option has been restored.
+   */
+  public boolean supportsTtl() {
     return this == EPOLL;
   }
 
   /**
-   * Has the IPv4 packets that {@code send} causes die after so many hops.
+   * Runs {@code send} with a temporary TTL for the IPv4 packets of a socket.
    *
-   * <p>The router at which one dies says so by ICMP, which would end a TCP connect. Linux ignores
-   * that if the packet that it quotes has less time to live than the socket's minimum.
+   * <p>The router at which a packet expires replies with an ICMP error, which would abort a TCP
+   * connect. Linux ignores that error if the TTL of the quoted packet is below the socket's
+   * IP_MINTTL.
    */
-  public void withHops(Channel socket, int hops, Runnable send) {
-    socket.config().setOption(LEAST_TTL, 2);
-    socket.config().setOption(TTL, hops);
+  public void withTtl(Channel socket, int ttl, Runnable send) {
+    socket.config().setOption(IP_MINTTL, 2);
+    socket.config().setOption(IP_TTL, ttl);
     try {
       send.run();
     } finally {
       if (socket.isOpen()) {
-        socket.config().setOption(TTL, USUAL_TTL);
+        socket.config().setOption(IP_TTL, DEFAULT_TTL);
       }
     }
   }
 
-  /** Makes UDP sockets of one family. */
+  /** Returns a factory for UDP channels of one address family. */
   public ChannelFactory<DatagramChannel> datagramChannels(SocketProtocolFamily family) {
     return switch (this) {
       case EPOLL -> () -> new EpollDatagramChannel(family);
@@ -217,7 +232,7 @@ public enum IoEngine {
     };
   }
 
-  /** The class of UDP sockets. */
+  /** Returns the UDP channel class. */
   public Class<? extends DatagramChannel> datagramChannel() {
     return switch (this) {
       case EPOLL -> EpollDatagramChannel.class;

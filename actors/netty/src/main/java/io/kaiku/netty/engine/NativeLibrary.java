@@ -27,7 +27,8 @@ public enum NativeLibrary {
    * Returns an exception whose message gives the real cause and, if that implies one, the remedy.
    *
    * <p>Netty tries several names and locations, and reports all attempts as a tree of causes and
-   * suppressed exceptions. An attempt that found the library says more than those that did not.
+   * suppressed exceptions. An attempt that found the library is more informative than those that
+   * did not.
    *
    * @param failure Netty's {@code unavailabilityCause()}
    */
@@ -72,7 +73,10 @@ public enum NativeLibrary {
         || (attempt instanceof UnsatisfiedLinkError && message.contains("java.library.path"));
   }
 
-  /** Interprets the dynamic linker's message: glibc says "failed to map segment", musl the rest. */
+  /**
+   * Returns the remedy for a dynamic linker error. "failed to map segment" is from glibc, the rest
+   * from musl.
+   */
   private static String remedy(String message) {
     if (message.contains("failed to map segment") || message.contains("Operation not permitted")) {
       return "; " + WORKDIR;

@@ -17,7 +17,7 @@ public final class NettyVersion {
   private static final String TESTED = "4.2." + TESTED_PATCH + ".Final";
   private static final Pattern RELEASE = Pattern.compile("4\\.2\\.(\\d{1,4})\\.Final");
 
-  /** How to get the version that Kaiku is tested with. */
+  /** Instructions for getting the Netty version that Kaiku is tested with. */
   public static final String REMEDY =
       "with Spring Boot, add <netty.version>"
           + TESTED

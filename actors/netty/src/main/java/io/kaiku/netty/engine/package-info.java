@@ -1,5 +1,5 @@
 /**
- * What the operating system offers for sockets.
+ * Platform support: I/O engines, native libraries, and the check of Netty's version.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

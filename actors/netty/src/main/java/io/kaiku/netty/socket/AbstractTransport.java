@@ -10,7 +10,7 @@ import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.connection.EventLoopContext;
-import io.kaiku.netty.connection.UpgradeHandler.Outcome;
+import io.kaiku.netty.connection.UpgradeHandler;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
 import java.net.SocketAddress;
@@ -25,33 +25,40 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What all transports of this module have in common, whether their channels are TCP or QUIC. */
+/** Base class of the transports: validates listen and dial requests, and tracks open channels. */
 abstract class AbstractTransport implements Transport {
   private final Supplier<EventLoopContext> newContext;
   private final Map<EventLoop, EventLoopContext> contexts = new ConcurrentHashMap<>();
-  private final ChannelRegistry sockets = new ChannelRegistry();
+  private final ChannelRegistry channels = new ChannelRegistry();
 
   /**
-   * A transport of one peer.
+   * Creates the transport of one peer.
    *
-   * @param newContext makes what the peer's connections share on one event loop
+   * @param newContext creates the state that the peer's connections share on one event loop
    */
   AbstractTransport(Supplier<EventLoopContext> newContext) {
     this.newContext = newContext;
   }
 
-  /** Where to connect; empty if the address is of another kind. */
+  /**
+   * Returns the socket address to dial, or empty if this transport does not support the address.
+   */
   abstract Optional<SocketAddress> connectAddress(Multiaddr address);
 
-  /** Where to bind; fails with an exception that says why. */
+  /**
+   * Resolves the socket address to bind. The future fails with the cause if that is not possible.
+   */
   abstract CompletionStage<SocketAddress> bindAddress(Multiaddr address);
 
-  /** Listens there, and says what came of it. */
+  /** Binds the socket address, and completes {@code result} with the listener or the failure. */
   abstract void listen(
-      Multiaddr address, SocketAddress where, Inbound inbound, CompletableFuture<Listener> result);
+      Multiaddr address,
+      SocketAddress socketAddress,
+      Inbound inbound,
+      CompletableFuture<Listener> result);
 
-  /** A dial that is to begin. */
-  abstract Dialing dialing(Dial dial);
+  /** Creates a dial that has not started yet. */
+  abstract AbstractDial newDial(Dial dial);
 
   @Override
   public final boolean dials(Multiaddr address) {
@@ -60,7 +67,7 @@ abstract class AbstractTransport implements Transport {
 
   @Override
   public final CompletionStage<Listener> listen(Multiaddr address, Inbound inbound) {
-    if (sockets.isClosing()) {
+    if (channels.isClosing()) {
       return CompletableFuture.failedFuture(new TransportException.TransportClosed(name()));
     }
     if (!listens(address)) {
@@ -69,12 +76,12 @@ abstract class AbstractTransport implements Transport {
     CompletableFuture<Listener> result = new CompletableFuture<>();
     bindAddress(address)
         .whenComplete(
-            (where, failure) -> {
+            (socketAddress, failure) -> {
               if (failure != null) {
                 result.completeExceptionally(new TransportException.ListenFailed(address, failure));
               } else {
                 guarded(
-                    () -> listen(address, where, inbound, result),
+                    () -> listen(address, socketAddress, inbound, result),
                     thrown ->
                         result.completeExceptionally(
                             new TransportException.ListenFailed(address, thrown)));
@@ -85,21 +92,21 @@ abstract class AbstractTransport implements Transport {
 
   @Override
   public final PendingDial dial(Dial dial) {
-    Dialing pending = dialing(dial);
-    Optional<SocketAddress> where = connectAddress(dial.address());
-    if (sockets.isClosing()) {
-      pending.failed(new TransportException.TransportClosed(name()));
-    } else if (where.isEmpty()) {
-      pending.failed(new TransportException.Unsupported(dial.address()));
+    AbstractDial pending = newDial(dial);
+    Optional<SocketAddress> socketAddress = connectAddress(dial.address());
+    if (channels.isClosing()) {
+      pending.onFailure(new TransportException.TransportClosed(name()));
+    } else if (socketAddress.isEmpty()) {
+      pending.onFailure(new TransportException.Unsupported(dial.address()));
     } else {
-      guarded(() -> pending.begin(where.get()), pending::threw);
+      guarded(() -> pending.start(socketAddress.get()), pending::onException);
     }
     return pending;
   }
 
   @Override
   public final CompletionStage<Void> close() {
-    return sockets.close();
+    return channels.close();
   }
 
   @Override
@@ -108,8 +115,8 @@ abstract class AbstractTransport implements Transport {
   }
 
   /**
-   * Runs a step of a listen or dial and passes on what it throws. Futures and event loops would
-   * swallow that, and the caller would wait for ever.
+   * Runs a step of a listen or dial, and passes any exception to {@code onFailure}. Futures and
+   * event loops would swallow the exception, and the caller would wait forever.
    */
   static void guarded(Runnable step, Consumer<Throwable> onFailure) {
     try {
@@ -119,34 +126,34 @@ abstract class AbstractTransport implements Transport {
     }
   }
 
-  final ChannelRegistry sockets() {
-    return sockets;
+  final ChannelRegistry channels() {
+    return channels;
   }
 
   final EventLoopContext contextOf(EventLoop loop) {
     return contexts.computeIfAbsent(loop, absent -> newContext.get());
   }
 
-  /** One dial, on one event loop from beginning to end. */
-  abstract class Dialing implements PendingDial, Outcome {
+  /** A dial in progress. It stays on one event loop. */
+  abstract class AbstractDial implements PendingDial, UpgradeHandler.Callback {
     final Dial dial;
     final CompletableFuture<Connection> result = new CompletableFuture<>();
 
-    /** Null until it is chosen. */
+    /** Null until the event loop is chosen. */
     volatile @Nullable EventLoop loop;
 
-    Dialing(Dial dial) {
+    AbstractDial(Dial dial) {
       this.dial = dial;
     }
 
-    /** The event loop that was chosen. */
+    /** Returns the chosen event loop. */
     final EventLoop loop() {
       return Objects.requireNonNull(loop, "loop");
     }
 
-    abstract void begin(SocketAddress where);
+    abstract void start(SocketAddress socketAddress);
 
-    /** What is upgraded. */
+    /** Returns the channel being upgraded, or null if there is none yet. */
     abstract @Nullable Channel channel();
 
     @Override
@@ -155,13 +162,13 @@ abstract class AbstractTransport implements Transport {
     }
 
     @Override
-    public final void upgraded(Connection connection) {
+    public final void onUpgraded(Connection connection) {
       Channel upgraded = channel();
       if (upgraded != null) {
-        sockets.upgraded(upgraded, connection);
+        channels.onUpgraded(upgraded, connection);
       }
       if (!result.complete(connection)) {
-        connection.close(ErrorCode.NO_ERROR, "the dial had ended before");
+        connection.close(ErrorCode.NO_ERROR, "the dial was already cancelled or failed");
       }
     }
 
@@ -170,19 +177,19 @@ abstract class AbstractTransport implements Transport {
       return "dial of " + dial.address();
     }
 
-    private void threw(Throwable cause) {
-      failed(new TransportException.Refused(dial.address(), cause));
+    private void onException(Throwable cause) {
+      onFailure(new TransportException.Refused(dial.address(), cause));
     }
 
     final void onLoop(Runnable task) {
-      EventLoop on = loop;
-      if (on == null || on.inEventLoop()) {
-        guarded(task, this::threw);
+      EventLoop eventLoop = loop;
+      if (eventLoop == null || eventLoop.inEventLoop()) {
+        guarded(task, this::onException);
         return;
       }
       try {
-        on.execute(() -> guarded(task, this::threw));
-      } catch (RejectedExecutionException loopHasEnded) {
+        eventLoop.execute(() -> guarded(task, this::onException));
+      } catch (RejectedExecutionException loopTerminated) {
         result.completeExceptionally(new TransportException.TransportClosed(name()));
       }
     }

@@ -12,7 +12,6 @@ import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.RawConnection;
 import io.kaiku.netty.connection.UpgradeHandler;
-import io.kaiku.netty.connection.UpgradeHandler.Outcome;
 import io.kaiku.netty.engine.Channels;
 import io.kaiku.netty.websocket.Encapsulation;
 import io.kaiku.netty.websocket.WebSocketInitializer;
@@ -40,29 +39,30 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A transport whose connections are Netty channels of one kind; those of TCP may carry WebSockets.
+ * A transport over byte streams of one {@link ChannelType}, TCP or in-memory, which it upgrades
+ * with a security protocol and Yamux. TCP connections may carry WebSockets.
  */
 public final class ByteStreamTransport extends AbstractTransport {
-  private final ChannelType medium;
+  private final ChannelType channelType;
   private final EventLoopGroup loops;
   private final Supplier<List<NetworkKey>> keys;
   private final WebSocketInitializer webSockets;
   private final List<ListeningSocket> listeners = new ArrayList<>();
 
   /**
-   * A transport of one peer.
+   * Creates the transport of one peer.
    *
-   * @param newContext makes what the peer's connections share on one event loop
-   * @param keys of the private network as they are now; none: it is no private network
+   * @param newContext creates the state that the peer's connections share on one event loop
+   * @param keys supplies the currently valid pre-shared keys; empty outside a private network
    */
   public ByteStreamTransport(
-      ChannelType medium,
+      ChannelType channelType,
       EventLoopGroup loops,
       Supplier<EventLoopContext> newContext,
       Supplier<List<NetworkKey>> keys,
       WebSocketInitializer webSockets) {
     super(newContext);
-    this.medium = medium;
+    this.channelType = channelType;
     this.loops = loops;
     this.keys = keys;
     this.webSockets = webSockets;
@@ -70,107 +70,112 @@ public final class ByteStreamTransport extends AbstractTransport {
 
   @Override
   public String name() {
-    return medium.name();
+    return channelType.name();
   }
 
   @Override
   public boolean listens(Multiaddr address) {
-    return medium.listens(Encapsulation.socketOf(address));
+    return channelType.listens(Encapsulation.withoutSuffix(address));
   }
 
   @Override
   public boolean limitsHops() {
-    return medium.limitsHops();
+    return channelType.limitsHops();
   }
 
   @Override
   Optional<SocketAddress> connectAddress(Multiaddr address) {
-    return medium.connectAddress(Encapsulation.socketOf(address));
+    return channelType.connectAddress(Encapsulation.withoutSuffix(address));
   }
 
   @Override
   CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-    return medium.bindAddress(Encapsulation.socketOf(address));
+    return channelType.bindAddress(Encapsulation.withoutSuffix(address));
   }
 
   @Override
-  Dialing dialing(Dial dial) {
-    return new ChannelDialing(loops.next(), dial);
+  AbstractDial newDial(Dial dial) {
+    return new ChannelDial(loops.next(), dial);
   }
 
-  ChannelType medium() {
-    return medium;
+  ChannelType channelType() {
+    return channelType;
   }
 
-  /** What a connected channel is to those above. */
-  RawConnection pipe(Channel connected, Direction direction, Role role, Multiaddr remote) {
-    Encapsulation wrapping = Encapsulation.of(remote);
+  /** Describes a connected channel as a {@link RawConnection}. */
+  RawConnection rawConnection(Channel connected, Direction direction, Role role, Multiaddr remote) {
+    Encapsulation encapsulation = Encapsulation.of(remote);
     return new RawConnection(
         connected,
         contextOf(connected.eventLoop()),
-        wrapping == Encapsulation.NONE ? name() : "ws",
+        encapsulation == Encapsulation.NONE ? name() : "ws",
         direction,
         role,
-        medium.addressOf(connected.localAddress()).encapsulate(wrapping.end()),
+        channelType.addressOf(connected.localAddress()).encapsulate(encapsulation.suffix()),
         remote,
         false);
   }
 
-  /** Begins the upgrade of a channel that is connected, in place of the handler that saw it. */
+  /**
+   * Starts to upgrade a connected channel, replacing the calling handler with the upgrade handlers.
+   */
   void upgrade(
       ChannelHandlerContext ctx,
-      RawConnection pipe,
+      RawConnection raw,
       ConnectionUpgrade.Offer offer,
       Optional<PeerId> expected,
-      Outcome outcome) {
-    medium.connected(ctx.channel());
-    webSockets.wrap(pipe);
+      UpgradeHandler.Callback callback) {
+    channelType.onConnected(ctx.channel());
+    webSockets.addHandlers(raw);
     if (!keys.get().isEmpty()) {
-      ctx.pipeline().addLast(new PrivateNetworkHandler(pipe.role(), keys));
+      ctx.pipeline().addLast(new PrivateNetworkHandler(raw.role(), keys));
     }
-    ctx.pipeline().addLast(new UpgradeHandler(pipe, offer, expected, outcome));
+    ctx.pipeline().addLast(new UpgradeHandler(raw, offer, expected, callback));
     ctx.pipeline().remove(ctx.handler());
   }
 
-  /** Listens on the socket that is bound there already, if both can share it, or binds another. */
+  /** Shares an existing socket on that address if possible, and otherwise binds a new one. */
   @Override
   void listen(
-      Multiaddr address, SocketAddress where, Inbound inbound, CompletableFuture<Listener> result) {
+      Multiaddr address,
+      SocketAddress socketAddress,
+      Inbound inbound,
+      CompletableFuture<Listener> result) {
     try {
-      webSockets.checkListening(Encapsulation.of(address));
+      webSockets.checkCanListen(Encapsulation.of(address));
     } catch (UnusableFileException certificate) {
       result.completeExceptionally(certificate);
       return;
     }
-    Multiaddr end = Encapsulation.endOf(address);
+    Multiaddr suffix = Encapsulation.suffixOf(address);
     ListeningSocket socket;
     synchronized (listeners) {
       socket =
           listeners.stream()
-              .filter(open -> open.shares(where, inbound) && open.add(end))
+              .filter(open -> open.canShare(socketAddress, inbound) && open.addSuffix(suffix))
               .findFirst()
-              .orElseGet(() -> bind(where, end, inbound));
+              .orElseGet(() -> bind(socketAddress, suffix, inbound));
     }
     socket
         .bound()
         .whenComplete(
             (channel, failure) -> {
               if (failure == null) {
-                result.complete(socket.at(end));
+                result.complete(socket.listenerFor(suffix));
               } else {
                 result.completeExceptionally(new TransportException.ListenFailed(address, failure));
               }
             });
   }
 
-  private ListeningSocket bind(SocketAddress where, Multiaddr end, Inbound inbound) {
-    ListeningSocket socket = new ListeningSocket(this, where, inbound);
-    socket.add(end);
+  private ListeningSocket bind(SocketAddress socketAddress, Multiaddr suffix, Inbound inbound) {
+    ListeningSocket socket = new ListeningSocket(this, socketAddress, inbound);
+    socket.addSuffix(suffix);
     listeners.add(socket);
     ServerBootstrap bootstrap = new ServerBootstrap();
-    medium.configure(bootstrap, where);
-    bootstrap.group(loops).childHandler(socket.accepting());
-    ChannelFuture bound = bootstrap.bind(where);
+    channelType.configure(bootstrap, socketAddress);
+    bootstrap.group(loops).childHandler(socket.acceptHandler());
+    ChannelFuture bound = bootstrap.bind(socketAddress);
     bound.addListener(
         done -> {
           Channel channel = bound.channel();
@@ -179,13 +184,13 @@ public final class ByteStreamTransport extends AbstractTransport {
                 synchronized (listeners) {
                   listeners.remove(socket);
                 }
-                socket.failed(cause);
+                socket.onBindFailed(cause);
               };
           if (bound.isSuccess()) {
-            sockets().add(channel, () -> Channels.close(channel));
+            channels().add(channel, () -> Channels.close(channel));
             guarded(
                 () -> {
-                  medium.bound(channel);
+                  channelType.onBound(channel);
                   socket.bound(channel);
                 },
                 failed.andThen(cause -> Channels.close(channel)));
@@ -196,24 +201,28 @@ public final class ByteStreamTransport extends AbstractTransport {
     return socket;
   }
 
-  /** Ends a listener; returns whether it was the last of its socket, which then nobody joins. */
-  boolean leave(ListeningSocket socket, Multiaddr end) {
+  /**
+   * Removes a listener from its socket. Returns true if it was the last one; the socket can then no
+   * longer be shared.
+   */
+  boolean removeListener(ListeningSocket socket, Multiaddr suffix) {
     synchronized (listeners) {
-      return socket.remove(end) && listeners.remove(socket);
+      return socket.removeSuffix(suffix) && listeners.remove(socket);
     }
   }
 
-  private final class ChannelDialing extends Dialing {
+  private final class ChannelDial extends AbstractDial {
     private @Nullable SocketAddress target;
     private @Nullable Channel channel;
 
     /**
-     * Which security protocol is tried. Its handshake begins together with the proposal, which
-     * saves a round trip; who does not speak it is dialed again.
+     * Index of the security protocol being tried. Its handshake is sent together with the proposal,
+     * which saves a round trip. If the remote peer rejects it, the address is dialed again with the
+     * next protocol.
      */
-    private int security;
+    private int securityIndex;
 
-    ChannelDialing(EventLoop loop, Dial dial) {
+    ChannelDial(EventLoop loop, Dial dial) {
       super(dial);
       this.loop = loop;
     }
@@ -225,69 +234,78 @@ public final class ByteStreamTransport extends AbstractTransport {
 
     @Override
     public void cancel() {
-      onLoop(() -> failed(new TransportException.Cancelled(dial.address())));
+      onLoop(() -> onFailure(new TransportException.Cancelled(dial.address())));
     }
 
     @Override
-    void begin(SocketAddress where) {
-      onLoop(() -> connect(where));
+    void start(SocketAddress socketAddress) {
+      onLoop(() -> connect(socketAddress));
     }
 
-    /** Ends the dial, if it has not ended, and releases all it holds. */
+    /**
+     * Retries with the next security protocol if possible; otherwise fails the dial and closes its
+     * channel.
+     */
     @Override
-    public void failed(TransportException why) {
-      if (why instanceof TransportException.NoCommonSecurity
-          && ++security < contextOf(loop()).offer().securities().size()
-          && contextOf(loop()).offer().securities().get(security).isAvailable()) {
+    public void onFailure(TransportException failure) {
+      if (failure instanceof TransportException.NoCommonSecurity
+          && ++securityIndex < contextOf(loop()).offer().securities().size()
+          && contextOf(loop()).offer().securities().get(securityIndex).isAvailable()) {
         connect(Objects.requireNonNull(target));
         return;
       }
-      Channel dialing = channel;
-      if (result.completeExceptionally(why)
-          && dialing != null
-          && (dialing.isActive() || medium.abandonsConnects())) {
-        Channels.close(dialing);
+      Channel connecting = channel;
+      if (result.completeExceptionally(failure)
+          && connecting != null
+          && (connecting.isActive() || channelType.canCloseWhileConnecting())) {
+        Channels.close(connecting);
       }
     }
 
-    private void connect(SocketAddress where) {
+    private void connect(SocketAddress socketAddress) {
       if (result.isDone()) {
         return;
       }
-      target = where;
+      target = socketAddress;
       Bootstrap bootstrap = new Bootstrap();
-      medium.configure(bootstrap, dial);
-      bootstrap.group(loop()).handler(new Connected()).remoteAddress(where).disableResolver();
+      channelType.configure(bootstrap, dial);
+      bootstrap
+          .group(loop())
+          .handler(new ConnectHandler())
+          .remoteAddress(socketAddress)
+          .disableResolver();
       ChannelFuture connected = bootstrap.connect();
       channel = connected.channel();
-      sockets()
+      channels()
           .add(
               connected.channel(),
-              () -> onLoop(() -> failed(new TransportException.TransportClosed(name()))));
+              () -> onLoop(() -> onFailure(new TransportException.TransportClosed(name()))));
       connected.addListener(
           done -> {
             if (!connected.isSuccess()) {
-              sockets().remove(connected.channel());
+              channels().remove(connected.channel());
               connectFailed(connected.cause());
             }
           });
     }
 
     private void connectFailed(Throwable cause) {
-      long afterMs = contextOf(loop()).config().timeouts().connectMs();
-      failed(
+      long timeoutMs = contextOf(loop()).config().timeouts().connectMs();
+      onFailure(
           cause instanceof ConnectTimeoutException
-              ? new TransportException.DialTimeout(dial.address(), "the connection", afterMs)
+              ? new TransportException.DialTimeout(dial.address(), "the connection", timeoutMs)
               : new TransportException.Refused(dial.address(), cause));
     }
 
-    /** The first handler: begins the upgrade when the channel is connected. */
-    private final class Connected extends ChannelDuplexHandler {
+    /**
+     * The initial handler of a dialed channel. Starts the upgrade once the channel is connected.
+     */
+    private final class ConnectHandler extends ChannelDuplexHandler {
       @Override
       public void connect(
           ChannelHandlerContext ctx, SocketAddress to, SocketAddress from, ChannelPromise promise) {
-        medium.connect(
-            ctx.channel(), dial, () -> Channels.unwatched(ctx.connect(to, from, promise)));
+        channelType.connect(
+            ctx.channel(), dial, () -> Channels.ignoreResult(ctx.connect(to, from, promise)));
       }
 
       @Override
@@ -297,16 +315,17 @@ public final class ByteStreamTransport extends AbstractTransport {
           return;
         }
         Multiaddr remote = dial.address().withoutPeerId();
-        RawConnection pipe = pipe(ctx.channel(), Direction.OUTBOUND, dial.role(), remote);
-        ConnectionUpgrade.Offer all = pipe.context().offer();
-        ConnectionUpgrade.Offer offer = dial.role() == Role.INITIATOR ? all.only(security) : all;
-        upgrade(ctx, pipe, offer, dial.expected(), ChannelDialing.this);
+        RawConnection raw = rawConnection(ctx.channel(), Direction.OUTBOUND, dial.role(), remote);
+        ConnectionUpgrade.Offer all = raw.context().offer();
+        ConnectionUpgrade.Offer offer =
+            dial.role() == Role.INITIATOR ? all.only(securityIndex) : all;
+        upgrade(ctx, raw, offer, dial.expected(), ChannelDial.this);
       }
 
-      /** Nobody else would end the dial. */
+      /** Fails the dial, since no other handler is installed yet. */
       @Override
       public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-        failed(new TransportException.Refused(dial.address(), cause));
+        onFailure(new TransportException.Refused(dial.address(), cause));
         Channels.close(ctx);
       }
     }

@@ -8,30 +8,33 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Every channel of a transport, and how to end it, which may be asked for twice. Thread-safe. */
+/**
+ * Tracks the open channels of a transport, each with an action that closes it. An action may run
+ * more than once. Thread-safe.
+ */
 final class ChannelRegistry {
-  private final Map<Channel, Runnable> enders = new ConcurrentHashMap<>();
+  private final Map<Channel, Runnable> closers = new ConcurrentHashMap<>();
   private final CompletableFuture<Void> allClosed = new CompletableFuture<>();
   private volatile boolean closing;
 
   /**
-   * Keeps a channel until it is closed. When everything is being closed, so is the channel.
+   * Tracks a channel until it closes. If the registry is already closing, closes the channel.
    *
-   * @param ender asks for the channel's end
+   * @param closer initiates closing the channel
    */
-  void add(Channel channel, Runnable ender) {
-    enders.put(channel, ender);
+  void add(Channel channel, Runnable closer) {
+    closers.put(channel, closer);
     channel.closeFuture().addListener(closed -> remove(channel));
     if (closing) {
-      ender.run();
+      closer.run();
     }
   }
 
-  /** A channel has become a connection, which is told why it ends. */
-  void upgraded(Channel channel, Connection connection) {
-    Runnable ender = () -> connection.close(ErrorCode.SHUTDOWN, "the transport closes");
-    if (enders.replace(channel, ender) != null && closing) {
-      ender.run();
+  /** Makes the registry close this channel through its connection, which sends a shutdown code. */
+  void onUpgraded(Channel channel, Connection connection) {
+    Runnable closer = () -> connection.close(ErrorCode.SHUTDOWN, "the transport is closing");
+    if (closers.replace(channel, closer) != null && closing) {
+      closer.run();
     }
   }
 
@@ -40,25 +43,28 @@ final class ChannelRegistry {
   }
 
   int size() {
-    return enders.size();
+    return closers.size();
   }
 
-  /** Ends all; completes when the last channel is closed. */
+  /** Closes all channels. The future completes when the last one has closed. */
   CompletionStage<Void> close() {
     closing = true;
-    enders.values().forEach(Runnable::run);
+    closers.values().forEach(Runnable::run);
     completeIfClosed();
     return allClosed.minimalCompletionStage();
   }
 
-  /** Forgets a channel that is closed, or that was never opened and so is never closed. */
+  /**
+   * Stops tracking a channel that has closed, or that never opened and so will never report a
+   * close.
+   */
   void remove(Channel channel) {
-    enders.remove(channel);
+    closers.remove(channel);
     completeIfClosed();
   }
 
   private void completeIfClosed() {
-    if (closing && enders.isEmpty()) {
+    if (closing && closers.isEmpty()) {
       allClosed.complete(null);
     }
   }

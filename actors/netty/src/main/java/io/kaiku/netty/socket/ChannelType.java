@@ -10,39 +10,41 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/** A kind of channel: its addresses and its options. */
+/** The addresses and options of one kind of byte-stream channel, such as TCP. */
 public interface ChannelType {
-  /** The name of the transport. */
+  /** Returns the transport name. */
   String name();
 
-  /** Whether {@link #bindAddress} understands an address. */
+  /** Returns whether {@link #bindAddress} supports the address. */
   boolean listens(Multiaddr address);
 
-  /** Where to connect; empty if the address is of another kind. */
+  /** Returns the socket address to dial, or empty if the address is not of this type. */
   Optional<SocketAddress> connectAddress(Multiaddr address);
 
   /**
-   * Whether a channel may be closed while it connects; else it is closed as soon as it is
-   * connected, which then is at once.
+   * Returns whether a channel may be closed while it is connecting. If not, it must connect
+   * immediately, and a cancelled dial closes it once it is connected.
    */
-  boolean abandonsConnects();
+  boolean canCloseWhileConnecting();
 
-  /** Where to bind; fails with an exception that says why. */
+  /**
+   * Resolves the socket address to bind. The future fails with the cause if that is not possible.
+   */
   CompletionStage<SocketAddress> bindAddress(Multiaddr address);
 
-  /** The address of one end of a channel. */
+  /** Converts a socket address to a multiaddr. */
   Multiaddr addressOf(SocketAddress socket);
 
-  /** How a listener that is bound here can be dialed. */
-  List<Multiaddr> dialable(SocketAddress bound);
+  /** Returns the addresses at which a listener bound to this socket address can be dialed. */
+  List<Multiaddr> listenAddresses(SocketAddress bound);
 
-  /** Sets the class and the options of a channel that dials. */
+  /** Sets the channel class and options for a dial. */
   void configure(Bootstrap bootstrap, Dial dial);
 
-  /** Sets the classes and the options of channels that listen there and of those they accept. */
-  void configure(ServerBootstrap bootstrap, SocketAddress where);
+  /** Sets the channel class and options for a server channel and the channels that it accepts. */
+  void configure(ServerBootstrap bootstrap, SocketAddress socketAddress);
 
-  /** Whether {@link #connect} heeds {@link Dial#hops}. */
+  /** Returns whether {@link #connect} honours {@link Dial#hops}. */
   default boolean limitsHops() {
     return false;
   }
@@ -52,9 +54,9 @@ public interface ChannelType {
     connect.run();
   }
 
-  /** A channel was connected, by us or to us. */
-  default void connected(Channel channel) {}
+  /** Configures a dialed or accepted channel once it is connected. */
+  default void onConnected(Channel channel) {}
 
-  /** A listening channel was bound. */
-  default void bound(Channel listening) {}
+  /** Configures a server channel once it is bound. */
+  default void onBound(Channel listening) {}
 }

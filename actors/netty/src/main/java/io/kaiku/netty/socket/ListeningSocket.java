@@ -35,114 +35,122 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A listening socket, and the handshakes of what it has accepted. Several listeners may share it:
- * one for plain connections, and others for WebSockets.
+ * A server socket and its accepted connections that are still being upgraded. Several listeners may
+ * share it, one for each {@link Encapsulation}: plain, WebSocket and secure WebSocket.
  */
 final class ListeningSocket {
   private final ByteStreamTransport transport;
-  private final SocketAddress where;
+  private final SocketAddress socketAddress;
   private final Inbound inbound;
 
-  /** What the addresses of the listeners have behind the port; empty for plain connections. */
-  private final Set<Multiaddr> ends = new CopyOnWriteArraySet<>();
+  /** The address suffix of each listener, such as {@code /ws}; an empty multiaddr for plain TCP. */
+  private final Set<Multiaddr> suffixes = new CopyOnWriteArraySet<>();
 
   private final Set<Channel> halfOpen = ConcurrentHashMap.newKeySet();
   private final CompletableFuture<Channel> bound = new CompletableFuture<>();
   private volatile boolean isClosed;
 
-  ListeningSocket(ByteStreamTransport transport, SocketAddress where, Inbound inbound) {
+  ListeningSocket(ByteStreamTransport transport, SocketAddress socketAddress, Inbound inbound) {
     this.transport = transport;
-    this.where = where;
+    this.socketAddress = socketAddress;
     this.inbound = inbound;
   }
 
-  /** Whether who wants to listen at an address may do so here; a free port is always another. */
-  boolean shares(SocketAddress wanted, Inbound receiver) {
+  /** Returns whether a new listener may share this socket. Port 0 always gets a new socket. */
+  boolean canShare(SocketAddress wanted, Inbound receiver) {
     Channel listening = bound.getNow(null);
-    SocketAddress at = listening == null ? where : listening.localAddress();
-    boolean free = wanted instanceof InetSocketAddress inet && inet.getPort() == 0;
-    return !free && at.equals(wanted) && inbound.equals(receiver);
+    SocketAddress at = listening == null ? socketAddress : listening.localAddress();
+    boolean ephemeral = wanted instanceof InetSocketAddress inet && inet.getPort() == 0;
+    return !ephemeral && at.equals(wanted) && inbound.equals(receiver);
   }
 
-  /** Takes connections of one more kind; false if it takes them already. */
-  boolean add(Multiaddr end) {
-    return ends.add(end);
+  /** Adds a listener's suffix. Returns false if another listener already has it. */
+  boolean addSuffix(Multiaddr suffix) {
+    return suffixes.add(suffix);
   }
 
-  /** Returns whether it takes none any more. */
-  boolean remove(Multiaddr end) {
-    return ends.remove(end) && ends.isEmpty();
+  /** Removes a listener's suffix. Returns true if it was the last one. */
+  boolean removeSuffix(Multiaddr suffix) {
+    return suffixes.remove(suffix) && suffixes.isEmpty();
   }
 
-  /** The listening channel, as soon as it is bound. */
+  /** Returns a future that completes with the server channel once it is bound. */
   CompletionStage<Channel> bound() {
     return bound;
   }
 
   void bound(Channel listening) {
-    listening.pipeline().addLast(new Failing());
+    listening.pipeline().addLast(new AcceptErrorHandler());
     bound.complete(listening);
   }
 
-  void failed(Throwable cause) {
+  void onBindFailed(Throwable cause) {
     bound.completeExceptionally(cause);
   }
 
-  /** The listener of one kind, on a socket that is bound. */
-  Listener at(Multiaddr end) {
-    return new Entrance(bound.join(), end);
+  /** Returns the listener for a suffix. The socket must be bound. */
+  Listener listenerFor(Multiaddr suffix) {
+    return new SuffixListener(bound.join(), suffix);
   }
 
-  /** The first handler of accepted channels: asks the gate before there is any state. */
-  ChannelHandler accepting() {
-    return new Accepting();
+  /**
+   * Returns the initial handler of accepted channels, which requests admission before allocating
+   * state.
+   */
+  ChannelHandler acceptHandler() {
+    return new AcceptHandler();
   }
 
-  /** Ends a connection, as far as it has come, as if it were lost. */
-  private static void giveWay(Channel accepted) {
-    accepted.pipeline().fireExceptionCaught(new IOException("it gave way to a newer connection"));
+  /** Drops an accepted connection, at any point of its upgrade, as if the network had failed. */
+  private static void evict(Channel accepted) {
+    accepted.pipeline().fireExceptionCaught(new IOException("evicted to admit a newer connection"));
   }
 
-  private void upgrade(ChannelHandlerContext ctx, Encapsulation wrapping, HalfOpen outcome) {
-    Multiaddr remote = transport.medium().addressOf(ctx.channel().remoteAddress());
-    RawConnection pipe =
-        transport.pipe(
-            ctx.channel(), Direction.INBOUND, Role.RESPONDER, remote.encapsulate(wrapping.end()));
-    transport.upgrade(ctx, pipe, pipe.context().offer(), Optional.empty(), outcome);
+  private void upgrade(ChannelHandlerContext ctx, Encapsulation encapsulation, HalfOpen callback) {
+    Multiaddr remote = transport.channelType().addressOf(ctx.channel().remoteAddress());
+    RawConnection raw =
+        transport.rawConnection(
+            ctx.channel(),
+            Direction.INBOUND,
+            Role.RESPONDER,
+            remote.encapsulate(encapsulation.suffix()));
+    transport.upgrade(ctx, raw, raw.context().offer(), Optional.empty(), callback);
   }
 
-  private void tell(String incident, Channel at, SocketAddress whose, String detail) {
+  private void reportIncident(String incident, Channel at, SocketAddress address, String detail) {
     transport
         .contextOf(at.eventLoop())
-        .events()
-        .onIncident(incident, transport.medium().addressOf(whose), detail);
+        .observer()
+        .onIncident(incident, transport.channelType().addressOf(address), detail);
   }
 
-  private final class Entrance implements Listener {
+  private final class SuffixListener implements Listener {
     private final Channel channel;
-    private final Multiaddr end;
+    private final Multiaddr suffix;
     private final AtomicBoolean closing = new AtomicBoolean();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
-    Entrance(Channel channel, Multiaddr end) {
+    SuffixListener(Channel channel, Multiaddr suffix) {
       this.channel = channel;
-      this.end = end;
+      this.suffix = suffix;
     }
 
     @Override
     public List<Multiaddr> addresses() {
-      return transport.medium().dialable(channel.localAddress()).stream()
-          .map(socket -> socket.encapsulate(end))
+      return transport.channelType().listenAddresses(channel.localAddress()).stream()
+          .map(socket -> socket.encapsulate(suffix))
           .toList();
     }
 
-    /** The socket closes with the last of its listeners, and with it the handshakes under way. */
+    /**
+     * Closes this listener. The last one also closes the socket and aborts upgrades in progress.
+     */
     @Override
     public CompletionStage<Void> close() {
       if (closing.compareAndSet(false, true)) {
-        if (transport.leave(ListeningSocket.this, end)) {
+        if (transport.removeListener(ListeningSocket.this, suffix)) {
           isClosed = true;
-          channel.close().addListener(done -> ended());
+          channel.close().addListener(done -> onChannelClosed());
         } else {
           closed.complete(null);
         }
@@ -150,7 +158,7 @@ final class ListeningSocket {
       return closed.minimalCompletionStage();
     }
 
-    private void ended() {
+    private void onChannelClosed() {
       halfOpen.forEach(Channels::close);
       closed.complete(null);
     }
@@ -162,42 +170,42 @@ final class ListeningSocket {
   }
 
   @ChannelHandler.Sharable
-  private final class Accepting extends ChannelInboundHandlerAdapter {
+  private final class AcceptHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void channelActive(ChannelHandlerContext ctx) {
       Channel accepted = ctx.channel();
-      Multiaddr remote = transport.medium().addressOf(accepted.remoteAddress());
-      Optional<Inbound.Permit> permit = inbound.admit(remote, () -> giveWay(accepted));
+      Multiaddr remote = transport.channelType().addressOf(accepted.remoteAddress());
+      Optional<Inbound.Permit> permit = inbound.admit(remote, () -> evict(accepted));
       if (permit.isEmpty()) {
         Channels.close(ctx);
         return;
       }
-      transport.sockets().add(accepted, () -> Channels.close(accepted));
+      transport.channels().add(accepted, () -> Channels.close(accepted));
       halfOpen.add(accepted);
-      HalfOpen outcome =
+      HalfOpen callback =
           new HalfOpen(
-              transport.sockets(),
+              transport.channels(),
               accepted,
               inbound,
               permit.get(),
               () -> halfOpen.remove(accepted));
       Set<Encapsulation> kinds = EnumSet.noneOf(Encapsulation.class);
-      ends.forEach(end -> kinds.add(Encapsulation.of(end)));
+      suffixes.forEach(suffix -> kinds.add(Encapsulation.of(suffix)));
       if (kinds.size() > 1) {
-        ctx.pipeline().replace(this, null, new FirstBytes(kinds, outcome));
+        ctx.pipeline().replace(this, null, new EncapsulationDetector(kinds, callback));
       } else {
-        upgrade(ctx, kinds.stream().findFirst().orElse(Encapsulation.NONE), outcome);
+        upgrade(ctx, kinds.stream().findFirst().orElse(Encapsulation.NONE), callback);
       }
       if (isClosed) {
         Channels.close(accepted);
       }
     }
 
-    /** A gate that throws, or a bug: nobody would close the socket later. */
+    /** Closes the channel if admission or setup throws, since no other handler would. */
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
       Channels.close(ctx);
-      tell(
+      reportIncident(
           "listener.internal_error",
           ctx.channel(),
           ctx.channel().remoteAddress(),
@@ -205,48 +213,55 @@ final class ListeningSocket {
     }
   }
 
-  /** Tells by its first bytes of which kind a connection is, where several are taken. */
-  private final class FirstBytes extends ByteToMessageDecoder {
-    /** Whatever may come begins with as many; those of a private network are random. */
-    private static final int ENOUGH = 6;
+  /**
+   * Detects a connection's encapsulation from its first bytes, on a socket that accepts several.
+   */
+  private final class EncapsulationDetector extends ByteToMessageDecoder {
+    /**
+     * Every supported protocol sends at least this many bytes first. In a private network they are
+     * random.
+     */
+    private static final int DETECTION_BYTES = 6;
 
     private static final int GET = 0x47455420;
     private static final int HEAD = 0x48454144;
 
-    /** A handshake, in records of TLS 1.0 as most write it, or of 1.2. */
-    private static final Set<Integer> TLS = Set.of(0x160301, 0x160303);
+    /** The start of a TLS handshake record with version 1.0, which most clients send, or 1.2. */
+    private static final Set<Integer> TLS_RECORD_PREFIXES = Set.of(0x160301, 0x160303);
 
     private static final int CLIENT_HELLO = 1;
 
     private final Set<Encapsulation> kinds;
-    private final HalfOpen outcome;
-    private @Nullable Future<?> deadline;
+    private final HalfOpen callback;
+    private @Nullable Future<?> timeout;
 
-    FirstBytes(Set<Encapsulation> kinds, HalfOpen outcome) {
+    EncapsulationDetector(Set<Encapsulation> kinds, HalfOpen callback) {
       this.kinds = kinds;
-      this.outcome = outcome;
+      this.callback = callback;
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
-      long withinMs =
+      long timeoutMs =
           transport.contextOf(ctx.channel().eventLoop()).config().timeouts().upgradeMs();
-      deadline =
-          ctx.executor().schedule(() -> late(ctx, withinMs), withinMs, TimeUnit.MILLISECONDS);
+      timeout =
+          ctx.executor()
+              .schedule(() -> onTimeout(ctx, timeoutMs), timeoutMs, TimeUnit.MILLISECONDS);
     }
 
     @Override
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
-      if (in.readableBytes() >= ENOUGH) {
-        stopWaiting();
-        Encapsulation kind = kindOf(in);
-        upgrade(ctx, kinds.contains(kind) ? kind : kinds.iterator().next(), outcome);
+      if (in.readableBytes() >= DETECTION_BYTES) {
+        cancelTimeout();
+        Encapsulation kind = detect(in);
+        upgrade(ctx, kinds.contains(kind) ? kind : kinds.iterator().next(), callback);
       }
     }
 
-    private static Encapsulation kindOf(ByteBuf in) {
+    private static Encapsulation detect(ByteBuf in) {
       int at = in.readerIndex();
-      if (TLS.contains(in.getUnsignedMedium(at)) && in.getByte(at + 5) == CLIENT_HELLO) {
+      if (TLS_RECORD_PREFIXES.contains(in.getUnsignedMedium(at))
+          && in.getByte(at + 5) == CLIENT_HELLO) {
         return Encapsulation.SECURE_WEB_SOCKET;
       }
       boolean http = in.getInt(at) == GET || in.getInt(at) == HEAD;
@@ -255,8 +270,8 @@ final class ListeningSocket {
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-      stopWaiting();
-      outcome.over();
+      cancelTimeout();
+      callback.abort();
     }
 
     @Override
@@ -264,70 +279,74 @@ final class ListeningSocket {
       Channels.close(ctx);
     }
 
-    private void late(ChannelHandlerContext ctx, long afterMs) {
+    private void onTimeout(ChannelHandlerContext ctx, long timeoutMs) {
       Channel silent = ctx.channel();
-      String detail = "after " + afterMs + " ms, before its first bytes";
-      tell("upgrade.timeout", silent, silent.remoteAddress(), detail);
+      String detail = "after " + timeoutMs + " ms, while waiting for the first bytes";
+      reportIncident("upgrade.timeout", silent, silent.remoteAddress(), detail);
       Channels.close(ctx);
     }
 
-    private void stopWaiting() {
-      if (deadline != null) {
-        deadline.cancel(false);
+    private void cancelTimeout() {
+      if (timeout != null) {
+        timeout.cancel(false);
       }
     }
   }
 
-  /** The last handler of the listening channel; Netty has let it rest for a second before. */
-  private final class Failing extends ChannelInboundHandlerAdapter {
+  /** Reports accept errors. Netty has already paused accepting for a second. */
+  private final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
       Channel listening = ctx.channel();
-      tell("listener.accept_failed", listening, listening.localAddress(), cause.toString());
+      reportIncident(
+          "listener.accept_failed", listening, listening.localAddress(), cause.toString());
     }
   }
 
-  /** An accepted channel until it is handed over, or gives its permit back. */
-  static final class HalfOpen implements UpgradeHandler.Outcome {
+  /**
+   * Holds the admission permit of an inbound connection during its upgrade. Hands the connection
+   * and the permit to {@link Inbound} on success, and releases the permit on failure.
+   */
+  static final class HalfOpen implements UpgradeHandler.Callback {
     private final ChannelRegistry sockets;
     private final Channel accepted;
     private final Inbound inbound;
     private final Inbound.Permit permit;
-    private final Runnable over;
+    private final Runnable onFinished;
 
     HalfOpen(
         ChannelRegistry sockets,
         Channel accepted,
         Inbound inbound,
         Inbound.Permit permit,
-        Runnable over) {
+        Runnable onFinished) {
       this.sockets = sockets;
       this.accepted = accepted;
       this.inbound = inbound;
       this.permit = permit;
-      this.over = over;
+      this.onFinished = onFinished;
     }
 
     @Override
-    public void upgraded(Connection connection) {
-      sockets.upgraded(accepted, connection);
-      over.run();
+    public void onUpgraded(Connection connection) {
+      sockets.onUpgraded(accepted, connection);
+      onFinished.run();
       try {
         inbound.connected(connection, permit);
       } catch (RuntimeException thrown) {
-        connection.close(ErrorCode.NO_ERROR, "the handler of connections threw " + thrown);
+        connection.close(ErrorCode.NO_ERROR, "the connection handler threw " + thrown);
         permit.release();
       }
     }
 
     @Override
-    public void failed(TransportException why) {
-      over();
+    public void onFailure(TransportException failure) {
+      abort();
     }
 
-    /** It is closed, or about to be. */
-    void over() {
-      over.run();
+    /** Releases the permit once the channel, which is closed or closing, has closed. */
+    void abort() {
+      onFinished.run();
       accepted.closeFuture().addListener(closed -> permit.release());
     }
   }

@@ -19,17 +19,20 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Pipes inside this process at {@code /memory/<n>}; 0 stands for any free number when listening.
+ * In-process channels at {@code /memory/<n>}. Listening on {@code /memory/0} picks a free number.
  */
 public final class MemoryChannelType implements ChannelType {
   private static final String PREFIX = "kaiku-memory-";
 
-  /** Beyond what anybody writes by hand. */
-  private static final AtomicLong FREE = new AtomicLong(1L << 48);
+  /**
+   * Source of automatically assigned numbers. It starts far above any number that a user would
+   * choose.
+   */
+  private static final AtomicLong NEXT_EPHEMERAL = new AtomicLong(1L << 48);
 
   private final SocketConfig config;
 
-  /** Pipes whose writers wait as those of sockets do. */
+  /** Creates the type with the same write water marks as sockets have. */
   public MemoryChannelType(SocketConfig config) {
     this.config = config;
   }
@@ -50,14 +53,15 @@ public final class MemoryChannelType implements ChannelType {
   }
 
   @Override
-  public boolean abandonsConnects() {
+  public boolean canCloseWhileConnecting() {
     return false;
   }
 
   @Override
   public CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
     long wanted = number(address).orElse(0L);
-    return CompletableFuture.completedFuture(local(wanted == 0 ? FREE.incrementAndGet() : wanted));
+    return CompletableFuture.completedFuture(
+        local(wanted == 0 ? NEXT_EPHEMERAL.incrementAndGet() : wanted));
   }
 
   @Override
@@ -67,7 +71,7 @@ public final class MemoryChannelType implements ChannelType {
   }
 
   @Override
-  public List<Multiaddr> dialable(SocketAddress bound) {
+  public List<Multiaddr> listenAddresses(SocketAddress bound) {
     return List.of(addressOf(bound));
   }
 
@@ -75,12 +79,12 @@ public final class MemoryChannelType implements ChannelType {
   public void configure(Bootstrap bootstrap, Dial dial) {
     bootstrap
         .channel(LocalChannel.class)
-        .localAddress(local(FREE.incrementAndGet()))
+        .localAddress(local(NEXT_EPHEMERAL.incrementAndGet()))
         .option(ChannelOption.WRITE_BUFFER_WATER_MARK, config.waterMark());
   }
 
   @Override
-  public void configure(ServerBootstrap bootstrap, SocketAddress where) {
+  public void configure(ServerBootstrap bootstrap, SocketAddress socketAddress) {
     bootstrap
         .channel(LocalServerChannel.class)
         .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, config.waterMark());

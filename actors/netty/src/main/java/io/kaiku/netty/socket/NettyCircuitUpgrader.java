@@ -24,20 +24,20 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
-/** Upgrades the circuits of one peer as its sockets are upgraded: with Noise or TLS, and Yamux. */
+/** Upgrades a peer's relay circuits to connections, with Noise or TLS and Yamux, as for sockets. */
 public final class NettyCircuitUpgrader implements Circuits {
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
 
   private final Supplier<EventLoopContext> newContext;
   private final Map<EventLoop, EventLoopContext> contexts = new ConcurrentHashMap<>();
 
-  /** They end with the connections that carry them, so nobody has to end them one by one. */
-  private final ChannelRegistry sockets = new ChannelRegistry();
+  /** Stays empty: a circuit closes with the connection that carries it, so it needs no tracking. */
+  private final ChannelRegistry channels = new ChannelRegistry();
 
   /**
-   * Those of one peer.
+   * Creates the upgrader of one peer.
    *
-   * @param newContext makes what its connections share on one event loop
+   * @param newContext creates the state that the peer's connections share on one event loop
    */
   public NettyCircuitUpgrader(Supplier<EventLoopContext> newContext) {
     this.newContext = newContext;
@@ -47,14 +47,17 @@ public final class NettyCircuitUpgrader implements Circuits {
   public PendingDial dial(Substream circuit, Dial dial, boolean limited) {
     SubstreamChannel channel = new SubstreamChannel(circuit);
     Multiaddr remote = dial.address().withoutPeerId();
-    RawConnection pipe = pipe(channel, circuit, Direction.OUTBOUND, remote, limited);
-    Calling calling = new Calling(dial);
+    RawConnection raw = raw(channel, circuit, Direction.OUTBOUND, remote, limited);
+    CircuitDial pending = new CircuitDial(dial);
     UpgradeHandler upgrade =
-        new UpgradeHandler(pipe, pipe.context().offer().only(0), dial.expected(), calling);
-    calling.cancelling =
-        () -> channel.home().execute(() -> upgrade.fail(new TransportException.Cancelled(remote)));
-    channel.begin(upgrade);
-    return calling;
+        new UpgradeHandler(raw, raw.context().offer().only(0), dial.expected(), pending);
+    pending.onCancel =
+        () ->
+            channel
+                .substreamEventLoop()
+                .execute(() -> upgrade.fail(new TransportException.Cancelled(remote)));
+    channel.start(upgrade);
+    return pending;
   }
 
   @Override
@@ -65,12 +68,12 @@ public final class NettyCircuitUpgrader implements Circuits {
       circuit.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       return;
     }
-    RawConnection pipe = pipe(channel, circuit, Direction.INBOUND, remote.withoutPeerId(), limited);
-    var halfOpen = new ListeningSocket.HalfOpen(sockets, channel, inbound, permit.get(), () -> {});
-    channel.begin(new UpgradeHandler(pipe, pipe.context().offer(), Optional.empty(), halfOpen));
+    RawConnection raw = raw(channel, circuit, Direction.INBOUND, remote.withoutPeerId(), limited);
+    var halfOpen = new ListeningSocket.HalfOpen(channels, channel, inbound, permit.get(), () -> {});
+    channel.start(new UpgradeHandler(raw, raw.context().offer(), Optional.empty(), halfOpen));
   }
 
-  private RawConnection pipe(
+  private RawConnection raw(
       SubstreamChannel channel,
       Substream circuit,
       Direction direction,
@@ -79,7 +82,7 @@ public final class NettyCircuitUpgrader implements Circuits {
     Connection relay = circuit.connection();
     return new RawConnection(
         channel,
-        contexts.computeIfAbsent(channel.home(), absent -> newContext.get()),
+        contexts.computeIfAbsent(channel.substreamEventLoop(), absent -> newContext.get()),
         "relay",
         direction,
         direction == Direction.OUTBOUND ? Role.INITIATOR : Role.RESPONDER,
@@ -88,12 +91,12 @@ public final class NettyCircuitUpgrader implements Circuits {
         limited);
   }
 
-  private static final class Calling implements PendingDial, UpgradeHandler.Outcome {
+  private static final class CircuitDial implements PendingDial, UpgradeHandler.Callback {
     private final Dial dial;
     private final CompletableFuture<Connection> result = new CompletableFuture<>();
-    private Runnable cancelling = () -> {};
+    private Runnable onCancel = () -> {};
 
-    Calling(Dial dial) {
+    CircuitDial(Dial dial) {
       this.dial = dial;
     }
 
@@ -104,17 +107,17 @@ public final class NettyCircuitUpgrader implements Circuits {
 
     @Override
     public void cancel() {
-      cancelling.run();
+      onCancel.run();
     }
 
     @Override
-    public void upgraded(Connection connection) {
+    public void onUpgraded(Connection connection) {
       result.complete(connection);
     }
 
     @Override
-    public void failed(TransportException why) {
-      result.completeExceptionally(why);
+    public void onFailure(TransportException failure) {
+      result.completeExceptionally(failure);
     }
 
     @Override

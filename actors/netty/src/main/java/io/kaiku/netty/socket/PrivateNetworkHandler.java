@@ -17,28 +17,28 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * The first handler of a connection of a private network: decrypts what comes and encrypts what
- * goes. When the key of the connection is taken back nothing passes any more, and it ends.
+ * Encrypts and decrypts a connection with the pre-shared key of a private network (libp2p specs:
+ * pnet). If the connection's key is revoked, the next read or write fails the connection.
  */
 final class PrivateNetworkHandler extends ChannelDuplexHandler {
   private static final SecureRandom RANDOM = new SecureRandom();
 
   private final Supplier<List<NetworkKey>> keys;
-  private final PskCipher pipe;
+  private final PskCipher cipher;
 
   /**
-   * One end of a connection.
+   * Creates the handler for one connection.
    *
-   * @param keys those that are valid now, at least one
+   * @param keys supplies the currently valid keys; at least one
    */
   PrivateNetworkHandler(Role role, Supplier<List<NetworkKey>> keys) {
     this.keys = keys;
-    this.pipe = new PskCipher(role, keys.get(), RANDOM);
+    this.cipher = new PskCipher(role, keys.get(), RANDOM);
   }
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
-    Channels.unwatched(ctx.writeAndFlush(Unpooled.wrappedBuffer(pipe.nonce().toArray())));
+    Channels.ignoreResult(ctx.writeAndFlush(Unpooled.wrappedBuffer(cipher.nonce().toArray())));
   }
 
   @Override
@@ -46,15 +46,15 @@ final class PrivateNetworkHandler extends ChannelDuplexHandler {
     ByteBuf in = (ByteBuf) message;
     Bytes before;
     try {
-      before = pipe.decrypt(in);
-    } catch (WireException foreign) {
+      before = cipher.decrypt(in);
+    } catch (WireException wrongKey) {
       in.release();
-      ctx.fireExceptionCaught(foreign);
+      ctx.fireExceptionCaught(wrongKey);
       return;
     }
-    if (isTakenBack()) {
+    if (isKeyRevoked()) {
       in.release();
-      end(ctx);
+      failConnection(ctx);
       return;
     }
     if (!before.isEmpty()) {
@@ -66,26 +66,26 @@ final class PrivateNetworkHandler extends ChannelDuplexHandler {
   @Override
   public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
     ByteBuf out = (ByteBuf) message;
-    if (isTakenBack()) {
+    if (isKeyRevoked()) {
       out.release();
-      promise.tryFailure(takenBack());
-      end(ctx);
+      promise.tryFailure(keyRevoked());
+      failConnection(ctx);
       return;
     }
-    pipe.encrypt(out);
-    Channels.unwatched(ctx.write(out, promise));
+    cipher.encrypt(out);
+    Channels.ignoreResult(ctx.write(out, promise));
   }
 
-  private boolean isTakenBack() {
-    NetworkKey key = pipe.key();
+  private boolean isKeyRevoked() {
+    NetworkKey key = cipher.key();
     return key != null && !keys.get().contains(key);
   }
 
-  private static void end(ChannelHandlerContext ctx) {
-    ctx.fireExceptionCaught(takenBack());
+  private static void failConnection(ChannelHandlerContext ctx) {
+    ctx.fireExceptionCaught(keyRevoked());
   }
 
-  private static IOException takenBack() {
-    return new IOException("its network key is not valid any more");
+  private static IOException keyRevoked() {
+    return new IOException("the connection's network key has been revoked");
   }
 }

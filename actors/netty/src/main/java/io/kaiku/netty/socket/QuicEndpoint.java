@@ -13,7 +13,7 @@ import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.connection.RawConnection;
-import io.kaiku.netty.connection.UpgradeHandler.Outcome;
+import io.kaiku.netty.connection.UpgradeHandler;
 import io.kaiku.netty.engine.Channels;
 import io.kaiku.wire.quic.ConnectionRefusedPacket;
 import io.netty.buffer.ByteBuf;
@@ -61,111 +61,118 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One UDP port and all QUIC connections on it, those that were accepted and those that were dialed,
- * since a NAT lets answers in only where it has seen something go out. The codec for either kind
- * stands behind it in the pipeline, and it tells by connection ids which of them a packet is for.
+ * Routes the packets of one UDP port to its QUIC connections. Inbound and outbound connections
+ * share the port, because a NAT forwards incoming packets only to a port that has sent some. Netty
+ * has separate server and client codecs; both follow this handler in the pipeline, and it chooses
+ * between them by connection ID. It also decides on admission and Retry before the server codec
+ * creates any state.
  *
- * <p>All ids of a connection begin with the same 8 bytes, its tag. Belongs to the event loop of its
- * channel.
+ * <p>All IDs of a connection start with the same 8 bytes, called its tag. Confined to the channel's
+ * event loop.
  */
 final class QuicEndpoint extends ChannelDuplexHandler
     implements Executor, QuicConnectionIdGenerator {
-  private static final int ID = 20;
+  private static final int ID_LENGTH = 20;
 
-  /** Who dials chooses at least as many bytes for our id (RFC 9000, 7.2). */
-  private static final int SHORTEST_ID = 8;
+  /** Minimum length of the destination connection ID that a client chooses (RFC 9000, 7.2). */
+  private static final int MIN_ID_LENGTH = 8;
 
-  /** The first packet of a connection fills at least a datagram of this size (RFC 9000, 14.1). */
-  private static final int SMALLEST_INITIAL = 1_200;
+  /** Minimum size of a datagram that carries a client's Initial packet (RFC 9000, 14.1). */
+  private static final int MIN_INITIAL_BYTES = 1_200;
 
   private static final int VERSION_1 = 1;
 
   /**
-   * Handshakes under way, or begun in a second and not finished, from which on newcomers have to
-   * prove their addresses.
+   * New clients must validate their address with a Retry once this many handshakes are in progress,
+   * or have started in the current second without succeeding.
    */
-  private static final int CROWDED = 64;
+  private static final int RETRY_THRESHOLD = 64;
 
-  /** Packets that a connection reads before the codec looks at its streams. */
-  private static final int MOST_READ = 64;
+  /** Maximum packets passed directly to quiche before one goes through the codec. */
+  private static final int MAX_BATCH_PACKETS = 64;
 
-  /** For so long packets of a connection that is gone may still come. */
-  private static final long AFTERLIFE_MS = 15_000;
+  /** How long the route of a closed connection is kept, to handle late packets. */
+  private static final long CLOSING_PERIOD_MS = 15_000;
 
   private final QuicTransport transport;
   private final QuicTls tls;
 
-  /** By their tags. */
+  /** Routes by connection ID tag. */
   private final LongObjectMap<Route> routes = new LongObjectHashMap<>();
 
-  private final Map<InetSocketAddress, Route> dialed = new HashMap<>();
-  private final ArrayDeque<Runnable> turns = new ArrayDeque<>(0);
-  private final QuicHeaderParser headers = new QuicHeaderParser(ID);
+  private final Map<InetSocketAddress, Route> outboundRoutes = new HashMap<>();
+  private final ArrayDeque<Runnable> afterReadTasks = new ArrayDeque<>(0);
+  private final QuicHeaderParser headers = new QuicHeaderParser(ID_LENGTH);
   private final SecureRandom random = new SecureRandom();
   private final RetryTokenHandler tokens = new RetryTokenHandler(random);
   private final boolean accepts;
   private @Nullable ChannelHandlerContext context;
 
-  /** Behind it stands the codec of dialed connections. */
-  private @Nullable ChannelHandlerContext beforeDialed;
+  /** The context from which events reach the client codec, skipping the server codec. */
+  private @Nullable ChannelHandlerContext beforeClientCodec;
 
   private @Nullable Inbound inbound;
 
-  /** The connection that the codec makes just now, and the permit that it has. */
-  private @Nullable Route arriving;
+  /**
+   * The connection that the server codec is currently creating; {@code permit} is its admission.
+   */
+  private @Nullable Route accepting;
 
   private Inbound.@Nullable Permit permit;
 
-  /** The connection that the codec closes just now. */
-  private @Nullable Route leaving;
+  /** The connection that the codec is currently closing. */
+  private @Nullable Route closing;
 
-  /** The newest packet of an open connection, which the codec has not seen yet. */
-  private @Nullable DatagramPacket gathered;
+  /** The latest packet of the current batch, which the codec has not seen yet. */
+  private @Nullable DatagramPacket batchTail;
 
-  private @Nullable Route gatheredFor;
+  private @Nullable Route batchRoute;
 
-  /** Packets before it that the connection has read since the codec has last looked. */
-  private int read;
+  /** Packets of the current batch that have been passed directly to quiche. */
+  private int batchSize;
 
   private boolean reading;
   private int connections;
   private int halfOpen;
 
-  /** Handshakes of this second that did not succeed, or not yet. */
+  /** Handshakes started in the current second that have not succeeded. */
   private int unfinished;
 
-  private long secondBegan = System.nanoTime();
+  private long windowStartNanos = System.nanoTime();
 
-  /** A connection as packets find it. */
+  /** The routing state of one connection. */
   private static final class Route {
     InetSocketAddress peer;
     final Direction direction;
 
-    /** Our first id, and the one that the dialer chose: its handshake is sent to no others. */
-    byte[] first;
+    /**
+     * The first local connection ID. Handshake packets must be addressed to it or to {@code
+     * originalId}, the ID that the client chose.
+     */
+    byte[] firstId;
 
-    byte[] original;
+    byte[] originalId;
     @Nullable QuicChannel channel;
     @Nullable QuicHandshake handshake;
-    boolean gone;
+    boolean closed;
 
-    /** The packet that closed it, and how many have come since. */
-    byte @Nullable [] farewell;
+    /** The CONNECTION_CLOSE packet that was sent, if the connection was closed locally. */
+    byte @Nullable [] closePacket;
 
-    int late;
+    int packetsAfterClose;
 
     Route(InetSocketAddress peer, Direction direction, byte[] id) {
       this.peer = peer;
       this.direction = direction;
-      this.first = id;
-      this.original = id;
+      this.firstId = id;
+      this.originalId = id;
     }
   }
 
   /**
-   * The connections of a channel to which this is added as its only handler.
+   * Creates an endpoint. It must be the only handler of its channel when it is added.
    *
-   * @param accepts whether others may dial it
+   * @param accepts whether the endpoint accepts inbound connections
    */
   QuicEndpoint(QuicTransport transport, QuicTls tls, boolean accepts) {
     this.transport = transport;
@@ -176,70 +183,74 @@ final class QuicEndpoint extends ChannelDuplexHandler
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
     context = ctx;
-    beforeDialed = ctx;
+    beforeClientCodec = ctx;
     if (accepts) {
       ctx.pipeline()
           .addLast(
               configure(new QuicServerCodecBuilder())
-                  .sslEngineProvider(tls::answering)
+                  .sslEngineProvider(tls::serverEngine)
                   .connectionIdAddressGenerator(this)
                   .tokenHandler(tokens)
-                  .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segments())
-                  .handler(new Made(this::arrived))
+                  .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segmentAllocator())
+                  .handler(new Initializer(this::onInboundChannel))
                   .build());
-      beforeDialed = ctx.pipeline().lastContext();
+      beforeClientCodec = ctx.pipeline().lastContext();
     }
     ctx.pipeline()
-        .addLast(configure(new QuicClientCodecBuilder()).sslEngineProvider(tls::dialing).build());
+        .addLast(
+            configure(new QuicClientCodecBuilder()).sslEngineProvider(tls::clientEngine).build());
   }
 
   @Override
   public void handlerRemoved(ChannelHandlerContext ctx) {
-    if (gathered != null) {
-      gathered.release();
-      gathered = null;
+    if (batchTail != null) {
+      batchTail.release();
+      batchTail = null;
     }
   }
 
-  /** Accepts from now on. */
+  /** Starts to accept connections. */
   Listener listen(Inbound receiver) {
     inbound = receiver;
-    return new Accepting();
+    return new QuicListener();
   }
 
-  /** Begins a handshake; to be called on the event loop. */
-  QuicHandshake dial(Dial dial, InetSocketAddress to, Outcome outcome) {
+  /** Starts an outbound handshake. Must be called on the event loop. */
+  QuicHandshake dial(Dial dial, InetSocketAddress to, UpgradeHandler.Callback callback) {
     Route route = new Route(to, Direction.OUTBOUND, newId());
     QuicChannelBootstrap bootstrap =
         QuicChannel.newBootstrap(channel())
             .remoteAddress(to)
-            .localConnectionAddress(new QuicConnectionAddress(route.first))
-            .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segments())
-            .handler(new Made(channel -> dialed(route, channel, dial, outcome)));
-    dial.expected().ifPresent(peer -> bootstrap.attr(QuicTls.EXPECTED, peer));
+            .localConnectionAddress(new QuicConnectionAddress(route.firstId))
+            .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segmentAllocator())
+            .handler(new Initializer(channel -> onOutboundChannel(route, channel, dial, callback)));
+    dial.expected().ifPresent(peer -> bootstrap.attr(QuicTls.EXPECTED_PEER, peer));
     Future<QuicChannel> connected = bootstrap.connect();
     QuicHandshake handshake = Objects.requireNonNull(route.handshake, "handshake");
     connected.addListener(
         done -> {
           if (!connected.isSuccess()) {
-            // Later, for the codec is sending just now, and could not tell the other side.
-            onLoop(() -> handshake.broken(connected.cause()));
+            // Deferred, because the codec is sending and could not send the close now.
+            onLoop(() -> handshake.onCodecFailure(connected.cause()));
           }
         });
     return handshake;
   }
 
-  /** Runs a task when all packets of this turn are read, so that its answers leave together. */
+  /**
+   * Runs a task after the current read loop, so that the responses to its packets are sent
+   * together.
+   */
   @Override
   public void execute(Runnable task) {
     if (reading) {
-      turns.add(task);
+      afterReadTasks.add(task);
     } else {
       channel().eventLoop().execute(task);
     }
   }
 
-  // Packets.
+  // Packet routing.
 
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
@@ -249,36 +260,36 @@ final class QuicEndpoint extends ChannelDuplexHandler
     int size = content.readableBytes();
     boolean longHeader = size > 0 && content.getByte(0) < 0;
     int idAt = longHeader ? 6 : 1;
-    int idSize = !longHeader ? ID : size > 5 ? content.getUnsignedByte(5) : 0;
-    if (idSize < SHORTEST_ID || idSize > ID || size < idAt + idSize) {
+    int idSize = !longHeader ? ID_LENGTH : size > 5 ? content.getUnsignedByte(5) : 0;
+    if (idSize < MIN_ID_LENGTH || idSize > ID_LENGTH || size < idAt + idSize) {
       packet.release();
       return;
     }
     Route route = routes.get(content.getLong(idAt));
     if (route == null && longHeader) {
-      newcomer(packet);
+      onUnknownLongHeader(packet);
     } else if (route == null) {
-      stranger(packet);
-    } else if (route.gone) {
+      onUnknownShortHeader(packet);
+    } else if (route.closed) {
       packet.release();
-      tooLate(route, packet.sender());
-    } else if (longHeader && !isFirst(route, content, idAt, idSize)) {
+      resendClose(route, packet.sender());
+    } else if (longHeader && !isHandshakeId(route, content, idAt, idSize)) {
       packet.release();
     } else if (isOpen(route) && !longHeader && packet.sender().equals(route.peer)) {
-      gather(route, packet);
+      addToBatch(route, packet);
     } else if (route.direction == Direction.INBOUND) {
-      if (longHeader || !shakesHands(route)) {
-        accepted(route, packet);
+      if (longHeader || !isHandshaking(route)) {
+        toServerCodec(route, packet);
       } else {
-        acceptedSoon(route, packet);
+        toServerCodecAfterHandshake(route, packet);
       }
     } else if (packet.sender().equals(route.peer)) {
-      toDialed(packet);
-      if (shakesHands(route)) {
-        soon(() -> look(route));
+      toClientCodec(packet);
+      if (isHandshaking(route)) {
+        runAfterCodec(() -> checkHandshake(route));
       }
     } else {
-      packet.release(); // only who dials may move (RFC 9000, 9)
+      packet.release(); // only a client may migrate (RFC 9000, 9)
     }
   }
 
@@ -287,90 +298,95 @@ final class QuicEndpoint extends ChannelDuplexHandler
   }
 
   /**
-   * For each packet the codec looks at all streams of a connection, so many idle ones would slow a
-   * busy one. It gets only the last packet of a turn; the connection reads those before by itself.
+   * Batches consecutive packets of one connection. The codec scans all streams of a connection for
+   * each packet, so many idle streams would slow down a busy one. Only the last packet of a batch
+   * goes through the codec; the earlier ones go directly to quiche.
    */
-  private void gather(Route route, DatagramPacket packet) {
-    DatagramPacket before = gathered;
-    Route its = gatheredFor;
-    gathered = packet;
-    gatheredFor = route;
+  private void addToBatch(Route route, DatagramPacket packet) {
+    DatagramPacket before = batchTail;
+    Route previousRoute = batchRoute;
+    batchTail = packet;
+    batchRoute = route;
     if (before == null) {
       return;
     }
-    if (its != route
+    if (previousRoute != route
         || !isOpen(route)
-        || read == MOST_READ
-        || !QuicInternals.receives(before.content())) {
-      read = 0;
-      toCodec(Objects.requireNonNull(its), before);
+        || batchSize == MAX_BATCH_PACKETS
+        || !QuicInternals.canReceiveDirectly(before.content())) {
+      batchSize = 0;
+      toCodec(Objects.requireNonNull(previousRoute), before);
       return;
     }
-    read++;
+    batchSize++;
     QuicChannel connection = Objects.requireNonNull(route.channel);
-    boolean fine = QuicInternals.receive(connection, before.content());
-    if (fine
+    boolean valid = QuicInternals.receiveDirectly(connection, before.content());
+    if (valid
         && route.direction == Direction.INBOUND
         && QuicInternals.lacksConnectionIds(connection)) {
-      // The packet retired an id, and only the codec issues a new one. Until it has, quiche treats
-      // a retransmitted RETIRE_CONNECTION_ID as fatal. The packet itself is spent and is dropped.
+      // The packet retired an ID, and only the codec issues a new one. Until it has, quiche treats
+      // a retransmitted RETIRE_CONNECTION_ID as fatal. The packet is already consumed, so quiche
+      // drops it.
       toCodec(route, before);
       return;
     }
     before.release();
-    if (!fine) {
-      connection.pipeline().fireExceptionCaught(new IOException("it broke a rule of QUIC"));
+    if (!valid) {
+      connection.pipeline().fireExceptionCaught(new IOException("QUIC protocol violation"));
       Channels.close(connection);
     }
   }
 
-  private void deliverGathered() {
-    DatagramPacket last = gathered;
+  private void flushBatch() {
+    DatagramPacket last = batchTail;
     if (last != null) {
-      gathered = null;
-      read = 0;
-      toCodec(Objects.requireNonNull(gatheredFor), last);
+      batchTail = null;
+      batchSize = 0;
+      toCodec(Objects.requireNonNull(batchRoute), last);
     }
   }
 
   private void toCodec(Route route, DatagramPacket packet) {
-    if (route.gone) {
+    if (route.closed) {
       packet.release();
     } else if (route.direction == Direction.INBOUND) {
       context().fireChannelRead(packet);
     } else {
-      toDialed(packet);
+      toClientCodec(packet);
     }
   }
 
-  private static boolean shakesHands(Route route) {
+  private static boolean isHandshaking(Route route) {
     return route.handshake != null && !route.handshake.channel().isActive();
   }
 
-  private static void look(Route route) {
+  private static void checkHandshake(Route route) {
     if (route.handshake != null) {
-      route.handshake.look();
+      route.handshake.checkCompletion();
     }
   }
 
-  /** The codec goes on with a handshake at the end of this turn, and then in a task. */
-  private void soon(Runnable task) {
+  /**
+   * Runs a task after the codec has advanced the handshake, which it does in a task that it submits
+   * at the end of the read loop.
+   */
+  private void runAfterCodec(Runnable task) {
     onLoop(() -> onLoop(task));
   }
 
   /**
-   * Who dials may say something together with the end of its handshake. The codec would lose it,
-   * for it has not yet looked at that end.
+   * Delays a 1-RTT packet that arrived with the end of the client's handshake. The codec would drop
+   * it, because it has not processed that end yet.
    */
-  private void acceptedSoon(Route route, DatagramPacket packet) {
-    soon(
+  private void toServerCodecAfterHandshake(Route route, DatagramPacket packet) {
+    runAfterCodec(
         () -> {
-          look(route);
-          if (route.gone) {
+          checkHandshake(route);
+          if (route.closed) {
             packet.release();
           } else {
             reading = true;
-            accepted(route, packet);
+            toServerCodec(route, packet);
             channelReadComplete(context());
           }
         });
@@ -378,58 +394,59 @@ final class QuicEndpoint extends ChannelDuplexHandler
 
   @Override
   public void channelReadComplete(ChannelHandlerContext ctx) {
-    deliverGathered();
+    flushBatch();
     reading = false;
-    for (int i = turns.size(); i > 0; i--) {
-      turns.remove().run();
+    for (int i = afterReadTasks.size(); i > 0; i--) {
+      afterReadTasks.remove().run();
     }
-    ctx.fireChannelReadComplete(); // which each codec keeps for itself
+    ctx.fireChannelReadComplete(); // the server codec does not forward this event
     if (accepts && ctx.channel().isOpen()) {
-      Objects.requireNonNull(beforeDialed).fireChannelReadComplete();
+      Objects.requireNonNull(beforeClientCodec).fireChannelReadComplete();
     }
   }
 
   /**
-   * Who still talks to a connection that we have closed has missed the packet that said so. It gets
-   * it again, less and less often (RFC 9000, 10.2.1).
+   * Resends CONNECTION_CLOSE to a peer that still sends on a closed connection, for exponentially
+   * fewer of its packets (RFC 9000, 10.2.1).
    */
-  private void tooLate(Route route, InetSocketAddress sender) {
-    if (route.farewell != null
+  private void resendClose(Route route, InetSocketAddress sender) {
+    if (route.closePacket != null
         && sender.equals(route.peer)
-        && Integer.bitCount(++route.late) == 1) {
-      ByteBuf again = Unpooled.wrappedBuffer(route.farewell);
-      Channels.unwatched(context().writeAndFlush(new DatagramPacket(again, sender)));
+        && Integer.bitCount(++route.packetsAfterClose) == 1) {
+      ByteBuf copy = Unpooled.wrappedBuffer(route.closePacket);
+      Channels.ignoreResult(context().writeAndFlush(new DatagramPacket(copy, sender)));
     }
   }
 
   @Override
   public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
-    if (leaving != null
+    if (closing != null
         && message instanceof DatagramPacket packet
         && packet.content().isReadable()) {
-      leaving.farewell = ByteBufUtil.getBytes(packet.content());
+      closing.closePacket = ByteBufUtil.getBytes(packet.content());
     }
-    Channels.unwatched(ctx.write(message, promise));
+    Channels.ignoreResult(ctx.write(message, promise));
   }
 
-  /** A port where nobody listens answers so, to a socket that is connected to it. */
+  /** Fails handshakes on ICMP port unreachable, which only a connected socket receives. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     if (cause instanceof PortUnreachableException) {
       for (Route route : List.copyOf(routes.values())) {
         if (route.handshake != null) {
-          Multiaddr there = QuicTransport.addressOf(route.peer);
-          route.handshake.fail(new TransportException.Refused(there, cause));
+          Multiaddr remote = QuicTransport.addressOf(route.peer);
+          route.handshake.fail(new TransportException.Refused(remote, cause));
         }
       }
     }
   }
 
   /**
-   * The codec answers to whoever has sent the last packet, even if it could not decrypt it. Then it
-   * gets another one that it cannot decrypt, from where the peer is.
+   * Passes a packet to the server codec. The codec replies to the sender of the last packet even if
+   * it could not decrypt it, so a spoofed packet could redirect the connection. In that case a
+   * dummy packet from the real address restores the destination.
    */
-  private void accepted(Route route, DatagramPacket packet) {
+  private void toServerCodec(Route route, DatagramPacket packet) {
     InetSocketAddress from = packet.sender();
     InetSocketAddress to = packet.recipient();
     QuicChannel connection = route.channel;
@@ -441,10 +458,10 @@ final class QuicEndpoint extends ChannelDuplexHandler
     context().fireChannelRead(packet);
     if (packetsOf(connection) > before) {
       route.peer = from;
-    } else if (!route.gone) {
-      ByteBuf nothing = context().alloc().directBuffer(64).writeByte(0x40);
-      nothing.writeBytes(route.first).writeZero(40);
-      context().fireChannelRead(new DatagramPacket(nothing, to, route.peer));
+    } else if (!route.closed) {
+      ByteBuf undecryptable = context().alloc().directBuffer(64).writeByte(0x40);
+      undecryptable.writeBytes(route.firstId).writeZero(40);
+      context().fireChannelRead(new DatagramPacket(undecryptable, to, route.peer));
     }
   }
 
@@ -453,20 +470,24 @@ final class QuicEndpoint extends ChannelDuplexHandler
     return stats == null ? 0 : stats.recv();
   }
 
-  /** A short packet for a connection that is not ours, or that its sender has forgotten. */
-  private void stranger(DatagramPacket packet) {
-    Route route = dialed.get(packet.sender());
+  /**
+   * Handles a short-header packet with an unknown connection ID: a stateless reset, or a stray
+   * packet.
+   */
+  private void onUnknownShortHeader(DatagramPacket packet) {
+    Route route = outboundRoutes.get(packet.sender());
     if (route == null) {
       packet.release();
     } else {
-      // It may end in the token of a stateless reset, whose id is random (RFC 9000, 10.3).
-      packet.content().setBytes(1, route.first);
-      toDialed(packet);
+      // A stateless reset has a random ID (RFC 9000, 10.3); substitute ours so the codec checks its
+      // token.
+      packet.content().setBytes(1, route.firstId);
+      toClientCodec(packet);
     }
   }
 
-  private void newcomer(DatagramPacket packet) {
-    if (!accepts || packet.content().readableBytes() < SMALLEST_INITIAL) {
+  private void onUnknownLongHeader(DatagramPacket packet) {
+    if (!accepts || packet.content().readableBytes() < MIN_INITIAL_BYTES) {
       packet.release();
       return;
     }
@@ -477,12 +498,12 @@ final class QuicEndpoint extends ChannelDuplexHandler
           packet.content(),
           (sender, recipient, content, type, version, from, to, token) -> {
             if (version != VERSION_1) {
-              context().fireChannelRead(packet.retain()); // the codec names the versions it speaks
+              context().fireChannelRead(packet.retain()); // triggers Version Negotiation
             } else if (type == QuicPacketType.INITIAL) {
-              boolean crowded = isCrowded();
-              tokens.demand(crowded);
-              if (!token.isReadable() && crowded) {
-                context().fireChannelRead(packet.retain()); // the codec sends a token
+              boolean underLoad = isUnderLoad();
+              tokens.requireToken(underLoad);
+              if (!token.isReadable() && underLoad) {
+                context().fireChannelRead(packet.retain()); // triggers a Retry
               } else if (!token.isReadable() || tokens.validateToken(token, sender) >= 0) {
                 admit(packet, from, to);
               } else {
@@ -498,27 +519,28 @@ final class QuicEndpoint extends ChannelDuplexHandler
   }
 
   /**
-   * A token that is not ours proves nothing, and is no fault (RFC 9000, 8.1.3): rust-libp2p brings
-   * that of the last peer which it has dialed. The codec would drop the packet, so it is shown one
-   * without a token, and sends one of its own.
+   * Sends a Retry for a token that this endpoint did not issue. Such a token is not an error (RFC
+   * 9000, 8.1.3): rust-libp2p reuses the token of the last peer it dialed. The codec would drop the
+   * packet, so the token is removed first.
    */
   private void retry(DatagramPacket packet, int tokenLengthAt) {
     packet.content().setByte(tokenLengthAt, 0);
-    tokens.demand(true);
+    tokens.requireToken(true);
     context().fireChannelRead(packet.retain());
   }
 
-  private boolean isCrowded() {
+  private boolean isUnderLoad() {
     long now = System.nanoTime();
-    if (now - secondBegan > 1_000_000_000) {
-      secondBegan = now;
+    if (now - windowStartNanos > 1_000_000_000) {
+      windowStartNanos = now;
       unfinished = 0;
     }
-    return halfOpen >= CROWDED || unfinished >= CROWDED;
+    return halfOpen >= RETRY_THRESHOLD || unfinished >= RETRY_THRESHOLD;
   }
 
   /**
-   * Once its listener is closed the port is still there for its connections, and refuses others.
+   * Creates a connection if admission is granted, and otherwise sends CONNECTION_REFUSED. After its
+   * listener has closed, the port stays open for existing connections and refuses new ones.
    */
   private void admit(DatagramPacket packet, ByteBuf from, ByteBuf to) {
     Inbound receiver = inbound;
@@ -529,11 +551,11 @@ final class QuicEndpoint extends ChannelDuplexHandler
       granted =
           receiver == null
               ? Optional.empty()
-              : receiver.admit(remote, () -> onLoop(() -> giveWay(route)));
+              : receiver.admit(remote, () -> onLoop(() -> evict(route)));
     } catch (RuntimeException thrown) {
       transport
           .contextOf(channel().eventLoop())
-          .events()
+          .observer()
           .onIncident("listener.internal_error", remote, thrown.toString());
       granted = Optional.empty();
     }
@@ -541,42 +563,42 @@ final class QuicEndpoint extends ChannelDuplexHandler
       Bytes refusal =
           ConnectionRefusedPacket.of(
               Bytes.wrap(ByteBufUtil.getBytes(to)), Bytes.wrap(ByteBufUtil.getBytes(from)));
-      Channels.unwatched(
+      Channels.ignoreResult(
           context()
               .writeAndFlush(
                   new DatagramPacket(Unpooled.wrappedBuffer(refusal.toArray()), packet.sender())));
       return;
     }
-    arriving = route;
+    accepting = route;
     permit = granted.get();
     context().fireChannelRead(packet.retain());
-    arriving = null;
-    if (permit != null) { // the codec did not like the packet
+    accepting = null;
+    if (permit != null) { // the codec rejected the packet
       permit = null;
       granted.get().release();
     }
   }
 
-  private void toDialed(DatagramPacket packet) {
-    Objects.requireNonNull(beforeDialed).fireChannelRead(packet);
+  private void toClientCodec(DatagramPacket packet) {
+    Objects.requireNonNull(beforeClientCodec).fireChannelRead(packet);
   }
 
-  // Connection ids of accepted connections.
+  // Connection IDs of inbound connections.
 
-  /** The first id of a connection that is arriving, or the one that it is to come back to. */
+  /** Returns the first ID of the connection being accepted, or the ID for a Retry packet. */
   @Override
   public ByteBuffer newId(ByteBuffer from, ByteBuffer to, int length) {
     byte[] id = newId();
-    if (arriving != null) {
-      arriving.first = id;
+    if (accepting != null) {
+      accepting.firstId = id;
     }
     return ByteBuffer.wrap(id);
   }
 
-  /** One more id of a connection. */
+  /** Returns an additional ID with the same tag as an existing one. */
   @Override
-  public ByteBuffer newId(ByteBuffer own, int length) {
-    return ByteBuffer.wrap(newId()).putLong(0, own.getLong(own.position()));
+  public ByteBuffer newId(ByteBuffer local, int length) {
+    return ByteBuffer.wrap(newId()).putLong(0, local.getLong(local.position()));
   }
 
   @Override
@@ -586,7 +608,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
 
   @Override
   public int maxConnectionIdLength() {
-    return ID;
+    return ID_LENGTH;
   }
 
   @Override
@@ -595,7 +617,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
   }
 
   private byte[] newId() {
-    byte[] id = new byte[ID];
+    byte[] id = new byte[ID_LENGTH];
     random.nextBytes(id);
     return id;
   }
@@ -604,38 +626,39 @@ final class QuicEndpoint extends ChannelDuplexHandler
     return ByteBuffer.wrap(id).getLong();
   }
 
-  private static boolean isFirst(Route route, ByteBuf content, int at, int size) {
+  private static boolean isHandshakeId(Route route, ByteBuf content, int at, int size) {
     byte[] id = new byte[size];
     content.getBytes(at, id);
-    return Arrays.equals(id, route.first) || Arrays.equals(id, route.original);
+    return Arrays.equals(id, route.firstId) || Arrays.equals(id, route.originalId);
   }
 
-  // Connections come and go.
+  // Connection life cycle.
 
-  private void dialed(Route route, QuicChannel channel, Dial dial, Outcome outcome) {
+  private void onOutboundChannel(
+      Route route, QuicChannel channel, Dial dial, UpgradeHandler.Callback callback) {
     Multiaddr remote = dial.address().withoutPeerId();
-    dialed.put(route.peer, route);
-    add(route, channel, remote, transport.deadlines().connectMs(), outcome);
+    outboundRoutes.put(route.peer, route);
+    add(route, channel, remote, transport.deadlines().connectMs(), callback);
   }
 
-  private void arrived(QuicChannel channel) {
-    Route route = Objects.requireNonNull(arriving);
+  private void onInboundChannel(QuicChannel channel) {
+    Route route = Objects.requireNonNull(accepting);
     Inbound.Permit granted = Objects.requireNonNull(permit);
     Inbound receiver = Objects.requireNonNull(inbound);
     permit = null;
     halfOpen++;
     unfinished++;
-    transport.sockets().add(channel, () -> onLoop(() -> refuse(route)));
+    transport.channels().add(channel, () -> onLoop(() -> refuse(route)));
     add(
         route,
         channel,
         QuicTransport.addressOf(route.peer),
         transport.deadlines().upgradeMs(),
         new ListeningSocket.HalfOpen(
-            transport.sockets(), channel, receiver, granted, () -> handshakeOver(channel)));
+            transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel)));
   }
 
-  private void handshakeOver(QuicChannel channel) {
+  private void onHandshakeDone(QuicChannel channel) {
     halfOpen--;
     if (channel.isActive()) {
       unfinished--;
@@ -643,34 +666,38 @@ final class QuicEndpoint extends ChannelDuplexHandler
   }
 
   private void add(
-      Route route, QuicChannel channel, Multiaddr remote, long withinMs, Outcome outcome) {
-    boolean ours = route.direction == Direction.OUTBOUND;
-    InetSocketAddress own = (InetSocketAddress) channel().localAddress();
-    RawConnection pipe =
+      Route route,
+      QuicChannel channel,
+      Multiaddr remote,
+      long timeoutMs,
+      UpgradeHandler.Callback callback) {
+    boolean outbound = route.direction == Direction.OUTBOUND;
+    InetSocketAddress local = (InetSocketAddress) channel().localAddress();
+    RawConnection raw =
         new RawConnection(
             channel,
             transport.contextOf(channel.eventLoop()),
             transport.name(),
             route.direction,
-            ours ? Role.INITIATOR : Role.RESPONDER,
-            QuicTransport.addressOf(QuicTransport.sourceTo(route.peer, own)),
+            outbound ? Role.INITIATOR : Role.RESPONDER,
+            QuicTransport.addressOf(QuicTransport.sourceAddress(route.peer, local)),
             remote,
             false);
-    QuicHandshake handshake = new QuicHandshake(pipe, this, withinMs, outcome);
+    QuicHandshake handshake = new QuicHandshake(raw, this, timeoutMs, callback);
     route.channel = channel;
     route.handshake = handshake;
-    routes.put(tag(route.first), route);
-    routes.put(tag(route.original), route);
+    routes.put(tag(route.firstId), route);
+    routes.put(tag(route.originalId), route);
     connections++;
     channel.closeFuture().addListener(closed -> remove(route));
-    channel.pipeline().addLast(new Leaving(route), handshake);
+    channel.pipeline().addLast(new ClosePacketRecorder(route), handshake);
   }
 
   private void remove(Route route) {
-    route.gone = true;
+    route.closed = true;
     route.handshake = null;
     route.channel = null;
-    dialed.remove(route.peer, route);
+    outboundRoutes.remove(route.peer, route);
     connections--;
     closeIfUnused();
     var unused =
@@ -678,29 +705,32 @@ final class QuicEndpoint extends ChannelDuplexHandler
             .eventLoop()
             .schedule(
                 () -> {
-                  routes.remove(tag(route.first));
-                  routes.remove(tag(route.original));
+                  routes.remove(tag(route.firstId));
+                  routes.remove(tag(route.originalId));
                 },
-                AFTERLIFE_MS,
+                CLOSING_PERIOD_MS,
                 TimeUnit.MILLISECONDS);
   }
 
-  /** Ends a handshake, if it is not over, because nobody is taken any more. */
+  /** Aborts an unfinished handshake, because the listener or the transport is closing. */
   private static void refuse(Route route) {
     if (route.handshake != null) {
       route.handshake.fail(new TransportException.TransportClosed("listener"));
     }
   }
 
-  private void giveWay(Route route) {
+  private void evict(Route route) {
     if (route.channel != null) {
-      Channels.unwatched(
+      Channels.ignoreResult(
           route.channel.close(
               true, (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value(), Unpooled.EMPTY_BUFFER));
     }
   }
 
-  /** Later, for the codec may still have to say good-bye. */
+  /**
+   * Closes the port if it has no listener and no connections. The check is deferred, because the
+   * codec may still have to send CONNECTION_CLOSE.
+   */
   void closeIfUnused() {
     channel()
         .eventLoop()
@@ -713,11 +743,11 @@ final class QuicEndpoint extends ChannelDuplexHandler
   }
 
   private <B extends QuicCodecBuilder<B>> B configure(B codec) {
-    return transport.configure(codec).localConnectionIdLength(ID);
+    return transport.configure(codec).localConnectionIdLength(ID_LENGTH);
   }
 
-  private SegmentedDatagramPacketAllocator segments() {
-    return transport.segments();
+  private SegmentedDatagramPacketAllocator segmentAllocator() {
+    return transport.segmentAllocator();
   }
 
   private void onLoop(Runnable task) {
@@ -732,43 +762,45 @@ final class QuicEndpoint extends ChannelDuplexHandler
     return context().channel();
   }
 
-  /** Hears of a connection that the codec has made, before anything happens to it. */
-  private static final class Made extends ChannelInitializer<QuicChannel> {
+  /** Passes a new QUIC channel to a callback before any event reaches it. */
+  private static final class Initializer extends ChannelInitializer<QuicChannel> {
     private final Consumer<QuicChannel> receiver;
 
-    Made(Consumer<QuicChannel> receiver) {
+    Initializer(Consumer<QuicChannel> receiver) {
       this.receiver = receiver;
     }
 
     @Override
-    protected void initChannel(QuicChannel made) {
-      receiver.accept(made);
+    protected void initChannel(QuicChannel channel) {
+      receiver.accept(channel);
     }
   }
 
-  /** Hears when a connection is closed by us; the last packet that it sends then is kept. */
-  private final class Leaving extends ChannelOutboundHandlerAdapter {
+  /**
+   * Marks a connection while it is closed locally, so that {@link #write} keeps its last packet.
+   */
+  private final class ClosePacketRecorder extends ChannelOutboundHandlerAdapter {
     private final Route route;
 
-    Leaving(Route route) {
+    ClosePacketRecorder(Route route) {
       this.route = route;
     }
 
     @Override
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
-      leaving = route;
+      closing = route;
       try {
-        Channels.unwatched(ctx.close(promise));
+        Channels.ignoreResult(ctx.close(promise));
       } finally {
-        leaving = null;
+        closing = null;
       }
     }
   }
 
-  private final class Accepting implements Listener {
+  private final class QuicListener implements Listener {
     @Override
     public List<Multiaddr> addresses() {
-      return transport.dialable((InetSocketAddress) channel().localAddress());
+      return transport.listenAddresses((InetSocketAddress) channel().localAddress());
     }
 
     @Override

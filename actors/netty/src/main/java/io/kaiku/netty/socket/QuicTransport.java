@@ -53,60 +53,63 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * QUIC version 1 at {@code /ip4/…/udp/…/quic-v1} (libp2p specs: quic). What listens also dials from
- * its port; otherwise each dial has a port of its own.
+ * The QUIC version 1 transport, at {@code /ip4/…/udp/…/quic-v1} (libp2p specs: quic). Dials use a
+ * listening port if a suitable one exists; otherwise each dial gets its own port.
  */
 public final class QuicTransport extends AbstractTransport {
   private static final Multiaddr QUIC = Multiaddr.of("/quic-v1");
 
-  /** A connection without a packet for so long is over, whatever the muxer thinks of it. */
-  private static final long IDLE_SECONDS = 30;
+  /** QUIC's idle timeout. It applies in addition to the muxer's keep-alive check. */
+  private static final long IDLE_TIMEOUT_SECONDS = 30;
 
-  /** What may be under way on all streams of a new connection; the codec lets it grow. */
+  /** Initial flow-control window of a connection. The codec grows it as needed. */
   private static final long CONNECTION_WINDOW = 1 << 20;
 
-  /** Datagrams that wait in the codec for the network, or for us; beyond it they are dropped. */
-  private static final int WAITING_DATAGRAMS = 256;
+  /** Length of the codec's send and receive queues for datagrams; excess ones are dropped. */
+  private static final int DATAGRAM_QUEUE_LENGTH = 256;
 
-  private static final int SEGMENTS = 40;
+  private static final int GSO_SEGMENTS = 40;
 
-  /** What has arrived is acknowledged together, and not one segmented datagram after the other. */
-  private static final int READS_A_TURN = 16;
+  /** Datagrams read in one loop, so that they are acknowledged together and not one by one. */
+  private static final int MAX_DATAGRAMS_PER_READ = 16;
 
-  /** Far above what the codec flushes at, for at the high mark it sends what little it has. */
-  private static final WriteBufferWaterMark UNSENT = new WriteBufferWaterMark(512 << 10, 1 << 20);
+  /**
+   * Far above the codec's flush threshold, because at the high water mark it sends tiny batches.
+   */
+  private static final WriteBufferWaterMark WRITE_WATER_MARK =
+      new WriteBufferWaterMark(512 << 10, 1 << 20);
 
   private static final int SOCKET_BUFFER = 4 << 20;
 
   private final IoEngine engine;
   private final EventLoopGroup loops;
   private final NettyConfig config;
-  private final NameResolver names;
+  private final NameResolver resolver;
   private final Supplier<QuicTls> newTls;
-  private final List<Bound> listening = new CopyOnWriteArrayList<>();
+  private final List<BoundEndpoint> listening = new CopyOnWriteArrayList<>();
   private final StunDemultiplexer stun;
   private @Nullable QuicTls tls;
 
-  private record Bound(QuicEndpoint socket, Channel channel, InetSocketAddress address) {}
+  private record BoundEndpoint(QuicEndpoint socket, Channel channel, InetSocketAddress address) {}
 
   /**
-   * A transport of one peer.
+   * Creates the transport of one peer.
    *
-   * @param newContext makes what the peer's connections share on one event loop
-   * @param newTls makes the peer's handshakes, when they are needed
+   * @param newContext creates the state that the peer's connections share on one event loop
+   * @param newTls creates the peer's TLS contexts on first use
    */
   public QuicTransport(
       IoEngine engine,
       EventLoopGroup loops,
       NettyConfig config,
-      NameResolver names,
+      NameResolver resolver,
       Supplier<EventLoopContext> newContext,
       Supplier<QuicTls> newTls) {
     super(newContext);
     this.engine = engine;
     this.loops = loops;
     this.config = config;
-    this.names = names;
+    this.resolver = resolver;
     this.newTls = newTls;
     this.stun = new StunDemultiplexer(engine);
   }
@@ -123,7 +126,7 @@ public final class QuicTransport extends AbstractTransport {
 
   @Override
   public boolean limitsHops() {
-    return engine.limitsHops();
+    return engine.supportsTtl();
   }
 
   @Override
@@ -138,41 +141,41 @@ public final class QuicTransport extends AbstractTransport {
 
   @Override
   CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-    return TcpChannelType.resolved(address, names, this::connectAddress);
+    return TcpChannelType.resolved(address, resolver, this::connectAddress);
   }
 
   @Override
-  Dialing dialing(Dial dial) {
-    return new QuicDialing(dial);
+  AbstractDial newDial(Dial dial) {
+    return new QuicDial(dial);
   }
 
-  // What its sockets need of it.
+  // Called by endpoints.
 
   TimeoutConfig deadlines() {
     return config.timeouts();
   }
 
-  /** Sets what both codecs of a socket have in common. */
+  /** Applies the settings that the server and client codecs share. */
   <B extends QuicCodecBuilder<B>> B configure(B codec) {
     return codec
-        .maxIdleTimeout(IDLE_SECONDS, TimeUnit.SECONDS)
+        .maxIdleTimeout(IDLE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .initialMaxData(CONNECTION_WINDOW)
         .initialMaxStreamDataBidirectionalLocal(YamuxConfig.INITIAL_WINDOW)
         .initialMaxStreamDataBidirectionalRemote(YamuxConfig.INITIAL_WINDOW)
         .initialMaxStreamsBidirectional(config.yamux().limits().maxInboundStreams())
         .initialMaxStreamsUnidirectional(0)
-        .datagram(WAITING_DATAGRAMS, WAITING_DATAGRAMS)
+        .datagram(DATAGRAM_QUEUE_LENGTH, DATAGRAM_QUEUE_LENGTH)
         .flushStrategy(FlushStrategy.afterNumBytes(64 * 1024));
   }
 
-  SegmentedDatagramPacketAllocator segments() {
+  SegmentedDatagramPacketAllocator segmentAllocator() {
     return engine == IoEngine.EPOLL
-        ? EpollQuicUtils.newSegmentedAllocator(SEGMENTS)
+        ? EpollQuicUtils.newSegmentedAllocator(GSO_SEGMENTS)
         : SegmentedDatagramPacketAllocator.NONE;
   }
 
-  List<Multiaddr> dialable(InetSocketAddress bound) {
-    return TcpChannelType.reachable(bound.getAddress(), engine.ip6Only().isPresent()).stream()
+  List<Multiaddr> listenAddresses(InetSocketAddress bound) {
+    return TcpChannelType.reachable(bound.getAddress(), engine.ip6OnlyOption().isPresent()).stream()
         .map(ip -> addressOf(new InetSocketAddress(ip, bound.getPort())))
         .toList();
   }
@@ -181,16 +184,16 @@ public final class QuicTransport extends AbstractTransport {
     return Multiaddr.of(socket.getAddress(), Protocol.UDP, socket.getPort()).encapsulate(QUIC);
   }
 
-  /** Whether a socket that is bound here can send there. */
-  static boolean reaches(InetSocketAddress bound, InetSocketAddress to) {
+  /** Returns whether a socket bound to {@code bound} can send to {@code to}. */
+  static boolean canReach(InetSocketAddress bound, InetSocketAddress to) {
     InetAddress from = bound.getAddress();
     return (from instanceof Inet6Address) == (to.getAddress() instanceof Inet6Address)
         && (from.isAnyLocalAddress()
             || from.isLoopbackAddress() == to.getAddress().isLoopbackAddress());
   }
 
-  /** The address that packets to a peer come from, when the socket is bound to all of them. */
-  static InetSocketAddress sourceTo(InetSocketAddress peer, InetSocketAddress bound) {
+  /** Returns the source address of packets to a peer, even if the socket has a wildcard address. */
+  static InetSocketAddress sourceAddress(InetSocketAddress peer, InetSocketAddress bound) {
     if (!bound.getAddress().isAnyLocalAddress()) {
       return bound;
     }
@@ -203,8 +206,8 @@ public final class QuicTransport extends AbstractTransport {
     }
   }
 
-  /** Why there is no QUIC on this machine; null if there is. */
-  private static @Nullable Throwable unavailability() {
+  /** Returns why QUIC is unavailable on this machine, or null if it is available. */
+  private static @Nullable Throwable unavailabilityCause() {
     Optional<String> outdated = NettyVersion.quicProblem();
     if (outdated.isPresent()) {
       return new IllegalStateException(outdated.get());
@@ -213,14 +216,14 @@ public final class QuicTransport extends AbstractTransport {
     return cause == null ? null : NativeLibrary.QUIC.unavailable(cause);
   }
 
-  private void lookAtBuffers(Channel socket) {
-    int given = ((DatagramChannelConfig) socket.config()).getReceiveBufferSize();
-    if (given < SOCKET_BUFFER) {
+  private void warnIfBufferIsSmall(Channel socket) {
+    int actual = ((DatagramChannelConfig) socket.config()).getReceiveBufferSize();
+    if (actual < SOCKET_BUFFER) {
       contextOf(socket.eventLoop())
-          .events()
+          .observer()
           .onWarning(
-              "QUIC loses packets when it is fast, because the system allows its sockets only "
-                  + given / 1024
+              "QUIC loses packets at high rates, because UDP socket buffers are limited to "
+                  + actual / 1024
                   + " KiB: "
                   + bufferRemedy());
     }
@@ -235,22 +238,26 @@ public final class QuicTransport extends AbstractTransport {
   private synchronized QuicTls tls(EventLoop loop) {
     if (tls == null) {
       tls = newTls.get();
-      QuicInternals.warning().ifPresent(contextOf(loop).events()::onWarning);
+      QuicInternals.warning().ifPresent(contextOf(loop).observer()::onWarning);
     }
     return tls;
   }
 
   @Override
   void listen(
-      Multiaddr address, SocketAddress where, Inbound inbound, CompletableFuture<Listener> result) {
-    Throwable missing = unavailability();
-    if (missing != null) {
-      result.completeExceptionally(new TransportException.ListenFailed(address, missing));
+      Multiaddr address,
+      SocketAddress socketAddress,
+      Inbound inbound,
+      CompletableFuture<Listener> result) {
+    Throwable unavailable = unavailabilityCause();
+    if (unavailable != null) {
+      result.completeExceptionally(new TransportException.ListenFailed(address, unavailable));
       return;
     }
     EventLoop loop = loops.next();
     QuicEndpoint socket = new QuicEndpoint(this, tls(loop), true);
-    ChannelFuture bound = bootstrap((InetSocketAddress) where, loop).handler(socket).bind(where);
+    ChannelFuture bound =
+        bootstrap((InetSocketAddress) socketAddress, loop).handler(socket).bind(socketAddress);
     Consumer<Throwable> failed =
         cause -> result.completeExceptionally(new TransportException.ListenFailed(address, cause));
     bound.addListener(
@@ -268,23 +275,24 @@ public final class QuicTransport extends AbstractTransport {
   /** Starts to accept connections on a bound channel. */
   private Listener accept(QuicEndpoint socket, Channel channel, Inbound inbound) {
     channel.pipeline().addFirst(stun);
-    lookAtBuffers(channel);
-    Bound one = new Bound(socket, channel, (InetSocketAddress) channel.localAddress());
+    warnIfBufferIsSmall(channel);
+    BoundEndpoint entry =
+        new BoundEndpoint(socket, channel, (InetSocketAddress) channel.localAddress());
     Listener listener = socket.listen(inbound);
-    listening.add(one);
-    channel.closeFuture().addListener(closed -> listening.remove(one));
-    sockets().add(channel, () -> listener.close());
+    listening.add(entry);
+    channel.closeFuture().addListener(closed -> listening.remove(entry));
+    channels().add(channel, () -> listener.close());
     return listener;
   }
 
-  private Bootstrap bootstrap(InetSocketAddress where, EventLoop loop) {
+  private Bootstrap bootstrap(InetSocketAddress socketAddress, EventLoop loop) {
     SocketProtocolFamily family =
-        where.getAddress() instanceof Inet6Address
+        socketAddress.getAddress() instanceof Inet6Address
             ? SocketProtocolFamily.INET6
             : SocketProtocolFamily.INET;
     Bootstrap bootstrap = new Bootstrap();
     if (family == SocketProtocolFamily.INET6) {
-      engine.ip6Only().ifPresent(only -> bootstrap.option(only, 1));
+      engine.ip6OnlyOption().ifPresent(only -> bootstrap.option(only, 1));
     }
     if (engine == IoEngine.EPOLL) {
       bootstrap.option(EpollChannelOption.UDP_GRO, true);
@@ -294,14 +302,17 @@ public final class QuicTransport extends AbstractTransport {
         .channelFactory(engine.datagramChannels(family))
         .option(ChannelOption.SO_RCVBUF, SOCKET_BUFFER)
         .option(ChannelOption.SO_SNDBUF, SOCKET_BUFFER)
-        .option(ChannelOption.WRITE_BUFFER_WATER_MARK, UNSENT)
+        .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
         .option(
             ChannelOption.RECVBUF_ALLOCATOR,
-            new FixedRecvByteBufAllocator(64 * 1024).maxMessagesPerRead(READS_A_TURN))
+            new FixedRecvByteBufAllocator(64 * 1024).maxMessagesPerRead(MAX_DATAGRAMS_PER_READ))
         .disableResolver();
   }
 
-  /** What stands before {@code /quic-v1}; nothing if the address does not end in it. */
+  /**
+   * Returns the components before {@code /quic-v1}, or an empty list if the address does not end
+   * with it.
+   */
   private static List<Component> withoutQuic(Multiaddr address) {
     List<Component> parts = address.withoutPeerId().components();
     int last = parts.size() - 1;
@@ -310,10 +321,10 @@ public final class QuicTransport extends AbstractTransport {
         : List.of();
   }
 
-  private final class QuicDialing extends Dialing {
+  private final class QuicDial extends AbstractDial {
     private @Nullable QuicHandshake handshake;
 
-    QuicDialing(Dial dial) {
+    QuicDial(Dial dial) {
       super(dial);
     }
 
@@ -324,28 +335,28 @@ public final class QuicTransport extends AbstractTransport {
 
     @Override
     public void cancel() {
-      end(new TransportException.Cancelled(dial.address()));
+      abort(new TransportException.Cancelled(dial.address()));
     }
 
     @Override
-    public void failed(TransportException why) {
-      result.completeExceptionally(why);
+    public void onFailure(TransportException failure) {
+      result.completeExceptionally(failure);
     }
 
     @Override
-    void begin(SocketAddress where) {
-      InetSocketAddress to = (InetSocketAddress) where;
-      Throwable missing = unavailability();
-      if (missing != null) {
-        failed(new TransportException.Refused(dial.address(), missing));
+    void start(SocketAddress socketAddress) {
+      InetSocketAddress to = (InetSocketAddress) socketAddress;
+      Throwable unavailable = unavailabilityCause();
+      if (unavailable != null) {
+        onFailure(new TransportException.Refused(dial.address(), unavailable));
         return;
       }
-      for (Bound one : listening) {
+      for (BoundEndpoint entry : listening) {
         boolean wanted =
-            dial.fromPort() == Dial.ANY_PORT || dial.fromPort() == one.address.getPort();
-        if (wanted && reaches(one.address, to)) {
-          loop = one.channel.eventLoop();
-          onLoop(() -> shakeHands(one.socket, to));
+            dial.fromPort() == Dial.ANY_PORT || dial.fromPort() == entry.address.getPort();
+        if (wanted && canReach(entry.address, to)) {
+          loop = entry.channel.eventLoop();
+          onLoop(() -> startHandshake(entry.socket, to));
           return;
         }
       }
@@ -354,45 +365,47 @@ public final class QuicTransport extends AbstractTransport {
       onLoop(() -> connect(chosen, to));
     }
 
-    /** A socket that is connected hears at once when nobody listens at the other end. */
-    private void connect(EventLoop on, InetSocketAddress to) {
+    /** Dials from a new connected socket, which learns immediately if the remote port is closed. */
+    private void connect(EventLoop eventLoop, InetSocketAddress to) {
       if (result.isDone()) {
         return;
       }
-      QuicEndpoint socket = new QuicEndpoint(QuicTransport.this, tls(on), false);
-      Bootstrap bootstrap = bootstrap(to, on).handler(socket);
+      QuicEndpoint socket = new QuicEndpoint(QuicTransport.this, tls(eventLoop), false);
+      Bootstrap bootstrap = bootstrap(to, eventLoop).handler(socket);
       ChannelFuture connected =
           dial.fromPort() <= 0
               ? bootstrap.connect(to)
               : bootstrap.connect(to, new InetSocketAddress(dial.fromPort()));
-      sockets().add(connected.channel(), () -> end(new TransportException.TransportClosed(name())));
+      channels()
+          .add(connected.channel(), () -> abort(new TransportException.TransportClosed(name())));
       connected.addListener(
           done -> {
             if (connected.isSuccess()) {
-              onLoop(() -> shakeHands(socket, to));
-              socket.closeIfUnused(); // if the dial has ended or failed meanwhile
+              onLoop(() -> startHandshake(socket, to));
+              socket.closeIfUnused(); // in case the dial has already ended
             } else {
-              sockets().remove(connected.channel());
-              failed(new TransportException.Refused(dial.address(), connected.cause()));
+              channels().remove(connected.channel());
+              onFailure(new TransportException.Refused(dial.address(), connected.cause()));
             }
           });
     }
 
-    private void shakeHands(QuicEndpoint socket, InetSocketAddress to) {
+    private void startHandshake(QuicEndpoint socket, InetSocketAddress to) {
       if (!result.isDone()) {
-        QuicHandshake begun = socket.dial(dial, to, this);
-        handshake = begun;
-        sockets().add(begun.channel(), () -> end(new TransportException.TransportClosed(name())));
+        QuicHandshake started = socket.dial(dial, to, this);
+        handshake = started;
+        channels()
+            .add(started.channel(), () -> abort(new TransportException.TransportClosed(name())));
       }
     }
 
-    private void end(TransportException why) {
+    private void abort(TransportException failure) {
       onLoop(
           () -> {
             if (handshake != null) {
-              handshake.fail(why);
+              handshake.fail(failure);
             }
-            failed(why);
+            onFailure(failure);
           });
     }
   }

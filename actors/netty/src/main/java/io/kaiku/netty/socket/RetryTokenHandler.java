@@ -14,13 +14,13 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * The tokens by which dialers show that they receive what is sent to their address, before there is
- * any state for them (RFC 9000, 8.1.2). They are asked for only when many handshakes are under way.
- * Belongs to the event loop of its socket.
+ * Issues and validates Retry tokens, with which a client proves its address before the server keeps
+ * any state (RFC 9000, 8.1.2). Tokens are required only while many handshakes are in progress.
+ * Confined to the endpoint's event loop.
  */
 final class RetryTokenHandler implements QuicTokenHandler {
   private static final String HMAC = "HmacSHA256";
-  private static final int SIGNATURE = 16;
+  private static final int SIGNATURE_BYTES = 16;
   private static final long ROTATION_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   private final SecureRandom random;
@@ -28,7 +28,7 @@ final class RetryTokenHandler implements QuicTokenHandler {
   private SecretKeySpec secret;
   private SecretKeySpec previous;
   private long rotatedNanos = System.nanoTime();
-  private boolean demanded;
+  private boolean required;
 
   RetryTokenHandler(SecureRandom random) {
     this.random = random;
@@ -37,44 +37,44 @@ final class RetryTokenHandler implements QuicTokenHandler {
     try {
       this.hmac = Mac.getInstance(HMAC);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("this Java has no HMAC-SHA-256", e);
+      throw new IllegalStateException("this JVM does not provide HMAC-SHA-256", e);
     }
   }
 
-  /** Whether who comes next without a token has to ask again with one. */
-  void demand(boolean fromNowOn) {
-    demanded = fromNowOn;
+  /** Sets whether a client without a token is sent a Retry. */
+  void requireToken(boolean value) {
+    required = value;
   }
 
   @Override
   public boolean writeToken(ByteBuf out, ByteBuf id, InetSocketAddress address) {
-    if (demanded) {
+    if (required) {
       rotate();
       byte[] original = ByteBufUtil.getBytes(id);
       out.writeBytes(sign(secret, address, original)).writeBytes(original);
     }
-    return demanded;
+    return required;
   }
 
-  /** The offset behind the signature, where the original connection id begins; -1 if forged. */
+  /** Returns the offset of the original connection ID within the token, or -1 if it is invalid. */
   @Override
   public int validateToken(ByteBuf token, InetSocketAddress address) {
-    if (token.readableBytes() <= SIGNATURE || token.readableBytes() > maxTokenLength()) {
+    if (token.readableBytes() <= SIGNATURE_BYTES || token.readableBytes() > maxTokenLength()) {
       return -1;
     }
     rotate();
     byte[] all = ByteBufUtil.getBytes(token);
-    byte[] signature = Arrays.copyOf(all, SIGNATURE);
-    byte[] original = Arrays.copyOfRange(all, SIGNATURE, all.length);
+    byte[] signature = Arrays.copyOf(all, SIGNATURE_BYTES);
+    byte[] original = Arrays.copyOfRange(all, SIGNATURE_BYTES, all.length);
     return MessageDigest.isEqual(signature, sign(secret, address, original))
             || MessageDigest.isEqual(signature, sign(previous, address, original))
-        ? SIGNATURE
+        ? SIGNATURE_BYTES
         : -1;
   }
 
   @Override
   public int maxTokenLength() {
-    return SIGNATURE + Quic.MAX_CONN_ID_LEN;
+    return SIGNATURE_BYTES + Quic.MAX_CONN_ID_LEN;
   }
 
   private byte[] sign(SecretKeySpec key, InetSocketAddress address, byte[] original) {
@@ -86,7 +86,7 @@ final class RetryTokenHandler implements QuicTokenHandler {
     hmac.update(address.getAddress().getAddress());
     hmac.update((byte) (address.getPort() >> 8));
     hmac.update((byte) address.getPort());
-    return Arrays.copyOf(hmac.doFinal(original), SIGNATURE);
+    return Arrays.copyOf(hmac.doFinal(original), SIGNATURE_BYTES);
   }
 
   private void rotate() {

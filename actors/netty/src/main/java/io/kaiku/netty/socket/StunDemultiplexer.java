@@ -18,11 +18,14 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 
-/** The first handler of each port that listens for QUIC: takes STUN out, and puts it in. */
+/**
+ * Lets STUN share the QUIC listening ports: as their first handler, it extracts incoming STUN
+ * packets and sends outgoing ones.
+ */
 @ChannelHandler.Sharable
 final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements StunPorts {
-  private static final int HEADER = 20;
-  private static final int LONGEST = 1_280;
+  private static final int HEADER_BYTES = 20;
+  private static final int MAX_PACKET_BYTES = 1_280;
   private static final int MAGIC_COOKIE = 0x2112A442;
 
   private final IoEngine engine;
@@ -64,23 +67,23 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
 
   private static boolean isStun(ByteBuf packet) {
     int size = packet.readableBytes();
-    return size >= HEADER
-        && size <= LONGEST
+    return size >= HEADER_BYTES
+        && size <= MAX_PACKET_BYTES
         && packet.getUnsignedByte(0) <= 3
         && packet.getInt(4) == MAGIC_COOKIE;
   }
 
   @Override
   public void send(int fromPort, Multiaddr to, Bytes packet, int hops) {
-    var there = new InetSocketAddress(to.ip().orElseThrow(), to.port(Protocol.UDP).orElseThrow());
-    if (hops > 0 && !(engine.limitsHops() && to.has(Protocol.IP4))) {
+    var target = new InetSocketAddress(to.ip().orElseThrow(), to.port(Protocol.UDP).orElseThrow());
+    if (hops > 0 && !(engine.supportsTtl() && to.has(Protocol.IP4))) {
       return;
     }
     for (ChannelHandlerContext socket : sockets) {
-      if (socket.channel().localAddress() instanceof InetSocketAddress own
-          && own.getPort() == fromPort
-          && QuicTransport.reaches(own, there)) {
-        socket.executor().execute(() -> write(socket, there, packet, hops));
+      if (socket.channel().localAddress() instanceof InetSocketAddress local
+          && local.getPort() == fromPort
+          && QuicTransport.canReach(local, target)) {
+        socket.executor().execute(() -> write(socket, target, packet, hops));
         return;
       }
     }
@@ -89,14 +92,14 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   private void write(ChannelHandlerContext socket, InetSocketAddress to, Bytes packet, int hops) {
     Runnable write =
         () ->
-            Channels.unwatched(
+            Channels.ignoreResult(
                 socket.writeAndFlush(
                     new DatagramPacket(Unpooled.wrappedBuffer(packet.toArray()), to)));
     if (hops == 0) {
       write.run();
     } else if (socket.channel().isOpen()) {
-      socket.flush(); // what connections have written is to go all the way
-      engine.withHops(socket.channel(), hops, write);
+      socket.flush(); // pending QUIC packets must be sent with the normal TTL
+      engine.withTtl(socket.channel(), hops, write);
     }
   }
 }

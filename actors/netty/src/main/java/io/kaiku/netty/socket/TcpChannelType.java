@@ -30,24 +30,27 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** TCP at {@code /ip4}, {@code /ip6}, and for listening also {@code /dns}. */
+/**
+ * TCP channels at {@code /ip4} and {@code /ip6} addresses. Listen addresses may also use {@code
+ * /dns}.
+ */
 public final class TcpChannelType implements ChannelType {
-  /** What reads begin with and fall back to when little arrives. */
-  private static final int SMALL_READ = 2 * 1024;
+  /** Initial and minimum size of the adaptive read buffer. */
+  private static final int MIN_READ_BYTES = 2 * 1024;
 
   private final IoEngine engine;
   private final NettyConfig config;
-  private final NameResolver names;
+  private final NameResolver resolver;
 
   /**
-   * TCP on the sockets of an engine.
+   * Creates the type for an I/O engine.
    *
-   * @param names for listening at names
+   * @param resolver resolves DNS names in listen addresses
    */
-  public TcpChannelType(IoEngine engine, NettyConfig config, NameResolver names) {
+  public TcpChannelType(IoEngine engine, NettyConfig config, NameResolver resolver) {
     this.engine = engine;
     this.config = config;
-    this.names = names;
+    this.resolver = resolver;
   }
 
   @Override
@@ -60,7 +63,7 @@ public final class TcpChannelType implements ChannelType {
     return isSocket(address.withoutPeerId().components(), Protocol.TCP);
   }
 
-  /** Whether these components are a port of an IP address or a name. */
+  /** Returns whether the components are an IP address or DNS name followed by a port. */
   static boolean isSocket(List<Component> parts, Protocol transport) {
     return socketAddress(parts, transport).isPresent()
         || (parts.size() == 2 && isName(parts.get(0)) && parts.get(1).protocol() == transport);
@@ -71,7 +74,9 @@ public final class TcpChannelType implements ChannelType {
     return socketAddress(address.withoutPeerId().components(), Protocol.TCP);
   }
 
-  /** The socket of an IP address and a port; empty if these components are something else. */
+  /**
+   * Converts an IP address and port to a socket address. Returns empty for any other components.
+   */
   static Optional<SocketAddress> socketAddress(List<Component> parts, Protocol transport) {
     int at = parts.size() == 3 && parts.get(0).protocol() == Protocol.IP6ZONE ? 1 : 0;
     if (parts.size() != at + 2 || parts.get(at + 1).protocol() != transport) {
@@ -87,25 +92,25 @@ public final class TcpChannelType implements ChannelType {
   }
 
   @Override
-  public boolean abandonsConnects() {
+  public boolean canCloseWhileConnecting() {
     return true;
   }
 
   @Override
   public CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-    return resolved(address, names, this::connectAddress);
+    return resolved(address, resolver, this::connectAddress);
   }
 
-  /** The socket of an address that may have a name, which is looked up. */
+  /** Converts a multiaddr to a socket address, resolving its DNS name if it has one. */
   static CompletionStage<SocketAddress> resolved(
       Multiaddr address,
-      NameResolver names,
+      NameResolver resolver,
       Function<Multiaddr, Optional<SocketAddress>> socketOf) {
     Optional<SocketAddress> known = socketOf.apply(address);
     if (known.isPresent()) {
       return CompletableFuture.completedFuture(known.get());
     }
-    return names
+    return resolver
         .resolve(address.withoutPeerId(), 1)
         .thenCompose(
             found ->
@@ -125,9 +130,9 @@ public final class TcpChannelType implements ChannelType {
   }
 
   @Override
-  public List<Multiaddr> dialable(SocketAddress bound) {
+  public List<Multiaddr> listenAddresses(SocketAddress bound) {
     InetSocketAddress inet = (InetSocketAddress) bound;
-    return reachable(inet.getAddress(), engine.ip6Only().isPresent()).stream()
+    return reachable(inet.getAddress(), engine.ip6OnlyOption().isPresent()).stream()
         .map(ip -> Multiaddr.of(ip, Protocol.TCP, inet.getPort()))
         .toList();
   }
@@ -136,22 +141,22 @@ public final class TcpChannelType implements ChannelType {
   public void configure(Bootstrap bootstrap, Dial dial) {
     if (dial.fromPort() > 0) {
       bootstrap.localAddress(dial.fromPort());
-      engine.sharePort(bootstrap);
+      engine.reusePort(bootstrap);
     }
     bootstrap
         .channel(engine.socketChannel())
         .option(ChannelOption.TCP_NODELAY, true)
         .option(ChannelOption.SO_KEEPALIVE, true)
-        .option(ChannelOption.RECVBUF_ALLOCATOR, reads())
+        .option(ChannelOption.RECVBUF_ALLOCATOR, readAllocator())
         .option(ChannelOption.WRITE_BUFFER_WATER_MARK, config.sockets().waterMark())
         .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) config.timeouts().connectMs());
   }
 
   @Override
-  public void configure(ServerBootstrap bootstrap, SocketAddress where) {
-    boolean ip6 = ((InetSocketAddress) where).getAddress() instanceof Inet6Address;
+  public void configure(ServerBootstrap bootstrap, SocketAddress socketAddress) {
+    boolean ip6 = ((InetSocketAddress) socketAddress).getAddress() instanceof Inet6Address;
     if (ip6) {
-      engine.ip6Only().ifPresent(only -> bootstrap.option(only, 1));
+      engine.ip6OnlyOption().ifPresent(only -> bootstrap.option(only, 1));
     }
     bootstrap
         .channelFactory(
@@ -160,47 +165,48 @@ public final class TcpChannelType implements ChannelType {
         .option(ChannelOption.SO_BACKLOG, config.sockets().backlog())
         .childOption(ChannelOption.TCP_NODELAY, true)
         .childOption(ChannelOption.SO_KEEPALIVE, true)
-        .childOption(ChannelOption.RECVBUF_ALLOCATOR, reads())
+        .childOption(ChannelOption.RECVBUF_ALLOCATOR, readAllocator())
         .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, config.sockets().waterMark());
   }
 
   @Override
   public boolean limitsHops() {
-    return engine.limitsHops();
+    return engine.supportsTtl();
   }
 
   @Override
   public void connect(Channel channel, Dial dial, Runnable connect) {
     if (dial.hops() > 0 && limitsHops()) {
-      engine.withHops(channel, dial.hops(), connect);
+      engine.withTtl(channel, dial.hops(), connect);
     } else {
       connect.run();
     }
   }
 
   @Override
-  public void connected(Channel channel) {
-    engine.retryEverySecond(channel);
-    // Pings are patient in private networks, for processes pause; a pulled cable need not wait.
+  public void onConnected(Channel channel) {
+    engine.capRetransmissionTimeout(channel);
+    // On private networks the ping timeout is long, to tolerate paused processes. A dead host or
+    // link can be detected sooner, by the kernel.
     if (channel.isActive()
         && channel.remoteAddress() instanceof InetSocketAddress remote
         && addressOf(remote).scope() == AddressScope.PRIVATE) {
-      engine.giveUpAfter(channel, config.timeouts().keepAliveMs() / 2);
+      engine.setUserTimeout(channel, config.timeouts().keepAliveMs() / 2);
     }
   }
 
   /**
-   * From now on dials may come from the same port, as hole punching needs it. Not before: then two
-   * processes could listen there, and neither would be told.
+   * Allows dials to use the listening port, as hole punching requires. This is done only after
+   * binding; otherwise two processes could listen on the same port without an error.
    */
   @Override
-  public void bound(Channel listening) {
-    engine.sharePort(listening);
+  public void onBound(Channel listening) {
+    engine.reusePort(listening);
   }
 
-  private RecvByteBufAllocator reads() {
+  private RecvByteBufAllocator readAllocator() {
     return new AdaptiveRecvByteBufAllocator(
-        SMALL_READ, SMALL_READ, config.sockets().maxReadBytes());
+        MIN_READ_BYTES, MIN_READ_BYTES, config.sockets().maxReadBytes());
   }
 
   static boolean isName(Component part) {
@@ -221,11 +227,11 @@ public final class TcpChannelType implements ChannelType {
   }
 
   /**
-   * An address by which a socket that is bound to {@code bound} can be reached: itself, or if it is
-   * unspecified those of all interfaces that are up. Link-local addresses are left out, because
-   * they mean nothing without a zone.
+   * Returns the IP addresses at which a socket bound to {@code bound} is reachable: that address
+   * or, for a wildcard, those of all interfaces that are up. Link-local addresses are omitted,
+   * because they are meaningless without a zone.
    *
-   * @param ip6Only whether a socket that is bound to {@code ::} takes no IPv4
+   * @param ip6Only whether a socket bound to {@code ::} accepts only IPv6
    */
   static List<InetAddress> reachable(InetAddress bound, boolean ip6Only) {
     if (!bound.isAnyLocalAddress()) {
@@ -246,9 +252,9 @@ public final class TcpChannelType implements ChannelType {
     }
   }
 
-  private static boolean isUp(NetworkInterface one) {
+  private static boolean isUp(NetworkInterface networkInterface) {
     try {
-      return one.isUp();
+      return networkInterface.isUp();
     } catch (SocketException e) {
       return false;
     }

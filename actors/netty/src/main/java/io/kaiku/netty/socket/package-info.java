@@ -1,5 +1,6 @@
 /**
- * Transports over channels: listening, dialing, and the addresses of TCP and of memory.
+ * The transport implementations: listening, dialing, and conversion between multiaddrs and socket
+ * addresses.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -9,58 +9,59 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What arrives on a substream, delivered to one subscriber under demand and credited to the other
- * side as it is delivered.
+ * Publishes the data received on a substream to a single subscriber. The remote peer gets window
+ * credit only for data that has been delivered.
  *
- * <p>Its own methods belong to the lane's thread; those of {@link Flow} may be called from any.
+ * <p>The {@link Flow} methods may be called from any thread; all other methods only on the
+ * executor's.
  */
 public final class InboundPublisher implements Flow.Publisher<Bytes> {
-  private final SubstreamExecutor lane;
+  private final SubstreamExecutor executor;
   private final Reader reader;
-  private final AtomicBoolean taken = new AtomicBoolean();
+  private final AtomicBoolean subscribed = new AtomicBoolean();
   private final AtomicLong newDemand = new AtomicLong();
   private Flow.@Nullable Subscriber<? super Bytes> subscriber;
   private @Nullable ReceiveBuffer unread;
   private long demand;
   private @Nullable Throwable failure;
   private boolean finished;
-  private boolean over;
+  private boolean done;
   private boolean delivering;
 
-  /** What the publisher tells of its subscriber. */
+  /** Callbacks to the substream. */
   public interface Reader {
-    /** So many bytes were delivered, or dropped because nobody will read them. */
+    /** Reports bytes that were delivered, or discarded because they will never be read. */
     void consumed(int bytes);
 
-    /** The subscriber threw, which it must not; it gets no further signal. */
+    /** Reports that the subscriber threw, violating rule 2.13. It receives no further signals. */
     void subscriberThrew(Throwable thrown);
   }
 
-  /** A publisher without a subscriber. */
-  public InboundPublisher(SubstreamExecutor lane, Reader reader) {
-    this.lane = lane;
+  /** Creates a publisher without a subscriber. */
+  public InboundPublisher(SubstreamExecutor executor, Reader reader) {
+    this.executor = executor;
     this.reader = reader;
   }
 
   @Override
-  public void subscribe(Flow.Subscriber<? super Bytes> newcomer) {
-    Objects.requireNonNull(newcomer, "subscriber");
-    if (!taken.compareAndSet(false, true)) {
-      refuse(newcomer);
+  public void subscribe(Flow.Subscriber<? super Bytes> newSubscriber) {
+    Objects.requireNonNull(newSubscriber, "subscriber");
+    if (!subscribed.compareAndSet(false, true)) {
+      reject(newSubscriber);
       return;
     }
-    lane.execute(() -> begin(newcomer));
+    executor.execute(() -> start(newSubscriber));
   }
 
-  /** Takes what has arrived. */
+  /** Delivers received data, or buffers it until there is demand. */
   public void received(Bytes data) {
-    if (over) {
+    if (done) {
       reader.consumed(data.size());
       return;
     }
     if (demand > 0 && !delivering && subscriber != null && isEmpty()) {
       delivering = true;
-      hand(data);
+      emit(data);
       delivering = false;
     } else {
       buffer().add(data);
@@ -68,38 +69,38 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
     deliver();
   }
 
-  /** The other side writes no more; the subscriber is told after the last byte. */
+  /** Marks the end of the input. The subscriber is completed after the last byte. */
   public void finish() {
     finished = true;
     deliver();
   }
 
-  /** Ends at once, with unread bytes dropped; without effect after the end. */
+  /** Discards unread data and signals an error. Has no effect after a terminal signal. */
   public void fail(Throwable cause) {
-    if (over || failure != null) {
+    if (done || failure != null) {
       return;
     }
-    drop();
+    discardUnread();
     failure = cause;
     if (subscriber != null) {
       terminate();
     }
   }
 
-  /** Whether the other side has finished, or nobody will read what it sends. */
+  /** Returns whether the remote peer has finished writing, or the subscription has ended. */
   public boolean isFinished() {
-    return finished || over;
+    return finished || done;
   }
 
-  /** Whether bytes wait for somebody who has not come yet. */
-  public boolean isUnclaimed() {
+  /** Returns whether data is buffered but there is no subscriber yet. */
+  public boolean isAwaitingSubscriber() {
     return subscriber == null && !isEmpty();
   }
 
-  private void begin(Flow.Subscriber<? super Bytes> newcomer) {
-    subscriber = newcomer;
+  private void start(Flow.Subscriber<? super Bytes> newSubscriber) {
+    subscriber = newSubscriber;
     delivering = true;
-    guarded(() -> newcomer.onSubscribe(new Demand()));
+    guarded(() -> newSubscriber.onSubscribe(new InboundSubscription()));
     delivering = false;
     if (failure != null) {
       terminate();
@@ -108,8 +109,8 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
     }
   }
 
-  private void demand(long more) {
-    if (over) {
+  private void addDemand(long more) {
+    if (done) {
       return;
     }
     if (more <= 0) {
@@ -125,52 +126,52 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
       return;
     }
     delivering = true;
-    while (!over && demand > 0 && unread != null && unread.size() > 0) {
-      hand(Objects.requireNonNull(unread.poll()));
+    while (!done && demand > 0 && unread != null && unread.size() > 0) {
+      emit(Objects.requireNonNull(unread.poll()));
     }
     delivering = false;
-    if (!over && (failure != null || (finished && isEmpty()))) {
+    if (!done && (failure != null || (finished && isEmpty()))) {
       terminate();
     }
   }
 
-  private void hand(Bytes chunk) {
+  private void emit(Bytes chunk) {
     if (demand != Long.MAX_VALUE) {
       demand--;
     }
     reader.consumed(chunk.size());
-    Flow.Subscriber<? super Bytes> to = Objects.requireNonNull(subscriber);
-    guarded(() -> to.onNext(chunk));
+    Flow.Subscriber<? super Bytes> target = Objects.requireNonNull(subscriber);
+    guarded(() -> target.onNext(chunk));
   }
 
   private void terminate() {
-    if (over || delivering) {
+    if (done || delivering) {
       return;
     }
-    over = true;
-    Flow.Subscriber<? super Bytes> to = Objects.requireNonNull(subscriber);
+    done = true;
+    Flow.Subscriber<? super Bytes> target = Objects.requireNonNull(subscriber);
     subscriber = null;
     Throwable cause = failure;
     guarded(
         () -> {
           if (cause == null) {
-            to.onComplete();
+            target.onComplete();
           } else {
-            to.onError(cause);
+            target.onError(cause);
           }
         });
   }
 
   private void cancel() {
-    if (over) {
+    if (done) {
       return;
     }
-    over = true;
+    done = true;
     subscriber = null;
-    drop();
+    discardUnread();
   }
 
-  private void drop() {
+  private void discardUnread() {
     int dropped = unread == null ? 0 : unread.clear();
     unread = null;
     if (dropped > 0) {
@@ -198,7 +199,7 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
     return unread;
   }
 
-  private static void refuse(Flow.Subscriber<? super Bytes> second) {
+  private static void reject(Flow.Subscriber<? super Bytes> second) {
     second.onSubscribe(
         new Flow.Subscription() {
           @Override
@@ -207,10 +208,10 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
           @Override
           public void cancel() {}
         });
-    second.onError(new IllegalStateException("a substream is read by one subscriber only"));
+    second.onError(new IllegalStateException("a substream allows only one subscriber"));
   }
 
-  private final class Demand implements Flow.Subscription {
+  private final class InboundSubscription implements Flow.Subscription {
     private volatile boolean cancelled;
 
     @Override
@@ -218,19 +219,19 @@ public final class InboundPublisher implements Flow.Publisher<Bytes> {
       if (cancelled) {
         return;
       }
-      if (lane.inEventLoop()) {
-        demand(n);
+      if (executor.inEventLoop()) {
+        addDemand(n);
       } else if (n <= 0) {
-        lane.execute(() -> demand(n));
+        executor.execute(() -> addDemand(n));
       } else if (newDemand.getAndUpdate(old -> old + n < 0 ? Long.MAX_VALUE : old + n) == 0) {
-        lane.execute(() -> demand(newDemand.getAndSet(0)));
+        executor.execute(() -> addDemand(newDemand.getAndSet(0)));
       }
     }
 
     @Override
     public void cancel() {
       cancelled = true;
-      lane.execute(InboundPublisher.this::cancel);
+      executor.execute(InboundPublisher.this::cancel);
     }
   }
 }

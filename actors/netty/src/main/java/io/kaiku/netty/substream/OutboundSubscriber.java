@@ -13,59 +13,60 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is to be sent on a substream, asked for as the other side's window and the socket take it.
+ * Subscribes to the data to send on a substream, and requests it only as fast as the send window
+ * and the socket allow.
  *
- * <p>Signals may come from any thread and are handled on the lane's, in their order; its own
- * methods belong to the lane's thread.
+ * <p>Signals may arrive on any thread, and are handled in order on the executor's. All other
+ * methods must be called on the executor's thread.
  */
 public final class OutboundSubscriber implements Flow.Subscriber<Bytes> {
-  /** Bytes that are asked for beyond what was taken, as far as the size of chunks is known. */
-  private static final int ASKED_BYTES = 256 * 1024;
+  /** Target for queued plus requested bytes, estimated from the size of the last chunk. */
+  private static final int PREFETCH_BYTES = 256 * 1024;
 
-  private static final int MAX_ASKED_CHUNKS = 32;
+  private static final int MAX_PREFETCH_CHUNKS = 32;
 
-  private final SubstreamExecutor lane;
+  private final SubstreamExecutor executor;
   private final Writer writer;
-  private final AtomicBoolean taken = new AtomicBoolean();
+  private final AtomicBoolean hasSource = new AtomicBoolean();
   private final Queue<Runnable> signals = new ConcurrentLinkedQueue<>();
   private final AtomicInteger unhandled = new AtomicInteger();
-  private final ArrayDeque<Bytes> surplus = new ArrayDeque<>(0);
+  private final ArrayDeque<Bytes> pending = new ArrayDeque<>(0);
   private Flow.@Nullable Subscription source;
-  private int asked;
-  private int chunkSize = ASKED_BYTES;
-  private boolean asking;
+  private int requested;
+  private int chunkSize = PREFETCH_BYTES;
+  private boolean requesting;
   private boolean completed;
-  private boolean over;
+  private boolean done;
 
-  /** The substream below. */
+  /** The sending side of the substream. */
   public interface Writer {
-    /** Whether {@link #write} may be called. */
+    /** Returns whether {@link #write} may be called. */
     boolean isWritable();
 
-    /** Bytes that were written and wait for the window or the socket. */
+    /** Returns the bytes that are waiting for window credit or for the socket. */
     int queuedBytes();
 
-    /** Queues at least one byte. */
+    /** Queues a non-empty chunk. */
     void write(Bytes data);
 
-    /** Nothing more will be written. */
+    /** Closes the substream for writing. */
     void finish();
 
-    /** The source failed. */
+    /** Resets the substream because the source failed. */
     void reset(ErrorCode code);
   }
 
-  /** A subscriber without a source. */
-  public OutboundSubscriber(SubstreamExecutor lane, Writer writer) {
-    this.lane = lane;
+  /** Creates a subscriber without a source. */
+  public OutboundSubscriber(SubstreamExecutor executor, Writer writer) {
+    this.executor = executor;
     this.writer = writer;
   }
 
   @Override
   public void onSubscribe(Flow.Subscription subscription) {
     Objects.requireNonNull(subscription, "subscription");
-    if (taken.compareAndSet(false, true)) {
-      signal(() -> subscribed(subscription));
+    if (hasSource.compareAndSet(false, true)) {
+      signal(() -> handleSubscribe(subscription));
     } else {
       subscription.cancel();
     }
@@ -74,122 +75,126 @@ public final class OutboundSubscriber implements Flow.Subscriber<Bytes> {
   @Override
   public void onNext(Bytes data) {
     Objects.requireNonNull(data, "data");
-    signal(() -> next(data));
+    signal(() -> handleNext(data));
   }
 
   @Override
   public void onError(Throwable cause) {
     Objects.requireNonNull(cause, "cause");
-    signal(() -> failed(cause));
+    signal(() -> handleError(cause));
   }
 
   @Override
   public void onComplete() {
-    signal(this::completed);
+    signal(this::handleComplete);
   }
 
-  /** The substream takes more. */
+  /** Resumes writing, now that the substream is writable again. */
   public void writable() {
-    while (!over && !surplus.isEmpty() && writer.isWritable()) {
-      writer.write(surplus.remove());
+    while (!done && !pending.isEmpty() && writer.isWritable()) {
+      writer.write(pending.remove());
     }
-    if (!over && completed && surplus.isEmpty()) {
-      over = true;
+    if (!done && completed && pending.isEmpty()) {
+      done = true;
       writer.finish();
     }
-    ask();
+    requestMore();
   }
 
-  /** The substream takes nothing any more; the source is cancelled. */
+  /** Cancels the source, because the substream accepts no more data. */
   public void end() {
-    if (over) {
+    if (done) {
       return;
     }
-    over = true;
-    surplus.clear();
+    done = true;
+    pending.clear();
     cancelSource();
   }
 
   private void signal(Runnable signal) {
-    if (lane.inEventLoop() && unhandled.compareAndSet(0, 1)) {
+    if (executor.inEventLoop() && unhandled.compareAndSet(0, 1)) {
       signal.run();
       handleQueued(1);
       return;
     }
     signals.add(signal);
     if (unhandled.getAndIncrement() == 0) {
-      lane.execute(() -> handleQueued(0));
+      executor.execute(() -> handleQueued(0));
     }
   }
 
-  /** Handles queued signals until none are left, {@code handled} of those counted being done. */
+  /**
+   * Drains the signal queue. {@code handled} is the number of counted signals already processed.
+   */
   private void handleQueued(int handled) {
-    int done = handled;
-    while (unhandled.addAndGet(-done) > 0) {
-      done = 0;
+    int processed = handled;
+    while (unhandled.addAndGet(-processed) > 0) {
+      processed = 0;
       for (Runnable signal = signals.poll(); signal != null; signal = signals.poll()) {
         signal.run();
-        done++;
+        processed++;
       }
     }
   }
 
-  private void subscribed(Flow.Subscription subscription) {
-    if (over) {
+  private void handleSubscribe(Flow.Subscription subscription) {
+    if (done) {
       cancel(subscription);
       return;
     }
     source = subscription;
-    ask();
+    requestMore();
   }
 
-  private void next(Bytes data) {
-    if (over || completed) {
+  private void handleNext(Bytes data) {
+    if (done || completed) {
       return;
     }
-    asked = Math.max(0, asked - 1);
+    requested = Math.max(0, requested - 1);
     if (data.size() > 0) {
       chunkSize = data.size();
-      if (surplus.isEmpty() && writer.isWritable()) {
+      if (pending.isEmpty() && writer.isWritable()) {
         writer.write(data);
-      } else if (surplus.size() < MAX_ASKED_CHUNKS) {
-        surplus.add(data);
+      } else if (pending.size() < MAX_PREFETCH_CHUNKS) {
+        pending.add(data);
       } else {
-        unasked();
+        onOverflow();
         return;
       }
     }
-    ask();
+    requestMore();
   }
 
-  /** More chunks than were asked for: the source breaks rule 1.1, and is not worth memory. */
-  private void unasked() {
-    over = true;
-    surplus.clear();
+  /** Resets the substream because the source has sent more than was requested (rule 1.1). */
+  private void onOverflow() {
+    done = true;
+    pending.clear();
     writer.reset(ErrorCode.NO_ERROR);
     cancelSource();
   }
 
   private void cancelSource() {
-    Flow.Subscription from = source;
+    Flow.Subscription upstream = source;
     source = null;
-    if (from != null) {
-      cancel(from);
+    if (upstream != null) {
+      cancel(upstream);
     }
   }
 
-  /** Rule 3.15: cancelling must not throw; if it does, the rest of the end happens nevertheless. */
-  private static void cancel(Flow.Subscription from) {
+  /**
+   * Cancels a subscription. If it throws, violating rule 3.15, the substream still closes normally.
+   */
+  private static void cancel(Flow.Subscription upstream) {
     try {
-      from.cancel();
+      upstream.cancel();
     } catch (Throwable thrown) {
-      // Its bug, and it has ended: there is nothing left to take from it.
+      // The subscription is over, so there is nothing left to do about its bug.
       return;
     }
   }
 
-  private void completed() {
-    if (over || completed) {
+  private void handleComplete() {
+    if (done || completed) {
       return;
     }
     completed = true;
@@ -197,41 +202,41 @@ public final class OutboundSubscriber implements Flow.Subscriber<Bytes> {
     writable();
   }
 
-  private void failed(Throwable cause) {
-    if (over) {
+  private void handleError(Throwable cause) {
+    if (done) {
       return;
     }
-    over = true;
+    done = true;
     source = null;
-    surplus.clear();
+    pending.clear();
     writer.reset(SubstreamResetException.codeOf(cause));
   }
 
-  /** Asks in batches, so that a source on another thread is not asked for each chunk. */
-  private void ask() {
-    if (asking) {
+  /** Requests chunks in batches, to avoid signalling a source on another thread for each one. */
+  private void requestMore() {
+    if (requesting) {
       return;
     }
-    asking = true;
-    for (int more = wanted(); more > 0; more = wanted()) {
-      asked += more;
-      Flow.Subscription from = Objects.requireNonNull(source);
+    requesting = true;
+    for (int more = chunksToRequest(); more > 0; more = chunksToRequest()) {
+      requested += more;
+      Flow.Subscription upstream = Objects.requireNonNull(source);
       try {
-        from.request(more);
+        upstream.request(more);
       } catch (Throwable thrown) {
-        // Rule 3.16: request must not throw; a source that does is done.
-        failed(thrown);
+        // request() must not throw (rule 3.16), so treat the source as failed.
+        handleError(thrown);
       }
     }
-    asking = false;
+    requesting = false;
   }
 
-  private int wanted() {
-    if (over || source == null || !surplus.isEmpty() || !writer.isWritable()) {
+  private int chunksToRequest() {
+    if (done || source == null || !pending.isEmpty() || !writer.isWritable()) {
       return 0;
     }
-    int room = (ASKED_BYTES - writer.queuedBytes()) / chunkSize;
-    int target = Math.clamp(room, 1, MAX_ASKED_CHUNKS);
-    return 2 * asked <= target ? target - asked : 0;
+    int room = (PREFETCH_BYTES - writer.queuedBytes()) / chunkSize;
+    int target = Math.clamp(room, 1, MAX_PREFETCH_CHUNKS);
+    return 2 * requested <= target ? target - requested : 0;
   }
 }

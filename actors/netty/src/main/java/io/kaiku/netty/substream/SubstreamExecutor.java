@@ -1,14 +1,14 @@
 package io.kaiku.netty.substream;
 
-/** The thread that a substream belongs to. */
+/** The single thread to which a substream's state is confined: its connection's event loop. */
 public interface SubstreamExecutor {
 
-  /** Whether the caller is on it. */
+  /** Returns whether the caller is on that thread. */
   boolean inEventLoop();
 
   /**
-   * Runs a task on it: now if the caller is on it, else in order with others; dropped when the
-   * thread has ended.
+   * Runs a task immediately if the caller is on that thread, and otherwise queues it in order. The
+   * task is dropped if the thread has terminated.
    */
   void execute(Runnable task);
 }

@@ -10,29 +10,28 @@ import javax.net.ssl.X509ExtendedKeyManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows a {@link PeerCertificate} to whoever asks. A key store would do so, too, but derives a key
- * from a password to encrypt ours, and again to read it: that takes longer than ten handshakes.
+ * A key manager that always presents one {@link PeerCertificate}. It replaces a key store, whose
+ * password-based key derivation, once to store the key and once to read it, takes longer than ten
+ * handshakes.
  */
 public final class PeerKeyManager extends X509ExtendedKeyManager {
   private static final String ALIAS = "peer";
 
-  private final PeerCertificate own;
+  private final PeerCertificate certificate;
 
-  /**
-   * @param own what is shown
-   */
-  public PeerKeyManager(PeerCertificate own) {
-    this.own = own;
+  /** Creates a key manager that presents this certificate. */
+  public PeerKeyManager(PeerCertificate certificate) {
+    this.certificate = certificate;
   }
 
   @Override
   public X509Certificate[] getCertificateChain(String alias) {
-    return new X509Certificate[] {own.certificate()};
+    return new X509Certificate[] {certificate.certificate()};
   }
 
   @Override
   public PrivateKey getPrivateKey(String alias) {
-    return own.key();
+    return certificate.key();
   }
 
   @Override

@@ -15,49 +15,47 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Wants a {@link PeerCertificate} of the other side of each handshake, over TCP and inside of QUIC,
- * and notes in its session what that has proved. Thread-safe.
+ * Verifies the remote peer's {@link PeerCertificate} in TLS and QUIC handshakes, and stores the
+ * result in the TLS session. Thread-safe.
  */
 public final class PeerTrustManager extends X509ExtendedTrustManager {
   private static final String EXPECTED = "kaiku.expected";
-  private static final String PROVEN = "kaiku.proven";
-  private static final String REFUSED = "kaiku.refused";
+  private static final String IDENTITY = "kaiku.proven";
+  private static final String REJECTION = "kaiku.refused";
 
   private final InstantSource clock;
 
-  /**
-   * @param clock by which certificates are valid
-   */
+  /** Creates a trust manager that checks certificate validity against this clock. */
   public PeerTrustManager(InstantSource clock) {
     this.clock = clock;
   }
 
-  /** Says which peer alone will do, before the handshake begins. */
+  /** Requires the remote peer to have this peer ID. Call it before the certificate arrives. */
   public static void expect(SSLEngine engine, PeerId peer) {
     engine.getSession().putValue(EXPECTED, peer);
   }
 
-  /** Who the other side is; null as long as it has not proved it. */
-  public static @Nullable VerifiedIdentity proven(SSLEngine engine) {
-    return (VerifiedIdentity) engine.getSession().getValue(PROVEN);
+  /** Returns the remote peer's identity, or null if its certificate has not been verified. */
+  public static @Nullable VerifiedIdentity remoteIdentity(SSLEngine engine) {
+    return (VerifiedIdentity) engine.getSession().getValue(IDENTITY);
   }
 
-  /** Why the other side was refused; null if it was not. */
-  public static @Nullable WireException refused(SSLEngine engine) {
-    return (WireException) engine.getSession().getValue(REFUSED);
+  /** Returns why the remote peer's certificate was rejected, or null if it was not. */
+  public static @Nullable WireException rejection(SSLEngine engine) {
+    return (WireException) engine.getSession().getValue(REJECTION);
   }
 
   private void verify(X509Certificate[] chain, SSLEngine engine) throws CertificateException {
     try {
-      VerifiedIdentity proven = PeerCertificate.verify(chain, clock.instant());
-      PeerId actual = PeerId.of(proven.key());
+      VerifiedIdentity identity = PeerCertificate.verify(chain, clock.instant());
+      PeerId actual = PeerId.of(identity.key());
       PeerId expected = (PeerId) engine.getSession().getValue(EXPECTED);
       if (expected != null && !expected.equals(actual)) {
         throw new UnexpectedPeer(expected, actual);
       }
-      engine.getSession().putValue(PROVEN, proven);
+      engine.getSession().putValue(IDENTITY, identity);
     } catch (WireException e) {
-      engine.getSession().putValue(REFUSED, e);
+      engine.getSession().putValue(REJECTION, e);
       throw new CertificateException(Objects.requireNonNull(e.getMessage()), e);
     }
   }
@@ -79,27 +77,27 @@ public final class PeerTrustManager extends X509ExtendedTrustManager {
     return new X509Certificate[0];
   }
 
-  // Without an engine there is nobody to prove anything to.
+  // The overloads without an SSLEngine have no session for the result, so they reject every peer.
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type, Socket socket)
       throws CertificateException {
-    throw new CertificateException("peers are verified by engines");
+    throw new CertificateException("peer verification requires an SSLEngine");
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)
       throws CertificateException {
-    throw new CertificateException("peers are verified by engines");
+    throw new CertificateException("peer verification requires an SSLEngine");
   }
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type) throws CertificateException {
-    throw new CertificateException("peers are verified by engines");
+    throw new CertificateException("peer verification requires an SSLEngine");
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type) throws CertificateException {
-    throw new CertificateException("peers are verified by engines");
+    throw new CertificateException("peer verification requires an SSLEngine");
   }
 }

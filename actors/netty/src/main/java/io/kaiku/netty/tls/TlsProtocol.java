@@ -36,25 +36,26 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * TLS 1.3 in which both sides show a {@link PeerCertificate}, and agree on a muxer (libp2p specs:
- * tls; connections, "Multiplexer Negotiation over TLS"). The engine is BoringSSL: that of Java
- * refuses certificates without an issuer, which rust-libp2p shows.
+ * The libp2p TLS 1.3 security protocol, with mutual authentication by {@link PeerCertificate} and
+ * muxer selection by ALPN (libp2p specs: tls; connections, "Multiplexer Negotiation over TLS"). It
+ * uses BoringSSL, because the JDK rejects the certificates without an issuer that rust-libp2p
+ * sends.
  *
- * <p>One certificate serves all handshakes of an instance. An instance and everything that it makes
- * belong to one thread; every event loop has its own.
+ * <p>All handshakes of an instance share one certificate. An instance and the objects that it
+ * creates are confined to one thread, so each event loop has its own.
  */
 public final class TlsProtocol implements SecurityProtocol {
-  /** The protocol id. */
+  /** The protocol ID. */
   public static final String ID = "/tls/1.0.0";
 
-  /** Stands for a muxer that is negotiated later. */
-  private static final String LATER = "libp2p";
+  /** The ALPN value that leaves muxer negotiation until after the handshake. */
+  private static final String NO_EARLY_MUXER = "libp2p";
 
-  private static final ByteBuffer NOTHING = ByteBuffer.allocateDirect(0);
+  private static final ByteBuffer EMPTY = ByteBuffer.allocateDirect(0);
 
   private static final int MAX_PLAINTEXT = 1 << 14;
 
-  /** More than a record adds to its plaintext. */
+  /** Upper bound of the bytes that a record adds to its plaintext. */
   private static final int OVERHEAD = 128;
 
   private final Identity identity;
@@ -62,10 +63,10 @@ public final class TlsProtocol implements SecurityProtocol {
   private final InstantSource clock;
   private final SecureRandom random;
 
-  /** Made when they are needed: it takes long, and many peers never speak TLS. */
-  private final Map<Kind, SslContext> contexts = new HashMap<>();
+  /** Created lazily, because that is slow and many peers never use TLS. */
+  private final Map<ContextKey, SslContext> contexts = new HashMap<>();
 
-  private @Nullable PeerCertificate own;
+  private @Nullable PeerCertificate certificate;
 
   /**
    * Plaintext of one record, shared by all connections. The engine refuses to read a record whose
@@ -75,10 +76,12 @@ public final class TlsProtocol implements SecurityProtocol {
 
   private final ByteBuffer sealed = ByteBuffer.allocateDirect(MAX_PLAINTEXT + 2 * OVERHEAD);
 
-  private record Kind(Role role, List<String> muxers) {}
+  private record ContextKey(Role role, List<String> muxers) {}
 
   /**
-   * @param network the name of the network that we belong to; empty: none
+   * Creates the protocol for a peer.
+   *
+   * @param network the peer's network name, or empty if it has none
    */
   public TlsProtocol(Identity identity, String network, InstantSource clock, SecureRandom random) {
     this.identity = identity;
@@ -99,17 +102,17 @@ public final class TlsProtocol implements SecurityProtocol {
 
   @Override
   public Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {
-    SslContext context = contexts.computeIfAbsent(new Kind(role, muxers), this::context);
+    SslContext context = contexts.computeIfAbsent(new ContextKey(role, muxers), this::context);
     return new TlsHandshake(context.newEngine(ByteBufAllocator.DEFAULT), expected);
   }
 
-  private SslContext context(Kind kind) {
-    PeerCertificate shown = own;
-    if (shown == null) {
-      shown = PeerCertificate.of(identity, network, clock.instant(), random);
-      own = shown;
+  private SslContext context(ContextKey kind) {
+    PeerCertificate current = certificate;
+    if (current == null) {
+      current = PeerCertificate.of(identity, network, clock.instant(), random);
+      certificate = current;
     }
-    PeerKeyManager key = new PeerKeyManager(shown);
+    PeerKeyManager key = new PeerKeyManager(current);
     SslContextBuilder builder =
         kind.role == Role.INITIATOR
             ? SslContextBuilder.forClient().keyManager(key)
@@ -126,10 +129,10 @@ public final class TlsProtocol implements SecurityProtocol {
                   ApplicationProtocolConfig.Protocol.ALPN,
                   ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
                   ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
-                  Stream.concat(kind.muxers.stream(), Stream.of(LATER)).toList()))
+                  Stream.concat(kind.muxers.stream(), Stream.of(NO_EARLY_MUXER)).toList()))
           .build();
     } catch (SSLException e) {
-      throw new IllegalStateException("BoringSSL refuses our own certificate", e);
+      throw new IllegalStateException("BoringSSL rejected the local certificate", e);
     }
   }
 
@@ -151,10 +154,10 @@ public final class TlsProtocol implements SecurityProtocol {
           engine.beginHandshake();
           advance(engine.getHandshakeStatus(), out);
         } catch (SSLException e) {
-          throw new IllegalStateException("the first message depends on nobody", e);
+          throw new IllegalStateException("cannot create the TLS ClientHello", e);
         }
       }
-      // Not before, for the engine begins with a new session.
+      // This must come last, because starting the handshake replaces the engine's session.
       expected.ifPresent(peer -> PeerTrustManager.expect(engine, peer));
     }
 
@@ -169,9 +172,9 @@ public final class TlsProtocol implements SecurityProtocol {
           record = finished ? null : records.next(in);
         }
       } catch (SSLException e) {
-        sayWhy(out);
-        WireException refused = PeerTrustManager.refused(engine);
-        throw refused != null ? refused : failed(Fault.MALFORMED_HANDSHAKE, e);
+        sendAlert(out);
+        WireException rejection = PeerTrustManager.rejection(engine);
+        throw rejection != null ? rejection : failed(Fault.MALFORMED_HANDSHAKE, e);
       }
       return finished ? secured() : null;
     }
@@ -191,7 +194,7 @@ public final class TlsProtocol implements SecurityProtocol {
     private void read(ByteBuffer record, List<Bytes> out) throws SSLException {
       SSLEngineResult result = engine.unwrap(record, plain.clear());
       if (result.getStatus() != SSLEngineResult.Status.OK) {
-        throw new SSLException("it ended the handshake");
+        throw new SSLException("the remote peer aborted the handshake");
       }
       if (result.bytesProduced() > 0) {
         throw new SSLException("application data arrived before the handshake was complete");
@@ -204,10 +207,10 @@ public final class TlsProtocol implements SecurityProtocol {
 
     /** Lets the engine process what it has already read, and returns its new status. */
     private HandshakeStatus resume() throws SSLException {
-      return engine.unwrap(NOTHING.duplicate(), plain.clear()).getHandshakeStatus();
+      return engine.unwrap(EMPTY.duplicate(), plain.clear()).getHandshakeStatus();
     }
 
-    /** Does what the engine wants, until it wants to hear more. */
+    /** Runs the engine until it needs more input or the handshake is complete. */
     private void advance(HandshakeStatus status, List<Bytes> out) throws SSLException {
       HandshakeStatus next = status;
       while (next != HandshakeStatus.NEED_UNWRAP && next != HandshakeStatus.NOT_HANDSHAKING) {
@@ -221,44 +224,45 @@ public final class TlsProtocol implements SecurityProtocol {
                 }
                 yield resume();
               }
-              case FINISHED -> engine.getHandshakeStatus(); // there may be a ticket to send
+              case FINISHED -> engine.getHandshakeStatus(); // there may be a session ticket to send
               default -> wrap(engine, out);
             };
       }
       finished = next == HandshakeStatus.NOT_HANDSHAKING;
     }
 
-    /** An alert names the reason. */
-    private void sayWhy(List<Bytes> out) {
+    /** Collects the TLS alert that explains a failed handshake to the remote peer. */
+    private void sendAlert(List<Bytes> out) {
       try {
         flush(engine, out);
       } catch (SSLException e) {
-        return; // then it is not said
+        return; // the alert is best effort
       }
     }
 
     private HandshakeResult secured() throws WireException {
-      VerifiedIdentity other = PeerTrustManager.proven(engine);
-      if (other == null) {
-        throw new WireException(Fault.BAD_IDENTITY, "tls: it did not say who it is");
+      VerifiedIdentity remote = PeerTrustManager.remoteIdentity(engine);
+      if (remote == null) {
+        throw new WireException(Fault.BAD_IDENTITY, "tls: the remote peer sent no certificate");
       }
       String muxer = engine.getApplicationProtocol();
       if (muxer == null || muxer.isEmpty()) {
         throw new WireException(
-            Fault.MALFORMED_HANDSHAKE, "tls: it offers no application protocol, not even libp2p");
+            Fault.MALFORMED_HANDSHAKE,
+            "tls: the remote peer offers no application protocol that is supported (ALPN)");
       }
       return new HandshakeResult(
-          PeerId.of(other.key()),
-          other.key(),
+          PeerId.of(remote.key()),
+          remote.key(),
           new TlsChannel(engine),
-          muxer.equals(LATER) ? Optional.empty() : Optional.of(muxer),
-          other.network());
+          muxer.equals(NO_EARLY_MUXER) ? Optional.empty() : Optional.of(muxer),
+          remote.network());
     }
   }
 
-  /** Has the engine say something of its own; returns what it wants next. */
+  /** Collects one handshake or alert record from the engine, and returns its new status. */
   private HandshakeStatus wrap(SSLEngine engine, List<Bytes> out) throws SSLException {
-    SSLEngineResult result = engine.wrap(NOTHING.duplicate(), sealed.clear());
+    SSLEngineResult result = engine.wrap(EMPTY.duplicate(), sealed.clear());
     if (sealed.flip().hasRemaining()) {
       out.add(Bytes.copyOf(sealed));
     }
@@ -281,7 +285,7 @@ public final class TlsProtocol implements SecurityProtocol {
     return new WireException(fault, "tls: " + e.getMessage());
   }
 
-  /** Records after the handshake (RFC 8446, 5.2). */
+  /** Encrypts and decrypts records after the handshake (RFC 8446, 5.2). */
   private final class TlsChannel implements SecureChannel {
     private final SSLEngine engine;
     private final TlsRecordFramer records = new TlsRecordFramer();
@@ -322,7 +326,7 @@ public final class TlsProtocol implements SecurityProtocol {
     private void sealRecord(ByteBuf target) throws WireException {
       plain.flip();
       try {
-        while (plain.hasRemaining()) { // it may say something of its own first
+        while (plain.hasRemaining()) { // the engine may emit a control message first
           target.ensureWritable(plain.remaining() + OVERHEAD);
           ByteBuffer room = target.nioBuffer(target.writerIndex(), target.writableBytes());
           SSLEngineResult result = engine.wrap(plain, room);

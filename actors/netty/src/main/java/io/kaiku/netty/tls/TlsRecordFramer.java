@@ -9,25 +9,25 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cuts a byte stream into TLS records (RFC 8446, 5.1). What is kept of a record that has not
- * arrived whole is at most twice the bytes that did.
+ * Splits a byte stream into TLS records (RFC 8446, 5.1). The buffer for a partial record is at most
+ * twice the size of the bytes received so far, whatever length the header announces.
  */
 final class TlsRecordFramer {
   private static final int HEADER = 5;
 
-  /** The longest ciphertext of a record. */
+  /** Maximum ciphertext length of a record. */
   static final int MAX_LENGTH = (1 << 14) + 256;
 
-  private static final byte[] NOTHING = new byte[0];
+  private static final byte[] EMPTY = new byte[0];
 
-  private byte[] held = NOTHING;
+  private byte[] partial = EMPTY;
   private int filled;
 
   /**
-   * Takes bytes up to the end of the next record.
+   * Consumes bytes up to the end of the next record.
    *
-   * @return the record, to be read before the next call and while {@code in} is there; null when
-   *     all bytes are taken and it needs more
+   * @return the record, valid until the next call or until {@code in} is released; null if all
+   *     input was consumed without completing a record
    */
   @Nullable ByteBuffer next(ByteBuf in) throws WireException {
     if (filled == 0 && in.readableBytes() >= HEADER) {
@@ -39,16 +39,16 @@ final class TlsRecordFramer {
       }
     }
     while (in.isReadable()) {
-      int size = filled < HEADER ? HEADER : size(Bytes.wrap(held).beU16(HEADER - 2));
+      int size = filled < HEADER ? HEADER : size(Bytes.wrap(partial).beU16(HEADER - 2));
       int more = Math.min(size - filled, in.readableBytes());
-      if (held.length < filled + more) {
-        held = Arrays.copyOf(held, Math.max(HEADER, Math.min(size, 2 * (filled + more))));
+      if (partial.length < filled + more) {
+        partial = Arrays.copyOf(partial, Math.max(HEADER, Math.min(size, 2 * (filled + more))));
       }
-      in.readBytes(held, filled, more);
+      in.readBytes(partial, filled, more);
       filled += more;
       if (filled == size && size > HEADER) {
-        ByteBuffer record = ByteBuffer.wrap(held, 0, size);
-        held = NOTHING;
+        ByteBuffer record = ByteBuffer.wrap(partial, 0, size);
+        partial = EMPTY;
         filled = 0;
         return record;
       }

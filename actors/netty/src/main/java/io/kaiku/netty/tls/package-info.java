@@ -1,5 +1,5 @@
 /**
- * TLS 1.3 over any pipe, with the engine of Java.
+ * The libp2p TLS 1.3 security protocol, on BoringSSL.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

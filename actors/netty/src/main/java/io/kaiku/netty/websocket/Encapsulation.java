@@ -5,69 +5,75 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import java.util.List;
 
-/** How the bytes of a peer lie in a TCP connection, which its address says behind the port. */
-@SuppressWarnings("ImmutableEnumChecker") // an address does not change
+/**
+ * How libp2p traffic is carried inside a TCP connection, as given by the suffix after the port in
+ * its multiaddr.
+ */
+@SuppressWarnings("ImmutableEnumChecker") // Multiaddr is immutable
 public enum Encapsulation {
-  /** As they are. */
+  /** Plain TCP. */
   NONE(Multiaddr.EMPTY),
-  /** In a WebSocket. */
+  /** A WebSocket. */
   WEB_SOCKET(Multiaddr.of("/ws")),
-  /** In a WebSocket inside of TLS. */
+  /** A WebSocket over TLS. */
   SECURE_WEB_SOCKET(Multiaddr.of("/tls/ws"));
 
-  private static final List<List<Protocol>> UNNAMED =
+  private static final List<List<Protocol>> TLS_WITHOUT_SNI =
       List.of(List.of(Protocol.WSS), List.of(Protocol.TLS, Protocol.WS));
-  private static final List<List<Protocol>> OTHERS =
+  private static final List<List<Protocol>> CANONICAL =
       List.of(List.of(Protocol.WS), List.of(Protocol.TLS, Protocol.SNI, Protocol.WS));
 
-  private static final List<Protocol> NAMES = List.of(Protocol.DNS, Protocol.DNS4, Protocol.DNS6);
+  private static final List<Protocol> DNS_PROTOCOLS =
+      List.of(Protocol.DNS, Protocol.DNS4, Protocol.DNS6);
 
-  private final Multiaddr end;
+  private final Multiaddr suffix;
 
-  Encapsulation(Multiaddr end) {
-    this.end = end;
+  Encapsulation(Multiaddr suffix) {
+    this.suffix = suffix;
   }
 
-  /** What stands behind the port, but for a name. */
-  public Multiaddr end() {
-    return end;
+  /** Returns the address suffix, without an SNI component. */
+  public Multiaddr suffix() {
+    return suffix;
   }
 
-  /** The one that an address says; {@link #NONE} if it says something else, too. */
+  /** Returns the encapsulation of an address, or {@link #NONE} if it has no WebSocket suffix. */
   public static Encapsulation of(Multiaddr address) {
-    Multiaddr said = endOf(address);
-    if (said.isEmpty()) {
+    Multiaddr suffix = suffixOf(address);
+    if (suffix.isEmpty()) {
       return NONE;
     }
-    return said.equals(WEB_SOCKET.end) ? WEB_SOCKET : SECURE_WEB_SOCKET;
+    return suffix.equals(WEB_SOCKET.suffix) ? WEB_SOCKET : SECURE_WEB_SOCKET;
   }
 
   /**
-   * The end of an address that speaks of a WebSocket: {@code /ws}, {@code /tls/ws}, for which
-   * {@code /wss} is another word, or {@code /tls/sni/…/ws}; empty if there is none (libp2p specs:
-   * websockets, "Addressing", of which addresses without a port or with a path are not understood).
-   * A host that is named proves its name, so that stands there, too.
+   * Returns the normalised WebSocket suffix of an address: {@code /ws}, {@code /tls/ws} (also for
+   * its alias {@code /wss}) or {@code /tls/sni/…/ws}, or an empty multiaddr if there is none
+   * (libp2p specs: websockets, "Addressing"). A DNS host name is added as SNI, since the
+   * certificate must match it. Addresses without a port or with a path are not supported.
    */
-  public static Multiaddr endOf(Multiaddr address) {
+  public static Multiaddr suffixOf(Multiaddr address) {
     List<Component> parts = address.withoutPeerId().components();
-    List<Component> end = parts.subList(port(parts) + 1, parts.size());
-    List<Protocol> protocols = end.stream().map(Component::protocol).toList();
-    if (UNNAMED.contains(protocols)) {
+    List<Component> tail = parts.subList(portIndex(parts) + 1, parts.size());
+    List<Protocol> protocols = tail.stream().map(Component::protocol).toList();
+    if (TLS_WITHOUT_SNI.contains(protocols)) {
       Component host = parts.getFirst();
-      return NAMES.contains(host.protocol())
+      return DNS_PROTOCOLS.contains(host.protocol())
           ? Multiaddr.of("/tls/sni/" + host.text() + "/ws")
-          : SECURE_WEB_SOCKET.end;
+          : SECURE_WEB_SOCKET.suffix;
     }
-    return OTHERS.contains(protocols) ? Multiaddr.of(end) : Multiaddr.EMPTY;
+    return CANONICAL.contains(protocols) ? Multiaddr.of(tail) : Multiaddr.EMPTY;
   }
 
-  /** The address without that end. */
-  public static Multiaddr socketOf(Multiaddr address) {
+  /** Returns the address without its WebSocket suffix. */
+  public static Multiaddr withoutSuffix(Multiaddr address) {
     List<Component> parts = address.components();
-    return endOf(address).isEmpty() ? address : Multiaddr.of(parts.subList(0, port(parts) + 1));
+    return suffixOf(address).isEmpty()
+        ? address
+        : Multiaddr.of(parts.subList(0, portIndex(parts) + 1));
   }
 
-  private static int port(List<Component> parts) {
+  private static int portIndex(List<Component> parts) {
     return parts.stream().map(Component::protocol).toList().indexOf(Protocol.TCP);
   }
 }

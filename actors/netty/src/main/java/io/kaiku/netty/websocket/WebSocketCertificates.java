@@ -32,8 +32,8 @@ import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The certificate that WebSockets in TLS show, and the authorities that they trust, in PEM files
- * (RFC 7468). Thread-safe.
+ * Loads the server certificate and the trusted CAs for secure WebSockets from PEM files (RFC 7468).
+ * Thread-safe.
  */
 final class WebSocketCertificates {
   private static final String SECTION = "kaiku.netty.websocket.";
@@ -41,27 +41,28 @@ final class WebSocketCertificates {
   private static final String KEY = SECTION + "key-file";
   private static final String TRUST = SECTION + "trust-file";
 
-  private static final String OTHER = "give the PEM file that the authority has made";
+  private static final String USE_PEM_FILE = "use the PEM file issued by the certificate authority";
 
   private static final int MAX_BYTES = 16 << 20;
 
   private final WebSocketConfig config;
-  private @Nullable SslContext showing;
-  private String shown = "";
-  private @Nullable SslContext trusting;
+  private @Nullable SslContext serverContext;
+  private String loadedVersion = "";
+  private @Nullable SslContext clientContext;
 
   WebSocketCertificates(WebSocketConfig config) {
     this.config = config;
   }
 
   /**
-   * For those whom we accept. Files that have changed are read again; where they cannot be used,
-   * what they said before holds.
+   * Returns the TLS context for inbound connections. The files are reloaded when they change; if
+   * the new content is unusable, the previous certificate stays in use.
    *
-   * @param complaint hears once what is wrong with them
-   * @throws UnusableFileException if there is nothing to show, which says what to do
+   * @param onReloadFailure receives the error message, once for each unusable version of the files
+   * @throws UnusableFileException if no certificate has ever been loaded; the message gives the
+   *     remedy
    */
-  synchronized SslContext showing(Consumer<String> complaint) {
+  synchronized SslContext serverContext(Consumer<String> onReloadFailure) {
     Path certificate =
         config
             .certificate()
@@ -69,63 +70,65 @@ final class WebSocketCertificates {
                 () ->
                     new UnusableFileException(
                         CERTIFICATE,
-                        "who listens at /tls/ws needs a certificate",
-                        "name its PEM file, or listen at /ws behind a proxy that speaks TLS",
+                        "listening on /tls/ws needs a certificate",
+                        "set the path of its PEM file, or listen on /ws behind a proxy that"
+                            + " terminates TLS",
                         null));
     Path key = config.key().orElse(certificate);
-    String now = version(certificate) + " " + version(key);
-    SslContext before = showing;
-    if (before != null && now.equals(shown)) {
+    String version = version(certificate) + " " + version(key);
+    SslContext before = serverContext;
+    if (before != null && version.equals(loadedVersion)) {
       return before;
     }
     try {
       SslContext read = read(certificate, key);
-      showing = read;
-      shown = now;
+      serverContext = read;
+      loadedVersion = version;
       return read;
     } catch (UnusableFileException unusable) {
       if (before == null) {
         throw unusable;
       }
-      shown = now;
-      complaint.accept(unusable.getMessage() + "; until then the one before is shown");
+      loadedVersion = version;
+      onReloadFailure.accept(unusable.getMessage() + "; the previous certificate stays in use");
       return before;
     }
   }
 
   /**
-   * For those whom we dial: trusts whom this JVM trusts, and who else is named.
+   * Returns the TLS context for outbound connections, which trusts the JVM's CAs and those in the
+   * trust file.
    *
-   * @throws UnusableFileException if that file cannot be used, which says what to do
+   * @throws UnusableFileException if the trust file is unusable; the message gives the remedy
    */
-  synchronized SslContext trusting() {
-    SslContext known = trusting;
+  synchronized SslContext clientContext() {
+    SslContext known = clientContext;
     if (known == null) {
       try {
         SslContextBuilder builder =
             SslContextBuilder.forClient().endpointIdentificationAlgorithm("HTTPS");
         if (config.trust().isPresent()) {
           List<X509Certificate> authorities = certificates(TRUST, config.trust().get());
-          Collections.addAll(authorities, authoritiesOfJvm());
+          Collections.addAll(authorities, jvmTrustAnchors());
           builder.trustManager(authorities);
         }
         known = builder.build();
       } catch (GeneralSecurityException | IOException e) {
-        throw new IllegalStateException("this JVM has no TLS: " + e.getMessage(), e);
+        throw new IllegalStateException("cannot create a TLS context: " + e.getMessage(), e);
       }
-      trusting = known;
+      clientContext = known;
     }
     return known;
   }
 
   private static SslContext read(Path certificate, Path key) {
     List<X509Certificate> chain = certificates(CERTIFICATE, certificate);
-    PublicKey open = chain.getFirst().getPublicKey();
-    PrivateKey secret = privateKey(key, open);
+    PublicKey publicKey = chain.getFirst().getPublicKey();
+    PrivateKey privateKey = privateKey(key, publicKey);
     try {
-      return SslContextBuilder.forServer(secret, chain).build();
+      return SslContextBuilder.forServer(privateKey, chain).build();
     } catch (IOException e) {
-      throw unusable(CERTIFICATE, certificate, "cannot be used: " + e.getMessage(), OTHER);
+      throw unusable(CERTIFICATE, certificate, "cannot be used: " + e.getMessage(), USE_PEM_FILE);
     }
   }
 
@@ -137,55 +140,55 @@ final class WebSocketCertificates {
         found.add((X509Certificate) factory.generateCertificate(new ByteArrayInputStream(encoded)));
       }
     } catch (GeneralSecurityException e) {
-      throw unusable(setting, file, "has a malformed certificate: " + e.getMessage(), OTHER);
+      throw unusable(setting, file, "has a malformed certificate: " + e.getMessage(), USE_PEM_FILE);
     }
     if (found.isEmpty()) {
-      throw unusable(setting, file, "has no -----BEGIN CERTIFICATE-----", OTHER);
+      throw unusable(setting, file, "has no -----BEGIN CERTIFICATE-----", USE_PEM_FILE);
     }
     return found;
   }
 
-  private static PrivateKey privateKey(Path file, PublicKey open) {
+  private static PrivateKey privateKey(Path file, PublicKey publicKey) {
     List<byte[]> keys = blocks(KEY, file, "PRIVATE KEY");
     if (keys.isEmpty()) {
       throw unusable(
           KEY,
           file,
           "has no -----BEGIN PRIVATE KEY-----",
-          "other kinds of keys are written so by `openssl pkcs8 -topk8 -nocrypt -in " + file + "`");
+          "convert the key with `openssl pkcs8 -topk8 -nocrypt -in " + file + "`");
     }
     try {
-      PrivateKey secret =
-          KeyFactory.getInstance(open.getAlgorithm())
+      PrivateKey privateKey =
+          KeyFactory.getInstance(publicKey.getAlgorithm())
               .generatePrivate(new PKCS8EncodedKeySpec(keys.getFirst()));
-      if (belongTogether(secret, open)) {
-        return secret;
+      if (isKeyPair(privateKey, publicKey)) {
+        return privateKey;
       }
     } catch (GeneralSecurityException e) {
-      // It is of another kind.
+      // The key is of another algorithm, so it does not match either.
     }
     throw unusable(
-        KEY, file, "has not the key of the certificate", "give the one it was made with");
+        KEY, file, "does not match the certificate", "use the certificate's own private key");
   }
 
-  private static boolean belongTogether(PrivateKey secret, PublicKey open)
+  private static boolean isKeyPair(PrivateKey privateKey, PublicKey publicKey)
       throws GeneralSecurityException {
     Signature signature =
         Signature.getInstance(
-            switch (open.getAlgorithm()) {
+            switch (publicKey.getAlgorithm()) {
               case "RSA" -> "SHA256withRSA";
               case "EC" -> "SHA256withECDSA";
-              default -> open.getAlgorithm();
+              default -> publicKey.getAlgorithm();
             });
-    signature.initSign(secret);
-    signature.update(open.getEncoded());
+    signature.initSign(privateKey);
+    signature.update(publicKey.getEncoded());
     byte[] signed = signature.sign();
-    signature.initVerify(open);
-    signature.update(open.getEncoded());
+    signature.initVerify(publicKey);
+    signature.update(publicKey.getEncoded());
     return signature.verify(signed);
   }
 
-  private static X509Certificate[] authoritiesOfJvm() throws GeneralSecurityException {
+  private static X509Certificate[] jvmTrustAnchors() throws GeneralSecurityException {
     TrustManagerFactory factory =
         TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
     factory.init((KeyStore) null);
@@ -197,7 +200,7 @@ final class WebSocketCertificates {
     return new X509Certificate[0];
   }
 
-  /** The contents of all blocks with a label. */
+  /** Returns the decoded content of all PEM blocks with the given label. */
   private static List<byte[]> blocks(String setting, Path file, String label) {
     try {
       return Pem.parse(TextReader.readBytes(Files.newInputStream(file), MAX_BYTES)).stream()
@@ -205,17 +208,17 @@ final class WebSocketCertificates {
           .map(block -> block.content().toArray())
           .toList();
     } catch (NoSuchFileException e) {
-      throw new UnusableFileException(setting, "there is no file " + file, OTHER, e);
+      throw new UnusableFileException(setting, "there is no file " + file, USE_PEM_FILE, e);
     } catch (AccessDeniedException e) {
-      throw unusable(setting, file, "may not be read by this user", "let it read the file");
+      throw unusable(setting, file, "is not readable by this user", "grant read permission");
     } catch (IOException | MalformedException e) {
-      throw unusable(setting, file, "cannot be read: " + TextReader.describe(e), OTHER);
+      throw unusable(setting, file, "cannot be read: " + TextReader.describe(e), USE_PEM_FILE);
     }
   }
 
   private static UnusableFileException unusable(
-      String setting, Path file, String why, String remedy) {
-    return new UnusableFileException(setting, "the file " + file + " " + why, remedy, null);
+      String setting, Path file, String problem, String remedy) {
+    return new UnusableFileException(setting, "the file " + file + " " + problem, remedy, null);
   }
 
   private static String version(Path file) {

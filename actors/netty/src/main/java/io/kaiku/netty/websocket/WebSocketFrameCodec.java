@@ -16,9 +16,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import javax.net.ssl.SSLException;
 
 /**
- * The frames of an open WebSocket (RFC 6455, sections 5 and 7), which carry bytes and no messages:
- * what is written becomes a frame of its own, and what arrives is handed on as it comes, within the
- * buffer that brought it. So nothing waits for the end of a frame, and their length costs nothing.
+ * Carries a byte stream in WebSocket frames (RFC 6455, sections 5 and 7). Each write becomes one
+ * binary frame. Received payload is forwarded immediately as a slice of the input buffer, without
+ * waiting for the end of its frame, so large frames need no memory and no size limit.
  */
 final class WebSocketFrameCodec extends ChannelDuplexHandler {
   private static final int CONTINUATION = 0;
@@ -28,10 +28,10 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
   private static final int PING = 9;
   private static final int PONG = 10;
 
-  /** The first byte: it is the last frame of its message. */
+  /** The FIN bit in the first header byte. */
   private static final int FINAL = 0x80;
 
-  /** The second byte: a key follows. */
+  /** The MASK bit in the second header byte. */
   private static final int MASKED = 0x80;
 
   private static final int MAX_CONTROL = 125;
@@ -47,23 +47,23 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
   private final ByteBuf header = Unpooled.buffer(MAX_HEADER, MAX_HEADER);
   private final ByteBuf control = Unpooled.buffer(0, MAX_CONTROL);
 
-  /** Of the frame that is being read, if its header is complete. */
+  /** Opcode of the frame being read, or -1 while its header is incomplete. */
   private int opcode = -1;
 
-  private long left;
+  private long remaining;
   private int mask;
 
-  /** Whether the message goes on with the next frame. */
-  private boolean continues;
+  /** Whether the next data frame must be a continuation frame. */
+  private boolean inFragmentedMessage;
 
-  private boolean ponged;
-  private boolean endSent;
-  private boolean over;
+  private boolean pongPending;
+  private boolean closeSent;
+  private boolean done;
 
   /**
-   * The frames of one end.
+   * Creates the codec for one side of a connection.
    *
-   * @param client whether this end has dialed, and so masks what it sends
+   * @param client whether this side dialed, and therefore masks the frames that it sends
    */
   WebSocketFrameCodec(boolean client) {
     this.client = client;
@@ -72,20 +72,20 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (!(message instanceof ByteBuf in)) {
-      ReferenceCountUtil.release(message); // the end of the HTTP message that has opened it
+      ReferenceCountUtil.release(message); // the LastHttpContent of the opening handshake
       return;
     }
     try {
-      while (!over && (opcode >= 0 || readHeader(in))) {
+      while (!done && (opcode >= 0 || readHeader(in))) {
         readPayload(ctx, in);
-        if (left > 0) {
+        if (remaining > 0) {
           return;
         }
         opcode = -1;
       }
     } catch (WireException violation) {
-      over = true;
-      end(ctx, opcode == TEXT ? UNSUPPORTED : PROTOCOL_ERROR);
+      done = true;
+      sendClose(ctx, opcode == TEXT ? UNSUPPORTED : PROTOCOL_ERROR);
       ctx.fireExceptionCaught(violation);
     } finally {
       in.release();
@@ -94,8 +94,8 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
 
   @Override
   public void channelReadComplete(ChannelHandlerContext ctx) {
-    if (ponged) {
-      ponged = false;
+    if (pongPending) {
+      pongPending = false;
       ctx.flush();
     }
     ctx.fireChannelReadComplete();
@@ -104,8 +104,8 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
   @Override
   public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
     if (!(message instanceof ByteBuf out) || !out.isReadable()) {
-      Channels.unwatched(ctx.write(message, promise));
-    } else if (endSent) {
+      Channels.ignoreResult(ctx.write(message, promise));
+    } else if (closeSent) {
       out.release();
       promise.tryFailure(new ClosedChannelException());
     } else {
@@ -113,11 +113,14 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
     }
   }
 
-  /** There is no closing one direction of a WebSocket: who hears the end closes it. */
+  /**
+   * Turns a half-close into a Close frame. WebSockets have no half-close; the receiver closes
+   * fully.
+   */
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
-    if (event == RawConnection.EndOfPipe.MARK) {
-      end(ctx, NORMAL);
+    if (event == RawConnection.OutputShutdown.INSTANCE) {
+      sendClose(ctx, NORMAL);
     } else {
       ctx.fireUserEventTriggered(event);
     }
@@ -125,17 +128,17 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
 
   @Override
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
-    end(ctx, NORMAL);
-    Channels.unwatched(ctx.close(promise));
+    sendClose(ctx, NORMAL);
+    Channels.ignoreResult(ctx.close(promise));
   }
 
-  /** What TLS has to say comes as a fault of a decoder. */
+  /** Unwraps TLS errors, which arrive wrapped in a decoder exception. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     ctx.fireExceptionCaught(cause.getCause() instanceof SSLException tls ? tls : cause);
   }
 
-  /** Returns whether it is complete. */
+  /** Reads header bytes, and returns whether the header is complete. */
   private boolean readHeader(ByteBuf in) throws WireException {
     while (header.readableBytes() < headerSize()) {
       if (!in.isReadable()) {
@@ -146,7 +149,7 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
     int first = header.readUnsignedByte();
     int second = header.readUnsignedByte();
     int length = second & ~MASKED;
-    left =
+    remaining =
         switch (length) {
           case SHORT_LENGTH -> header.readUnsignedShort();
           case LONG_LENGTH -> header.readLong();
@@ -176,25 +179,27 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
 
   private void check(boolean last, boolean masked) throws WireException {
     require(masked != client, "a frame is " + (client ? "" : "not ") + "masked");
-    require(left >= 0, "a frame has a negative length");
+    require(remaining >= 0, "a frame has a negative length");
     switch (opcode) {
       case CONTINUATION, BINARY -> {
-        require(continues == (opcode == CONTINUATION), "the frames of a message are out of order");
-        continues = !last;
+        require(
+            inFragmentedMessage == (opcode == CONTINUATION),
+            "the frames of a message are out of order");
+        inFragmentedMessage = !last;
       }
       case CLOSE, PING, PONG ->
-          require(last && left <= MAX_CONTROL, "a control frame is too long or in parts");
-      case TEXT -> require(false, "a frame has text, and libp2p knows none");
-      default -> require(false, "a frame is of the unknown kind " + opcode);
+          require(last && remaining <= MAX_CONTROL, "a control frame is too long or fragmented");
+      case TEXT -> require(false, "text frames are not allowed in libp2p");
+      default -> require(false, "a frame has the unknown opcode " + opcode);
     }
   }
 
   private void readPayload(ChannelHandlerContext ctx, ByteBuf in) {
-    int size = (int) Math.min(left, in.readableBytes());
+    int size = (int) Math.min(remaining, in.readableBytes());
     if (!client) {
       mask = xor(in, size, mask);
     }
-    left -= size;
+    remaining -= size;
     if (opcode <= BINARY) {
       if (size > 0) {
         ctx.fireChannelRead(in.readRetainedSlice(size));
@@ -202,36 +207,40 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
       return;
     }
     control.writeBytes(in, size);
-    if (left == 0) {
-      obey(ctx);
+    if (remaining == 0) {
+      handleControlFrame(ctx);
       control.clear();
     }
   }
 
-  /** Who pings and does not read gets no more pongs than the socket takes. */
-  private void obey(ChannelHandlerContext ctx) {
-    if (opcode == PING && !endSent && ctx.channel().isWritable()) {
+  /**
+   * Handles a Ping or Close frame. Pongs are dropped while the channel is unwritable, so a peer
+   * that pings without reading cannot exhaust memory.
+   */
+  private void handleControlFrame(ChannelHandlerContext ctx) {
+    if (opcode == PING && !closeSent && ctx.channel().isWritable()) {
       write(ctx, PONG, ctx.alloc().ioBuffer().writeBytes(control), ctx.newPromise());
-      ponged = true;
+      pongPending = true;
     } else if (opcode == CLOSE) {
-      over = true;
-      end(ctx, NORMAL);
+      done = true;
+      sendClose(ctx, NORMAL);
       Channels.close(ctx);
     }
   }
 
-  private void end(ChannelHandlerContext ctx, int status) {
-    if (!endSent) {
-      endSent = true;
+  private void sendClose(ChannelHandlerContext ctx, int status) {
+    if (!closeSent) {
+      closeSent = true;
       write(ctx, CLOSE, ctx.alloc().ioBuffer().writeShort(status), ctx.newPromise());
       ctx.flush();
     }
   }
 
-  private void write(ChannelHandlerContext ctx, int kind, ByteBuf payload, ChannelPromise promise) {
+  private void write(
+      ChannelHandlerContext ctx, int frameOpcode, ByteBuf payload, ChannelPromise promise) {
     int size = payload.readableBytes();
     int masked = client ? MASKED : 0;
-    ByteBuf head = ctx.alloc().ioBuffer(MAX_HEADER).writeByte(FINAL | kind);
+    ByteBuf head = ctx.alloc().ioBuffer(MAX_HEADER).writeByte(FINAL | frameOpcode);
     if (size <= MAX_CONTROL) {
       head.writeByte(masked | size);
     } else if (size <= 0xffff) {
@@ -244,14 +253,14 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
       head.writeInt(key);
       xor(payload, size, key);
     }
-    Channels.unwatched(ctx.write(head));
-    Channels.unwatched(ctx.write(payload, promise));
+    Channels.ignoreResult(ctx.write(head));
+    Channels.ignoreResult(ctx.write(payload, promise));
   }
 
   /**
-   * Masks bytes where they lie, or takes their mask away.
+   * Masks or unmasks bytes in place.
    *
-   * @return the key as it goes on behind them
+   * @return the key, rotated for the bytes that follow
    */
   private static int xor(ByteBuf bytes, int size, int key) {
     int next = key;
@@ -270,9 +279,9 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
     return next;
   }
 
-  private static void require(boolean holds, String otherwise) throws WireException {
-    if (!holds) {
-      throw new WireException(WireException.Fault.MALFORMED_WEBSOCKET, otherwise);
+  private static void require(boolean condition, String problem) throws WireException {
+    if (!condition) {
+      throw new WireException(WireException.Fault.MALFORMED_WEBSOCKET, problem);
     }
   }
 }

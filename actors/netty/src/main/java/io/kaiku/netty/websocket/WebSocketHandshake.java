@@ -38,56 +38,56 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The opening of a WebSocket: a request and an answer of HTTP (RFC 6455, section 4), after which it
- * gives its place to {@link WebSocketFrameCodec}. What is written before waits, so that nobody
- * above has to know of it.
+ * Performs the WebSocket opening handshake (RFC 6455, section 4), and then replaces itself with a
+ * {@link WebSocketFrameCodec}. Writes are queued until then, so later handlers need not know of the
+ * handshake.
  */
 abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
   private static final String VERSION = "13";
   private static final String GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
   private static final int KEY_BYTES = 16;
 
-  /** The most bytes of a first line, and of all headers together. */
+  /** Maximum bytes of the HTTP start line, and of all headers together. */
   private static final int MAX_HEADER = 8 * 1024;
 
   private final CombinedChannelDuplexHandler<?, ?> http;
-  private @Nullable PendingWriteQueue waiting;
-  private boolean heard;
+  private @Nullable PendingWriteQueue pendingWrites;
+  private boolean received;
 
   private WebSocketHandshake(CombinedChannelDuplexHandler<?, ?> http) {
     this.http = http;
   }
 
-  /** Takes the first message of the other side. */
-  abstract void hear(ChannelHandlerContext ctx, HttpMessage message) throws WireException;
+  /** Handles the remote peer's HTTP request or response. */
+  abstract void onHttpMessage(ChannelHandlerContext ctx, HttpMessage message) throws WireException;
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
     ctx.pipeline().addBefore(ctx.name(), null, http);
-    waiting = new PendingWriteQueue(ctx);
+    pendingWrites = new PendingWriteQueue(ctx);
   }
 
   @Override
   public void handlerRemoved(ChannelHandlerContext ctx) {
-    waiting().removeAndFailAll(new ClosedChannelException());
+    pendingWrites().removeAndFailAll(new ClosedChannelException());
   }
 
   @Override
   public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
-    waiting().add(message, promise);
+    pendingWrites().add(message, promise);
   }
 
   @Override
   public void flush(ChannelHandlerContext ctx) {
-    // What waits is flushed when the WebSocket is open.
+    // Queued writes are flushed when the handshake completes.
   }
 
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     try {
-      if (!heard && message instanceof HttpMessage first) {
-        heard = true;
-        hear(ctx, first);
+      if (!received && message instanceof HttpMessage first) {
+        received = true;
+        onHttpMessage(ctx, first);
       }
     } catch (WireException fault) {
       ctx.fireExceptionCaught(fault);
@@ -96,7 +96,9 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
     }
   }
 
-  /** That the connection ended meanwhile, the channel itself tells next. */
+  /**
+   * Reports a failed TLS handshake, unless the cause is a closed channel, which has its own event.
+   */
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event instanceof SslHandshakeCompletionEvent tls
@@ -106,25 +108,27 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
     }
   }
 
-  /** What was wrong with TLS is told as an event, or as a fault of a decoder, or both. */
+  /** Translates TLS errors, which Netty reports as an event, as a decoder exception, or as both. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-    Throwable told = cause instanceof DecoderException ? cause.getCause() : cause;
-    ctx.fireExceptionCaught(told instanceof SSLException tls ? refusal(tls) : cause);
+    Throwable unwrapped = cause instanceof DecoderException ? cause.getCause() : cause;
+    ctx.fireExceptionCaught(unwrapped instanceof SSLException tls ? refusal(tls) : cause);
   }
 
-  /** Puts the frames in the place of HTTP; what has come behind the message passes through them. */
+  /**
+   * Replaces the HTTP codec with the frame codec, which also gets any bytes after the HTTP message.
+   */
   final void open(ChannelHandlerContext ctx) {
     http.removeOutboundHandler();
-    ctx.pipeline().addBefore(ctx.name(), null, new WebSocketFrameCodec(this instanceof Asking));
-    var unused = waiting().removeAndWriteAll();
+    ctx.pipeline().addBefore(ctx.name(), null, new WebSocketFrameCodec(this instanceof Client));
+    var unused = pendingWrites().removeAndWriteAll();
     ctx.flush();
     ctx.pipeline().remove(this);
     ctx.pipeline().remove(http);
   }
 
-  private PendingWriteQueue waiting() {
-    return Objects.requireNonNull(waiting, "added");
+  private PendingWriteQueue pendingWrites() {
+    return Objects.requireNonNull(pendingWrites, "added");
   }
 
   private static WireException refusal(SSLException tls) {
@@ -132,10 +136,10 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
       if (cause instanceof CertificateException) {
         return new WireException(
             Fault.UNTRUSTED_CERTIFICATE,
-            "its certificate is not trusted ("
+            "the server's certificate is not trusted ("
                 + cause.getMessage()
-                + "); it must be of the name in the address, and of an authority that the JVM or"
-                + " kaiku.netty.websocket.trust-file has");
+                + "); it must match the name in the address, and its CA must be trusted by the JVM"
+                + " or listed in kaiku.netty.websocket.trust-file");
       }
     }
     return new WireException(Fault.MALFORMED_WEBSOCKET, "TLS failed: " + tls.getMessage());
@@ -145,7 +149,7 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
     return new HttpDecoderConfig().setMaxInitialLineLength(MAX_HEADER).setMaxHeaderSize(MAX_HEADER);
   }
 
-  private static String accept(String key) {
+  private static String acceptKey(String key) {
     try {
       MessageDigest sha1 = MessageDigest.getInstance("SHA-1");
       byte[] digest = sha1.digest((key + GUID).getBytes(StandardCharsets.ISO_8859_1));
@@ -155,13 +159,13 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
     }
   }
 
-  /** The side that has dialed. */
-  static final class Asking extends WebSocketHandshake {
+  /** The dialing side of the handshake. */
+  static final class Client extends WebSocketHandshake {
     private final String host;
     private final String key;
 
-    /** Asks a host, given with its port. */
-    Asking(String host) {
+    /** Creates the handler. {@code host} is the value of the Host header, including the port. */
+    Client(String host) {
       super(new HttpClientCodec(limits(), false, false));
       this.host = host;
       byte[] random = new byte[KEY_BYTES];
@@ -180,45 +184,47 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
           .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE)
           .set(HttpHeaderNames.SEC_WEBSOCKET_KEY, key)
           .set(HttpHeaderNames.SEC_WEBSOCKET_VERSION, VERSION);
-      Channels.unwatched(ctx.writeAndFlush(request));
+      Channels.ignoreResult(ctx.writeAndFlush(request));
     }
 
     @Override
-    void hear(ChannelHandlerContext ctx, HttpMessage message) throws WireException {
+    void onHttpMessage(ChannelHandlerContext ctx, HttpMessage message) throws WireException {
       boolean opened =
           message instanceof HttpResponse response
               && response.decoderResult().isSuccess()
               && response.status().equals(HttpResponseStatus.SWITCHING_PROTOCOLS)
-              && accept(key).equals(response.headers().get(HttpHeaderNames.SEC_WEBSOCKET_ACCEPT));
+              && acceptKey(key)
+                  .equals(response.headers().get(HttpHeaderNames.SEC_WEBSOCKET_ACCEPT));
       if (!opened) {
         throw new WireException(
-            Fault.MALFORMED_WEBSOCKET, "it opened no WebSocket: " + said(message));
+            Fault.MALFORMED_WEBSOCKET, "the WebSocket handshake failed: " + describe(message));
       }
       open(ctx);
     }
 
-    private static String said(HttpMessage message) {
+    private static String describe(HttpMessage message) {
       return message instanceof HttpResponse response && response.decoderResult().isSuccess()
-          ? "it answered " + response.status()
-          : "it does not speak HTTP";
+          ? "the server responded with " + response.status()
+          : "the response is not HTTP";
     }
   }
 
-  /** The side that has accepted the connection. */
-  static final class Answering extends WebSocketHandshake {
-    private static final String NO_PAGE =
-        "A libp2p peer listens here for WebSockets. There is no page to see.\n";
+  /** The listening side of the handshake. */
+  static final class Server extends WebSocketHandshake {
+    private static final String NOT_A_WEBSOCKET_BODY =
+        "This is the WebSocket endpoint of a libp2p peer. It serves no web pages.\n";
 
-    Answering() {
+    Server() {
       super(new HttpServerCodec(limits()));
     }
 
     @Override
-    void hear(ChannelHandlerContext ctx, HttpMessage message) throws WireException {
+    void onHttpMessage(ChannelHandlerContext ctx, HttpMessage message) throws WireException {
       if (message.decoderResult().isFailure()) {
-        Channels.unwatched(ctx.writeAndFlush(refusal(HttpResponseStatus.BAD_REQUEST)));
+        Channels.ignoreResult(ctx.writeAndFlush(refusal(HttpResponseStatus.BAD_REQUEST)));
         throw new WireException(
-            Fault.MALFORMED_WEBSOCKET, "its request is no HTTP, or above " + MAX_HEADER + " bytes");
+            Fault.MALFORMED_WEBSOCKET,
+            "the request is not HTTP, or its header exceeds " + MAX_HEADER + " bytes");
       }
       HttpHeaders headers = message.headers();
       String key = headers.get(HttpHeaderNames.SEC_WEBSOCKET_KEY);
@@ -226,34 +232,36 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
           || !headers.containsValue(
               HttpHeaderNames.UPGRADE, HttpHeaderValues.WEBSOCKET, /* ignoreCase= */ true)
           || !headers.contains(HttpHeaderNames.SEC_WEBSOCKET_VERSION, VERSION, false)) {
-        // A browser, or who looks whether we live: not our peer, and no fault.
+        // A browser or a health check, not a misbehaving peer, so no incident is reported.
         ctx.writeAndFlush(refusal(HttpResponseStatus.UPGRADE_REQUIRED))
             .addListener(sent -> Channels.close(ctx.channel()));
         return;
       }
-      var answer =
+      var response =
           new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.SWITCHING_PROTOCOLS);
-      answer
+      response
           .headers()
           .set(HttpHeaderNames.UPGRADE, HttpHeaderValues.WEBSOCKET)
           .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE)
-          .set(HttpHeaderNames.SEC_WEBSOCKET_ACCEPT, accept(key));
-      Channels.unwatched(ctx.write(answer));
+          .set(HttpHeaderNames.SEC_WEBSOCKET_ACCEPT, acceptKey(key));
+      Channels.ignoreResult(ctx.write(response));
       open(ctx);
     }
 
     private static FullHttpResponse refusal(HttpResponseStatus status) {
-      var answer =
+      var response =
           new DefaultFullHttpResponse(
-              HttpVersion.HTTP_1_1, status, Unpooled.copiedBuffer(NO_PAGE, StandardCharsets.UTF_8));
-      answer
+              HttpVersion.HTTP_1_1,
+              status,
+              Unpooled.copiedBuffer(NOT_A_WEBSOCKET_BODY, StandardCharsets.UTF_8));
+      response
           .headers()
           .set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8")
-          .set(HttpHeaderNames.CONTENT_LENGTH, answer.content().readableBytes())
+          .set(HttpHeaderNames.CONTENT_LENGTH, response.content().readableBytes())
           .set(HttpHeaderNames.UPGRADE, HttpHeaderValues.WEBSOCKET)
           .set(HttpHeaderNames.SEC_WEBSOCKET_VERSION, VERSION)
           .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
-      return answer;
+      return response;
     }
   }
 }

@@ -18,83 +18,84 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 
 /**
- * Puts WebSockets between TCP connections and those above, for whom they are pipes like others.
- * Thread-safe.
+ * Adds the TLS and WebSocket handlers to a TCP channel, so that later handlers see a plain byte
+ * stream. Thread-safe.
  */
 public final class WebSocketInitializer {
   private final WebSocketCertificates certificates;
 
-  /** WebSockets with the certificates of these settings. */
+  /** Creates an initializer that uses the certificates in these settings. */
   public WebSocketInitializer(WebSocketConfig config) {
     this.certificates = new WebSocketCertificates(config);
   }
 
   /**
-   * Refuses to listen where nobody could connect.
+   * Checks that connections with this encapsulation can be accepted.
    *
-   * @throws UnusableFileException if there is no certificate
+   * @throws UnusableFileException if a certificate is required but missing or unusable
    */
-  public void checkListening(Encapsulation wrapping) {
-    if (wrapping == Encapsulation.SECURE_WEB_SOCKET) {
-      var unused = certificates.showing(complaint -> {});
+  public void checkCanListen(Encapsulation encapsulation) {
+    if (encapsulation == Encapsulation.SECURE_WEB_SOCKET) {
+      var unused = certificates.serverContext(problem -> {});
     }
   }
 
-  /** Appends the handlers of a WebSocket to a connected pipe, if its address speaks of one. */
-  public void wrap(RawConnection pipe) {
-    if (pipe.direction() == Direction.OUTBOUND) {
-      dialed(pipe.channel().pipeline(), pipe.remote());
+  /** Appends the handlers that the connection's address requires, if it is a WebSocket address. */
+  public void addHandlers(RawConnection raw) {
+    if (raw.direction() == Direction.OUTBOUND) {
+      addClientHandlers(raw.channel().pipeline(), raw.remote());
     } else {
-      accepted(pipe);
+      addServerHandlers(raw);
     }
   }
 
-  private void dialed(ChannelPipeline pipeline, Multiaddr address) {
-    Encapsulation wrapping = Encapsulation.of(address);
-    if (wrapping == Encapsulation.NONE) {
+  private void addClientHandlers(ChannelPipeline pipeline, Multiaddr address) {
+    Encapsulation encapsulation = Encapsulation.of(address);
+    if (encapsulation == Encapsulation.NONE) {
       return;
     }
     InetAddress ip = address.ip().orElseThrow();
     int port = address.port(Protocol.TCP).orElseThrow();
     Optional<String> name = address.first(Protocol.SNI).map(Component::text);
     String host = name.orElse(ip.getHostAddress());
-    if (wrapping == Encapsulation.SECURE_WEB_SOCKET) {
-      SslHandler tls = certificates.trusting().newHandler(pipeline.channel().alloc(), host, port);
-      name.ifPresent(known -> nameServer(tls.engine(), known));
-      pipeline.addLast(bounded(tls));
+    if (encapsulation == Encapsulation.SECURE_WEB_SOCKET) {
+      SslHandler tls =
+          certificates.clientContext().newHandler(pipeline.channel().alloc(), host, port);
+      name.ifPresent(known -> setSni(tls.engine(), known));
+      pipeline.addLast(withoutHandshakeTimeout(tls));
     }
     boolean ip6 = name.isEmpty() && ip instanceof Inet6Address;
-    pipeline.addLast(new WebSocketHandshake.Asking((ip6 ? "[" + host + "]" : host) + ":" + port));
+    pipeline.addLast(new WebSocketHandshake.Client((ip6 ? "[" + host + "]" : host) + ":" + port));
   }
 
-  private void accepted(RawConnection pipe) {
-    ChannelPipeline pipeline = pipe.channel().pipeline();
-    Encapsulation wrapping = Encapsulation.of(pipe.local());
-    if (wrapping == Encapsulation.SECURE_WEB_SOCKET) {
+  private void addServerHandlers(RawConnection raw) {
+    ChannelPipeline pipeline = raw.channel().pipeline();
+    Encapsulation encapsulation = Encapsulation.of(raw.local());
+    if (encapsulation == Encapsulation.SECURE_WEB_SOCKET) {
       SslHandler tls =
           certificates
-              .showing(
-                  complaint ->
-                      pipe.context()
-                          .events()
-                          .onIncident("listener.certificate_unusable", pipe.remote(), complaint))
+              .serverContext(
+                  problem ->
+                      raw.context()
+                          .observer()
+                          .onIncident("listener.certificate_unusable", raw.remote(), problem))
               .newHandler(pipeline.channel().alloc());
-      pipeline.addLast(bounded(tls));
+      pipeline.addLast(withoutHandshakeTimeout(tls));
     }
-    if (wrapping != Encapsulation.NONE) {
-      pipeline.addLast(new WebSocketHandshake.Answering());
+    if (encapsulation != Encapsulation.NONE) {
+      pipeline.addLast(new WebSocketHandshake.Server());
     }
   }
 
-  /** The JDK names servers by itself only if there is a dot in the name. */
-  private static void nameServer(SSLEngine engine, String name) {
+  /** Sets the SNI explicitly, because the JDK sends it only for names that contain a dot. */
+  private static void setSni(SSLEngine engine, String name) {
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setServerNames(List.of(new SNIHostName(name)));
     engine.setSSLParameters(parameters);
   }
 
-  /** The deadline is that of the whole upgrade. */
-  private static SslHandler bounded(SslHandler tls) {
+  /** Disables the TLS handshake timeout, since the upgrade timeout already covers it. */
+  private static SslHandler withoutHandshakeTimeout(SslHandler tls) {
     tls.setHandshakeTimeoutMillis(0);
     return tls;
   }

@@ -1,5 +1,5 @@
 /**
- * WebSockets between a TCP connection and what speaks on it.
+ * WebSocket and secure WebSocket encapsulation of TCP connections.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -8,15 +8,15 @@ class FairMemoryBudgetTest {
   private final FairMemoryBudget budget = new FairMemoryBudget(1_000);
 
   @Test
-  void oneAloneHasHalf() {
-    assertThat(takenBy()).isEqualTo(500);
+  void singleConnectionGetsHalf() {
+    assertThat(reserveGreedily()).isEqualTo(500);
   }
 
   @Test
-  void thereIsAlwaysSomethingLeftForOneMore() {
-    long first = takenBy();
-    long second = takenBy();
-    long third = takenBy();
+  void memoryAlwaysRemainsForAnotherConnection() {
+    long first = reserveGreedily();
+    long second = reserveGreedily();
+    long third = reserveGreedily();
 
     assertThat(first).isGreaterThan(second);
     assertThat(second).isGreaterThan(third);
@@ -25,17 +25,17 @@ class FairMemoryBudgetTest {
   }
 
   @Test
-  void whatIsGivenBackMayBeTakenAgain() {
-    long first = takenBy();
+  void releasedMemoryCanBeReservedAgain() {
+    long first = reserveGreedily();
     budget.release(first);
     budget.release(0);
 
     assertThat(budget.used()).isZero();
-    assertThat(takenBy()).isEqualTo(first);
+    assertThat(reserveGreedily()).isEqualTo(first);
   }
 
   @Test
-  void windowsThatHaveGrownLeaveHalfForWhatArrives() {
+  void windowGrowthUsesAtMostHalf() {
     for (int i = 0; i < 50; i++) {
       long held = 0;
       while (budget.reserveGrowth(10, held)) {
@@ -43,11 +43,11 @@ class FairMemoryBudgetTest {
       }
     }
     assertThat(budget.used()).isBetween(400L, 500L);
-    assertThat(takenBy()).isGreaterThanOrEqualTo(250);
+    assertThat(reserveGreedily()).isGreaterThanOrEqualTo(250);
   }
 
-  /** What a connection gets that takes what it can, a little at a time. */
-  private long takenBy() {
+  /** Returns what a new connection gets if it reserves small amounts until it is refused. */
+  private long reserveGreedily() {
     long held = 0;
     while (budget.reserve(10, held)) {
       held += 10;

@@ -20,12 +20,15 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** A security protocol may have something to say after its handshake, as TLS to a KeyUpdate. */
+/**
+ * A security protocol may need to respond to a message after its handshake, as TLS does to a
+ * KeyUpdate.
+ */
 class PostHandshakeMessageTest {
-  private static final Multiaddr HERE = Multiaddr.of("/memory/1");
+  private static final Multiaddr ADDRESS = Multiaddr.of("/memory/1");
 
   @Test
-  void whatItAnswersIsSentBeforeAnythingElse() {
+  void responseIsSentBeforeApplicationData() {
     Identity identity = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
     EmbeddedChannel channel = new EmbeddedChannel();
     EventLoopContext context =
@@ -35,19 +38,19 @@ class PostHandshakeMessageTest {
             NettyConfig.defaults(),
             TransportObserver.NONE,
             new FairMemoryBudget(1 << 24));
-    RawConnection pipe =
+    RawConnection raw =
         new RawConnection(
-            channel, context, "test", Direction.INBOUND, Role.RESPONDER, HERE, HERE, false);
+            channel, context, "test", Direction.INBOUND, Role.RESPONDER, ADDRESS, ADDRESS, false);
     HandshakeResult secured =
         new HandshakeResult(
-            identity.peerId(), identity.publicKey(), new Updating(), Optional.empty(), "");
+            identity.peerId(), identity.publicKey(), new KeyUpdateChannel(), Optional.empty(), "");
     Upgraded upgraded = new Upgraded(secured, "/test", EventLoopContext.YAMUX, Bytes.EMPTY);
-    ConnectionCounters traffic = new ConnectionCounters();
-    MuxedConnection connection = new MuxedConnection(pipe, pipe.facts(upgraded), traffic);
-    YamuxMuxer muxer = new YamuxMuxer(pipe, upgraded.secured().channel(), traffic, connection);
-    connection.over(muxer);
+    ConnectionCounters counters = new ConnectionCounters();
+    MuxedConnection connection = new MuxedConnection(raw, raw.facts(upgraded), counters);
+    YamuxMuxer muxer = new YamuxMuxer(raw, upgraded.secured().channel(), counters, connection);
+    connection.setMuxer(muxer);
     channel.pipeline().addLast(muxer);
-    muxer.begin(Bytes.EMPTY, Unpooled.EMPTY_BUFFER);
+    muxer.start(Bytes.EMPTY, Unpooled.EMPTY_BUFFER);
 
     var unused = connection.ping();
     channel.writeInbound(Unpooled.copiedBuffer(new byte[] {'U'}));
@@ -58,8 +61,8 @@ class PostHandshakeMessageTest {
     channel.finishAndReleaseAll();
   }
 
-  /** Plain text, but for one byte that asks for another. */
-  private static final class Updating implements SecureChannel {
+  /** A plaintext channel that responds to any input with the control byte 'K'. */
+  private static final class KeyUpdateChannel implements SecureChannel {
     @Override
     public int maxPlaintext() {
       return 65_519;

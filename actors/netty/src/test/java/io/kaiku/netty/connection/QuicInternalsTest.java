@@ -25,7 +25,7 @@ class QuicInternalsTest {
     ByteBuf packet = Unpooled.directBuffer(1);
     try {
       assertThat(QuicInternals.warning()).isEmpty();
-      assertThat(QuicInternals.receives(packet)).isTrue();
+      assertThat(QuicInternals.canReceiveDirectly(packet)).isTrue();
     } finally {
       packet.release();
     }

@@ -25,8 +25,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * The byte pipe below a connection may be a substream of another one, as with a relay: it is
- * upgraded like a socket, and nothing above can tell but by {@link Connection#limited}.
+ * Runs the substream contract over a connection inside a substream, as through a relay. Only {@link
+ * Connection#limited} distinguishes it from a direct connection.
  */
 class RelayedConnectionTest implements SubstreamContract {
   private static final Multiaddr RELAYED = Multiaddr.of("/memory/1/p2p-circuit");
@@ -49,35 +49,35 @@ class RelayedConnectionTest implements SubstreamContract {
   }
 
   @Override
-  public Multiaddr anywhere() {
+  public Multiaddr anyAddress() {
     return Multiaddr.of("/memory/0");
   }
 
-  /** A connection inside a substream of one in memory. */
+  /** Returns a connection inside a substream of an in-memory connection. */
   @Override
   public HostPair pair() {
-    HostPair carrying = HostPair.of(transports(), anywhere());
-    Substream here = carrying.open(TransportHost.KEEP);
-    TransportHost dialer = carrying.dialer();
-    TransportHost listener = carrying.listener();
-    CompletableFuture<Connection> answered = new CompletableFuture<>();
+    HostPair carrier = HostPair.of(transports(), anyAddress());
+    Substream local = carrier.open(TransportHost.KEEP);
+    TransportHost dialer = carrier.dialer();
+    TransportHost listener = carrier.listener();
+    CompletableFuture<Connection> accepted = new CompletableFuture<>();
     Inbound inbound =
-        AdmissionGate.OPEN.then(
+        AdmissionGate.OPEN.toInbound(
             connection -> {
-              connection.accept(listener.answering());
-              answered.complete(connection);
+              connection.accept(listener.handler());
+              accepted.complete(connection);
             });
     netty.circuits(listener.identity(), "").accept(listener.nextKept(), RELAYED, true, inbound);
     Dial dial = Dial.to(RELAYED).expecting(listener.peerId());
-    PendingDial calling = netty.circuits(dialer.identity(), "").dial(here, dial, true);
-    Connection connection = Wait.value(calling.connection());
-    connection.accept(dialer.answering());
-    Wait.value(answered);
+    PendingDial pending = netty.circuits(dialer.identity(), "").dial(local, dial, true);
+    Connection connection = Wait.value(pending.connection());
+    connection.accept(dialer.handler());
+    Wait.value(accepted);
     return new HostPair(dialer, listener, connection);
   }
 
   @Test
-  void itIsLimitedAndTheRestIsAsEver() {
+  void relayedConnectionIsLimitedButOtherwiseNormal() {
     try (HostPair pair = pair()) {
       Connection.Facts facts = pair.connection().facts();
       assertThat(facts.limited()).isTrue();

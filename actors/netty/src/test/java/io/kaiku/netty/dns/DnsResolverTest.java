@@ -32,7 +32,7 @@ class DnsResolverTest {
   private static final String PEER = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
   private static final String OTHER = "12D3KooWEuv7dLPjVwqWSmYm2Q6FGvnWATELnNKahjpmVTYYycCj";
 
-  @TempDir private Path machine;
+  @TempDir private Path directory;
   private Path hosts;
   private LoopbackDnsServer server;
   private EventLoopGroup loops;
@@ -40,7 +40,7 @@ class DnsResolverTest {
 
   @BeforeEach
   void start() throws IOException {
-    hosts = Files.writeString(machine.resolve("hosts"), "");
+    hosts = Files.writeString(directory.resolve("hosts"), "");
     server = new LoopbackDnsServer();
     loops = new MultiThreadIoEventLoopGroup(1, IoEngine.NIO.ioHandlers());
     use(DnsConfig.defaults());
@@ -63,9 +63,9 @@ class DnsResolverTest {
             Multiaddr.of("/ip4/10.0.0.2/tcp/4001/p2p/" + PEER));
   }
 
-  /** What has to be proved is who was asked for, and an address does not say it. */
+  /** The certificate must be verified against the name, which the IP address alone would lose. */
   @Test
-  void theNameStandsOnWhereNamesAreProved() {
+  void hostNameIsKeptAsSni() {
     server.add("eu.example.net", DnsRecordType.A, new byte[] {10, 0, 0, 1});
     Multiaddr named = Multiaddr.of("/ip4/10.0.0.1/tcp/443/tls/sni/eu.example.net/ws");
     assertThat(resolve("/dns4/eu.example.net/tcp/443/tls/ws")).containsExactly(named);
@@ -127,7 +127,7 @@ class DnsResolverTest {
     assertThat(resolve("/dns/b.example.net/tcp/1")).containsExactly(Multiaddr.of("/ip6/::/tcp/1"));
   }
 
-  /** As Compose and Kubernetes name their hosts, with {@code extra_hosts}. */
+  /** Compose and Kubernetes rewrite the hosts file, for example for {@code extra_hosts}. */
   @Test
   void theHostsFileComesFirstAndIsReadWhenItChanges() throws IOException {
     server.add("db", DnsRecordType.A, new byte[] {10, 0, 0, 9});
@@ -151,7 +151,7 @@ class DnsResolverTest {
   @ParameterizedTest
   @ValueSource(strings = {"localhost", "localhost.", "LocalHost", "kaiku.localhost"})
   void localhostNeedsNeitherFileNorServer(String name) {
-    server.fallSilent();
+    server.dropAllQueries();
     assertThat(resolve("/dns/" + name + "/tcp/1"))
         .containsExactly(Multiaddr.of("/ip4/127.0.0.1/tcp/1"));
     assertThat(resolve("/dns4/" + name + "/tcp/1"))
@@ -160,7 +160,7 @@ class DnsResolverTest {
   }
 
   @Test
-  void localhostOfTheMachineItself() {
+  void localhostResolvesWithSystemSettings() {
     resolver.close();
     resolver = new DnsResolver(loops.next(), IoEngine.NIO, DnsConfig.defaults());
     assertThat(resolve("/dns4/localhost/tcp/1"))
@@ -169,14 +169,14 @@ class DnsResolverTest {
   }
 
   @Test
-  void addressesWhereANameBelongs() {
-    server.fallSilent();
+  void ipLiteralsResolveToThemselves() {
+    server.dropAllQueries();
     assertThat(resolve("/dns/10.0.0.1/tcp/1")).containsExactly(Multiaddr.of("/ip4/10.0.0.1/tcp/1"));
     assertThat(resolve("/dns6/fd00::1/tcp/1")).containsExactly(Multiaddr.of("/ip6/fd00::1/tcp/1"));
     assertThat(failure("/dns4/fd00::1/tcp/1")).hasMessageContaining("no usable record");
   }
 
-  /** As Kubernetes writes resolv.conf: {@code search …} and {@code options ndots:2}. */
+  /** Kubernetes writes {@code search} and {@code options ndots} into resolv.conf. */
   @Test
   void shortNamesAreCompletedWithTheSearchDomains() {
     use(DnsConfig.defaults(), dns().searchDomains(List.of("prod.svc", "svc")).ndots(2));
@@ -194,7 +194,7 @@ class DnsResolverTest {
     assertThat(failure("/dns/kaiku./tcp/1")).hasMessageContaining("neither the hosts file nor DNS");
   }
 
-  /** As a headless service answers; datagrams are too small for it. */
+  /** The response for a headless Kubernetes service can be too large for UDP. */
   @Test
   void allAddressesOfANameAreFound() {
     for (int i = 0; i < 100; i++) {
@@ -205,15 +205,15 @@ class DnsResolverTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"dns", "dns4"})
-  void aQuestionThatIsLostIsAskedAgain(String protocol) {
+  void lostQueryIsRetried(String protocol) {
     server.add("eu.example.net", DnsRecordType.A, new byte[] {10, 0, 0, 1});
-    server.lose(1);
+    server.dropQueries(1);
     assertThat(resolve("/" + protocol + "/eu.example.net/tcp/1"))
         .containsExactly(Multiaddr.of("/ip4/10.0.0.1/tcp/1"));
   }
 
   @Test
-  void dnsaddrKeepsWhatEndsInTheSamePeer() {
+  void dnsaddrResultsAreFilteredByPeerId() {
     String wanted = "/ip4/10.0.0.1/tcp/4001/p2p/" + PEER;
     String named = "/dns4/eu.example.net/tcp/4001/p2p/" + PEER;
     server.addText("_dnsaddr.example.net", "dnsaddr=" + wanted);
@@ -227,7 +227,7 @@ class DnsResolverTest {
   }
 
   @Test
-  void aServiceHasHostsAndPortsTheBestFirst() {
+  void srvResultsAreSortedByPriority() {
     server.addService("_kaiku._tcp.example.net", 20, 4002, "two.example.net");
     server.addService("_kaiku._tcp.example.net", 10, 4001, "one.example.net");
     server.addService("_kaiku._tcp.example.net", 30, 1, "");
@@ -239,7 +239,7 @@ class DnsResolverTest {
   }
 
   @Test
-  void noMoreAddressesThanAskedFor() {
+  void resultCountIsLimited() {
     for (int i = 0; i < 20; i++) {
       server.add("many.example.net", DnsRecordType.A, new byte[] {10, 0, 0, (byte) i});
     }
@@ -248,7 +248,7 @@ class DnsResolverTest {
   }
 
   @Test
-  void noMoreTextThanAllowed() {
+  void txtBytesAreLimited() {
     use(new DnsConfig(List.of(), 5_000, 512));
     String filler = "/ip6/2001:db8:1111:2222:3333:4444:5555:";
     for (int i = 0; i < 10; i++) {
@@ -271,9 +271,9 @@ class DnsResolverTest {
   }
 
   @Test
-  void aSilentServerFailsAtTheDeadline() throws IOException {
+  void silentServerCausesATimeout() throws IOException {
     use(new DnsConfig(List.of(), 200, 64 * 1024));
-    server.fallSilent();
+    server.dropAllQueries();
     assertThat(failure("/dns4/eu.example.net/tcp/1"))
         .isInstanceOf(TransportException.ResolutionFailed.class)
         .hasMessageContainingAll("eu.example.net", "kaiku.netty.dns.servers");
@@ -283,7 +283,7 @@ class DnsResolverTest {
   }
 
   @Test
-  void anAliasIsFollowedAndNotRemembered() {
+  void cnameIsFollowedButNotCached() {
     server.add("one.example.net", DnsRecordType.A, new byte[] {10, 0, 0, 1});
     server.add("two.example.net", DnsRecordType.A, new byte[] {10, 0, 0, 2});
     server.alias("alias.example.net", "one.example.net");
@@ -295,7 +295,7 @@ class DnsResolverTest {
   }
 
   @Test
-  void aLookUpAfterTheEndFails() {
+  void lookupAfterCloseFails() {
     resolver.close();
     loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).syncUninterruptibly();
     assertThat(failure("/dns4/eu.example.net/tcp/1"))
@@ -311,9 +311,9 @@ class DnsResolverTest {
     if (resolver != null) {
       resolver.close();
     }
-    DnsConfig ours =
+    DnsConfig withServer =
         new DnsConfig(List.of(server.address()), config.timeoutMs(), config.maxTextBytes());
-    resolver = new DnsResolver(loops.next(), ours, hosts.toFile(), dns);
+    resolver = new DnsResolver(loops.next(), withServer, hosts.toFile(), dns);
   }
 
   private DnsNameResolverBuilder dns() {

@@ -44,7 +44,7 @@ import java.util.function.Supplier;
 
 /** A DNS server on loopback with a few records. */
 final class LoopbackDnsServer implements AutoCloseable {
-  private static final int MOST_IN_A_DATAGRAM = 20;
+  private static final int MAX_RECORDS_OVER_UDP = 20;
 
   private final EventLoopGroup group =
       new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
@@ -52,7 +52,7 @@ final class LoopbackDnsServer implements AutoCloseable {
   private final Map<String, byte[]> aliases = new ConcurrentHashMap<>();
   private final Channel udp;
   private final Channel tcp;
-  private final AtomicInteger toLose = new AtomicInteger();
+  private final AtomicInteger toDrop = new AtomicInteger();
   private volatile DnsResponseCode unknownName = DnsResponseCode.NXDOMAIN;
 
   LoopbackDnsServer() {
@@ -60,14 +60,14 @@ final class LoopbackDnsServer implements AutoCloseable {
         new ServerBootstrap()
             .group(group)
             .channel(NioServerSocketChannel.class)
-            .childHandler(answering(TcpDnsQueryDecoder::new, TcpDnsResponseEncoder::new));
+            .childHandler(initializer(TcpDnsQueryDecoder::new, TcpDnsResponseEncoder::new));
     Bootstrap datagrams =
         new Bootstrap()
             .group(group)
             .channel(NioDatagramChannel.class)
-            .handler(answering(DatagramDnsQueryDecoder::new, DatagramDnsResponseEncoder::new));
+            .handler(initializer(DatagramDnsQueryDecoder::new, DatagramDnsResponseEncoder::new));
     InetAddress loopback = InetAddress.getLoopbackAddress();
-    while (true) { // until a port is free for both
+    while (true) { // until a port is free for both TCP and UDP
       Channel first = connections.bind(loopback, 0).syncUninterruptibly().channel();
       ChannelFuture second = datagrams.bind(first.localAddress()).awaitUninterruptibly();
       if (second.isSuccess()) {
@@ -87,7 +87,7 @@ final class LoopbackDnsServer implements AutoCloseable {
     records.computeIfAbsent(name + ". " + type.name(), key -> new ArrayList<>()).add(content);
   }
 
-  /** A TXT record, cut into strings of 255 bytes. */
+  /** Adds a TXT record, split into strings of 255 bytes. */
   void addText(String name, String text) {
     byte[] all = text.getBytes(StandardCharsets.UTF_8);
     ByteArrayOutputStream content = new ByteArrayOutputStream();
@@ -99,7 +99,7 @@ final class LoopbackDnsServer implements AutoCloseable {
     add(name, DnsRecordType.TXT, content.toByteArray());
   }
 
-  /** An SRV record without weight. */
+  /** Adds an SRV record with weight 0. */
   void addService(String name, int priority, int port, String host) {
     byte[] target = labels(host);
     add(
@@ -113,7 +113,7 @@ final class LoopbackDnsServer implements AutoCloseable {
             .array());
   }
 
-  /** Another name for one that it has, in place of any before, to be remembered for ever. */
+  /** Sets or replaces a CNAME record with the maximum TTL. */
   void alias(String name, String target) {
     aliases.put(name + ".", labels(target));
   }
@@ -133,14 +133,14 @@ final class LoopbackDnsServer implements AutoCloseable {
     unknownName = code;
   }
 
-  /** Answers nothing from here on. */
-  void fallSilent() {
-    lose(Integer.MAX_VALUE);
+  /** Ignores all further queries. */
+  void dropAllQueries() {
+    dropQueries(Integer.MAX_VALUE);
   }
 
-  /** Does not answer the next so many questions. */
-  void lose(int questions) {
-    toLose.set(questions);
+  /** Ignores the given number of queries. */
+  void dropQueries(int count) {
+    toDrop.set(count);
   }
 
   @Override
@@ -150,20 +150,20 @@ final class LoopbackDnsServer implements AutoCloseable {
     group.shutdownGracefully(0, 5, TimeUnit.SECONDS).syncUninterruptibly();
   }
 
-  private ChannelInitializer<Channel> answering(
+  private ChannelInitializer<Channel> initializer(
       Supplier<ChannelHandler> decoder, Supplier<ChannelHandler> encoder) {
     return new ChannelInitializer<>() {
       @Override
       protected void initChannel(Channel ch) {
-        ch.pipeline().addLast(decoder.get(), encoder.get(), new Answering());
+        ch.pipeline().addLast(decoder.get(), encoder.get(), new QueryHandler());
       }
     };
   }
 
-  private final class Answering extends SimpleChannelInboundHandler<DnsQuery> {
+  private final class QueryHandler extends SimpleChannelInboundHandler<DnsQuery> {
     @Override
     protected void channelRead0(ChannelHandlerContext ctx, DnsQuery query) {
-      if (toLose.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+      if (toDrop.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
         return;
       }
       DnsQuestion question = query.recordAt(DnsSection.QUESTION);
@@ -190,9 +190,9 @@ final class LoopbackDnsServer implements AutoCloseable {
           .noneMatch(key -> key.startsWith(question.name() + " "))) {
         response.setCode(unknownName);
       }
-      boolean truncated = query instanceof DatagramDnsQuery && found.size() > MOST_IN_A_DATAGRAM;
+      boolean truncated = query instanceof DatagramDnsQuery && found.size() > MAX_RECORDS_OVER_UDP;
       response.setTruncated(truncated);
-      for (byte[] content : truncated ? found.subList(0, MOST_IN_A_DATAGRAM) : found) {
+      for (byte[] content : truncated ? found.subList(0, MAX_RECORDS_OVER_UDP) : found) {
         answer(
             response,
             new DefaultDnsRawRecord(

@@ -39,13 +39,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What happens where the system gives no more sockets, or gives them sooner than expected. */
+/** Sockets that cannot be created or accepted, and connections that arrive unusually early. */
 class ByteStreamTransportTest {
-  private static final Multiaddr ANYWHERE = Multiaddr.of("/memory/0");
+  private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/memory/0");
 
   private final EventLoopGroup loops =
       new MultiThreadIoEventLoopGroup(2, LocalIoHandler.newFactory());
-  private final Scarce medium = new Scarce();
+  private final FailingChannelType channelType = new FailingChannelType();
   private final Queue<String> incidents = new ConcurrentLinkedQueue<>();
   private final ByteStreamTransport transport = transport(1);
 
@@ -55,43 +55,51 @@ class ByteStreamTransportTest {
   }
 
   @Test
-  void aDialWithoutASocketLeavesNothing() {
-    medium.exhausted = true;
+  void failedSocketCreationLeaksNoChannel() {
+    channelType.exhausted = true;
     assertThat(Wait.failure(transport.dial(Dial.to(Multiaddr.of("/memory/7"))).connection()))
         .isInstanceOf(TransportException.Refused.class)
         .hasMessageContaining("too many open files");
-    Wait.until("it is forgotten", () -> transport.sockets().size() == 0);
+    Wait.until("the channel is untracked", () -> transport.channels().size() == 0);
     Wait.value(transport.close());
   }
 
   @Test
-  void aListenerThatCannotAcceptSaysSoAndLivesOn() {
+  void acceptErrorIsReportedAndListenerContinues() {
     try (TransportHost dialer = new TransportHost(2, identity -> transport(2))) {
       TransportHost listener = new TransportHost(1, identity -> transport);
-      var at = listener.listen(ANYWHERE);
-      medium.listening.remove().pipeline().fireExceptionCaught(new IOException("no more files"));
-      Wait.until("it is told", () -> !incidents.isEmpty());
+      var at = listener.listen(ANY_ADDRESS);
+      channelType
+          .listening
+          .remove()
+          .pipeline()
+          .fireExceptionCaught(new IOException("no more files"));
+      Wait.until("the incident is reported", () -> !incidents.isEmpty());
       assertThat(incidents).containsExactly("listener.accept_failed");
       assertThat(Wait.value(dialer.dial(at, listener.peerId()).ping())).isPositive();
       listener.close();
     }
   }
 
-  /** The system accepts from the moment of binding on, whenever we hear of it. */
+  /**
+   * The kernel accepts connections as soon as the socket is bound, before the bind future
+   * completes.
+   */
   @Test
-  void aConnectionMayComeBeforeItsListenerIsTold() {
-    LinkedBlockingQueue<Connection> came = new LinkedBlockingQueue<>();
+  void connectionMayArriveBeforeBindCompletes() {
+    LinkedBlockingQueue<Connection> accepted = new LinkedBlockingQueue<>();
     ServerBootstrap bootstrap = new ServerBootstrap();
-    SocketAddress where = Wait.value(medium.bindAddress(ANYWHERE));
+    SocketAddress socketAddress = Wait.value(channelType.bindAddress(ANY_ADDRESS));
     ListeningSocket listener =
-        new ListeningSocket(transport, where, new CountingGate().then(came::add));
-    medium.configure(bootstrap, where);
-    bootstrap.group(loops).childHandler(listener.accepting());
-    Channel bound = bootstrap.bind(where).syncUninterruptibly().channel();
+        new ListeningSocket(transport, socketAddress, new CountingGate().toInbound(accepted::add));
+    channelType.configure(bootstrap, socketAddress);
+    bootstrap.group(loops).childHandler(listener.acceptHandler());
+    Channel bound = bootstrap.bind(socketAddress).syncUninterruptibly().channel();
     try (TransportHost dialer = new TransportHost(2, identity -> transport(2))) {
-      Connection here =
-          Wait.value(dialer.transport().dial(Dial.to(medium.addressOf(where))).connection());
-      assertThat(Wait.value(here.ping())).isPositive();
+      Connection local =
+          Wait.value(
+              dialer.transport().dial(Dial.to(channelType.addressOf(socketAddress))).connection());
+      assertThat(Wait.value(local.ping())).isPositive();
       assertThat(incidents).isEmpty();
     }
     bound.close().syncUninterruptibly();
@@ -100,20 +108,23 @@ class ByteStreamTransportTest {
 
   private ByteStreamTransport transport(long seed) {
     Identity identity = Identity.generate(KeyType.ED25519, new SplittableRandom(seed));
-    TransportObserver events = (name, remote, detail) -> incidents.add(name);
+    TransportObserver observer = (name, remote, detail) -> incidents.add(name);
     return new ByteStreamTransport(
-        medium,
+        channelType,
         loops,
         () ->
             new EventLoopContext(
-                identity, "", NettyConfig.defaults(), events, new FairMemoryBudget(1 << 24)),
+                identity, "", NettyConfig.defaults(), observer, new FairMemoryBudget(1 << 24)),
         List::of,
         new WebSocketInitializer(WebSocketConfig.defaults()));
   }
 
-  /** Pipes that may run out, and whose listening ends a test can reach. */
-  private static final class Scarce implements ChannelType {
-    private final MemoryChannelType pipes = new MemoryChannelType(NettyConfig.defaults().sockets());
+  /**
+   * In-memory channels whose creation can be made to fail, and whose server channels are exposed.
+   */
+  private static final class FailingChannelType implements ChannelType {
+    private final MemoryChannelType delegate =
+        new MemoryChannelType(NettyConfig.defaults().sockets());
     private final Queue<Channel> listening = new ConcurrentLinkedQueue<>();
     private volatile boolean exhausted;
 
@@ -124,37 +135,37 @@ class ByteStreamTransportTest {
 
     @Override
     public boolean listens(Multiaddr address) {
-      return pipes.listens(address);
+      return delegate.listens(address);
     }
 
     @Override
     public Optional<SocketAddress> connectAddress(Multiaddr address) {
-      return pipes.connectAddress(address);
+      return delegate.connectAddress(address);
     }
 
     @Override
-    public boolean abandonsConnects() {
-      return pipes.abandonsConnects();
+    public boolean canCloseWhileConnecting() {
+      return delegate.canCloseWhileConnecting();
     }
 
     @Override
     public CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-      return pipes.bindAddress(address);
+      return delegate.bindAddress(address);
     }
 
     @Override
     public Multiaddr addressOf(SocketAddress socket) {
-      return pipes.addressOf(socket);
+      return delegate.addressOf(socket);
     }
 
     @Override
-    public List<Multiaddr> dialable(SocketAddress bound) {
-      return pipes.dialable(bound);
+    public List<Multiaddr> listenAddresses(SocketAddress bound) {
+      return delegate.listenAddresses(bound);
     }
 
     @Override
     public void configure(Bootstrap bootstrap, Dial dial) {
-      bootstrap.localAddress(Wait.value(bindAddress(ANYWHERE)));
+      bootstrap.localAddress(Wait.value(bindAddress(ANY_ADDRESS)));
       bootstrap.channelFactory(
           () -> {
             if (exhausted) {
@@ -165,12 +176,12 @@ class ByteStreamTransportTest {
     }
 
     @Override
-    public void configure(ServerBootstrap bootstrap, SocketAddress where) {
+    public void configure(ServerBootstrap bootstrap, SocketAddress socketAddress) {
       bootstrap.channelFactory(
           () -> {
-            LocalServerChannel made = new LocalServerChannel();
-            listening.add(made);
-            return made;
+            LocalServerChannel channel = new LocalServerChannel();
+            listening.add(channel);
+            return channel;
           });
     }
   }

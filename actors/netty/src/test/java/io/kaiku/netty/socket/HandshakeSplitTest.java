@@ -126,10 +126,10 @@ class HandshakeSplitTest {
         new ListeningSocket(
             transport(listenerContext, layers),
             SOCKET,
-            AdmissionGate.OPEN.then(listener::upgraded));
-    shared.add(Encapsulation.NONE.end());
-    shared.add(WS);
-    listener.pipeline().addLast(shared.accepting()).fireChannelActive();
+            AdmissionGate.OPEN.toInbound(listener::onUpgraded));
+    shared.addSuffix(Encapsulation.NONE.suffix());
+    shared.addSuffix(WS);
+    listener.pipeline().addLast(shared.acceptHandler()).fireChannelActive();
     Endpoint dialer = new Endpoint();
     dialer.pipeline().addLast(dialing(layers, dialer)).fireChannelActive();
     try {
@@ -160,8 +160,9 @@ class HandshakeSplitTest {
     return new ChannelInboundHandlerAdapter() {
       @Override
       public void channelActive(ChannelHandlerContext ctx) {
-        RawConnection pipe = transport.pipe(dialer, Direction.OUTBOUND, Role.INITIATOR, remote);
-        transport.upgrade(ctx, pipe, offer, Optional.empty(), dialer);
+        RawConnection raw =
+            transport.rawConnection(dialer, Direction.OUTBOUND, Role.INITIATOR, remote);
+        transport.upgrade(ctx, raw, offer, Optional.empty(), dialer);
       }
     };
   }
@@ -186,7 +187,7 @@ class HandshakeSplitTest {
 
   /** One end of a connection, which echoes requests and sends one of its own. */
   private final class Endpoint extends EmbeddedChannel
-      implements UpgradeHandler.Outcome, SubstreamHandler {
+      implements UpgradeHandler.Callback, SubstreamHandler {
     final List<HashingSubscriber> responses = new ArrayList<>();
     int sent;
 
@@ -195,7 +196,7 @@ class HandshakeSplitTest {
     }
 
     @Override
-    public void upgraded(Connection connection) {
+    public void onUpgraded(Connection connection) {
       connection.accept(this);
       connection
           .openKnown(TransportHost.ECHO)
@@ -207,7 +208,7 @@ class HandshakeSplitTest {
     }
 
     @Override
-    public void failed(TransportException why) {
+    public void onFailure(TransportException why) {
       incidents.add(why.getMessage());
     }
 

@@ -69,8 +69,8 @@ class SetupFailureTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"})
-  void portInUseSuggestsAnotherPort(String anywhere) {
-    Multiaddr address = Multiaddr.of(anywhere);
+  void portInUseSuggestsAnotherPort(String anyAddress) {
+    Multiaddr address = Multiaddr.of(anyAddress);
     boolean quic = address.equals(QUIC);
     try (TransportHost host =
         new TransportHost(1, id -> quic ? netty.quic(id, "") : netty.tcp(id, "", List::of))) {
@@ -81,7 +81,7 @@ class SetupFailureTest {
 
   private static ListenFailed listenFailure(Transport transport, Multiaddr address) {
     return (ListenFailed)
-        Wait.failure(transport.listen(address, AdmissionGate.OPEN.then(unused -> {})));
+        Wait.failure(transport.listen(address, AdmissionGate.OPEN.toInbound(unused -> {})));
   }
 
   /** Returns a host whose QUIC behaves as it does on a Netty that lacks a method. */

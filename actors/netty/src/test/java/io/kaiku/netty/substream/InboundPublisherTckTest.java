@@ -14,16 +14,16 @@ import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 
 class InboundPublisherTckTest {
-  private static TestSubstreamExecutor lane;
+  private static TestSubstreamExecutor executor;
 
   @BeforeAll
   static void start() {
-    lane = new TestSubstreamExecutor();
+    executor = new TestSubstreamExecutor();
   }
 
   @AfterAll
   static void stop() {
-    lane.close();
+    executor.close();
   }
 
   @TestFactory
@@ -31,37 +31,40 @@ class InboundPublisherTckTest {
     return TckRunner.of(Rules::new);
   }
 
-  /** Publishers into which a window of chunks arrives, and more as they are credited. */
+  /** Verifies publishers that receive one window of chunks, and more as they grant credit. */
   public static final class Rules extends FlowPublisherVerification<Bytes> {
     private static final int WINDOW = 4;
 
-    /** Generous, because the processor may be shared. */
+    /**
+     * The timeout is generous because the machine may be busy. The TCK sleeps for the poll
+     * interval.
+     */
     public Rules() {
       super(new TestEnvironment(5_000, 50));
     }
 
     @Override
     public Flow.Publisher<Bytes> createFlowPublisher(long elements) {
-      Arrivals arrivals = new Arrivals(elements);
-      lane.execute(arrivals::begin);
-      return arrivals.publisher;
+      RemoteSender sender = new RemoteSender(elements);
+      executor.execute(sender::begin);
+      return sender.publisher;
     }
 
     @Override
     public Flow.Publisher<Bytes> createFailedFlowPublisher() {
-      Arrivals arrivals = new Arrivals(0);
-      lane.execute(
+      RemoteSender sender = new RemoteSender(0);
+      executor.execute(
           () ->
-              arrivals.publisher.fail(
+              sender.publisher.fail(
                   new SubstreamResetException(new End(End.By.PEER, ErrorCode.NO_ERROR, "reset"))));
-      return arrivals.publisher;
+      return sender.publisher;
     }
 
-    private static final class Arrivals implements InboundPublisher.Reader {
-      final InboundPublisher publisher = new InboundPublisher(lane, this);
+    private static final class RemoteSender implements InboundPublisher.Reader {
+      final InboundPublisher publisher = new InboundPublisher(executor, this);
       private long left;
 
-      Arrivals(long elements) {
+      RemoteSender(long elements) {
         this.left = elements;
       }
 
@@ -83,7 +86,7 @@ class InboundPublisherTckTest {
 
       @Override
       public void consumed(int bytes) {
-        lane.later(this::next);
+        executor.later(this::next);
       }
 
       @Override

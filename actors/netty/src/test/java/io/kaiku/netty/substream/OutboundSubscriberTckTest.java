@@ -12,16 +12,16 @@ import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 class OutboundSubscriberTckTest {
-  private static TestSubstreamExecutor lane;
+  private static TestSubstreamExecutor executor;
 
   @BeforeAll
   static void start() {
-    lane = new TestSubstreamExecutor();
+    executor = new TestSubstreamExecutor();
   }
 
   @AfterAll
   static void stop() {
-    lane.close();
+    executor.close();
   }
 
   @TestFactory
@@ -29,17 +29,20 @@ class OutboundSubscriberTckTest {
     return TckRunner.of(Rules::new);
   }
 
-  /** Subscribers over a substream that takes everything. */
+  /** Verifies subscribers on a substream that is always writable. */
   public static final class Rules extends FlowSubscriberBlackboxVerification<Bytes> {
 
-    /** Generous, because the processor may be shared. */
+    /**
+     * The timeout is generous because the machine may be busy. The TCK sleeps for the poll
+     * interval.
+     */
     public Rules() {
       super(new TestEnvironment(5_000, 50));
     }
 
     @Override
     public Flow.Subscriber<Bytes> createFlowSubscriber() {
-      return new OutboundSubscriber(lane, new Open());
+      return new OutboundSubscriber(executor, new AlwaysWritable());
     }
 
     @Override
@@ -48,7 +51,7 @@ class OutboundSubscriberTckTest {
     }
   }
 
-  private static final class Open implements OutboundSubscriber.Writer {
+  private static final class AlwaysWritable implements OutboundSubscriber.Writer {
     @Override
     public boolean isWritable() {
       return true;

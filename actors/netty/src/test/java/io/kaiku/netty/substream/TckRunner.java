@@ -13,16 +13,16 @@ import org.testng.annotations.BeforeClass;
 import org.testng.annotations.BeforeMethod;
 import org.testng.annotations.Test;
 
-/** The tests of the Reactive Streams TCK, which are TestNG's, as those of JUnit. */
+/** Runs the TestNG tests of the Reactive Streams TCK as JUnit dynamic tests. */
 final class TckRunner {
 
   private TckRunner() {}
 
   /**
-   * One test for each rule of a verification that applies: those that the TCK itself cannot test
-   * are left out, and those of publishers with many subscribers.
+   * Returns a test for each rule of a verification, except for rules that the TCK cannot test and
+   * rules for multiple subscribers.
    *
-   * @param verification a new one for each test
+   * @param verification creates a fresh verification for each test
    */
   static Stream<DynamicTest> of(Supplier<?> verification) {
     return Arrays.stream(verification.get().getClass().getMethods())

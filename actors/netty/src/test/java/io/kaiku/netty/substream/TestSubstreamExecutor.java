@@ -4,7 +4,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 
-/** A thread of its own, like an event loop. */
+/** A single thread that stands in for an event loop. */
 final class TestSubstreamExecutor implements SubstreamExecutor, AutoCloseable {
   private volatile Thread thread;
   private final ExecutorService executor =
@@ -29,7 +29,7 @@ final class TestSubstreamExecutor implements SubstreamExecutor, AutoCloseable {
     }
   }
 
-  /** Runs a task in order with others, wherever the caller is. */
+  /** Queues a task, even if the caller is on the executor's thread. */
   void later(Runnable task) {
     try {
       executor.execute(task);

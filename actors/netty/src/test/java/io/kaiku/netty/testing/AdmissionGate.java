@@ -6,21 +6,24 @@ import io.kaiku.kernel.net.Inbound;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** The half of {@link Inbound} that decides who may come in. */
+/** The admission half of {@link Inbound}, as a functional interface. */
 @FunctionalInterface
 public interface AdmissionGate {
-  /** Admits everybody. */
-  AdmissionGate OPEN = (remote, giveWay) -> Optional.of(() -> {});
+  /** Admits every connection. */
+  AdmissionGate OPEN = (remote, onEvicted) -> Optional.of(() -> {});
 
   /** See {@link Inbound#admit}. */
-  Optional<Inbound.Permit> admit(Multiaddr remote, Runnable giveWay);
+  Optional<Inbound.Permit> admit(Multiaddr remote, Runnable onEvicted);
 
-  /** The whole, with something to do for each connection; permits are back when it is closed. */
-  default Inbound then(Consumer<Connection> each) {
+  /**
+   * Returns an {@link Inbound} that passes each connection to a consumer and releases its permit on
+   * close.
+   */
+  default Inbound toInbound(Consumer<Connection> each) {
     return new Inbound() {
       @Override
-      public Optional<Permit> admit(Multiaddr remote, Runnable giveWay) {
-        return AdmissionGate.this.admit(remote, giveWay);
+      public Optional<Permit> admit(Multiaddr remote, Runnable onEvicted) {
+        return AdmissionGate.this.admit(remote, onEvicted);
       }
 
       @Override

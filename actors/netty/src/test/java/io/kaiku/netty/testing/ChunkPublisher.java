@@ -7,28 +7,28 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
-/** Sends what it is asked for, on the thread that asks: a synchronous publisher. */
+/** A synchronous publisher that emits chunks on the thread that requests them. */
 public final class ChunkPublisher implements Flow.Publisher<Bytes> {
   private final Supplier<Bytes> chunks;
   private volatile boolean cancelled;
   private final AtomicLong sent = new AtomicLong();
 
   /**
-   * A feed of these chunks.
+   * Creates a publisher.
    *
-   * @param chunks the next chunk at each call, null at the end
+   * @param chunks returns the next chunk, or null at the end
    */
   public ChunkPublisher(Supplier<Bytes> chunks) {
     this.chunks = chunks;
   }
 
-  /** The bytes of some texts, one a chunk. */
+  /** Publishes each text as one UTF-8 chunk. */
   public static ChunkPublisher of(String... texts) {
     int[] next = {0};
     return new ChunkPublisher(() -> next[0] == texts.length ? null : Bytes.utf8(texts[next[0]++]));
   }
 
-  /** So many pseudo-random bytes in chunks of a size. */
+  /** Publishes {@code size} pseudo-random bytes in chunks of {@code chunk} bytes. */
   public static ChunkPublisher random(long seed, long size, int chunk) {
     SplittableRandom random = new SplittableRandom(seed);
     byte[] base = new byte[chunk];
@@ -47,11 +47,11 @@ public final class ChunkPublisher implements Flow.Publisher<Bytes> {
         });
   }
 
-  /** The SHA-256 of what {@link #random} sends. */
+  /** Returns the SHA-256 of what {@link #random} publishes for the same arguments. */
   public static String hashOf(long seed, long size, int chunk) {
     MessageDigest digest = HashingSubscriber.sha256();
-    ChunkPublisher feed = random(seed, size, chunk);
-    for (Bytes next = feed.chunks.get(); next != null; next = feed.chunks.get()) {
+    ChunkPublisher publisher = random(seed, size, chunk);
+    for (Bytes next = publisher.chunks.get(); next != null; next = publisher.chunks.get()) {
       digest.update(next.array(), next.offset(), next.size());
     }
     return Bytes.wrap(digest.digest()).hex();
@@ -92,13 +92,13 @@ public final class ChunkPublisher implements Flow.Publisher<Bytes> {
         });
   }
 
-  /** Bytes that were asked for so far. */
+  /** Returns the bytes published so far. */
   public long sent() {
     return sent.get();
   }
 
-  /** Whether it has ended or was cancelled. */
-  public boolean isOver() {
+  /** Returns whether the publisher has completed or was cancelled. */
+  public boolean isDone() {
     return cancelled;
   }
 }

@@ -6,61 +6,61 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A gate with a number of places, which counts. */
+/** An admission gate with a fixed number of permits, which counts its decisions. */
 public final class CountingGate implements AdmissionGate {
-  private final int places;
-  private final AtomicInteger taken = new AtomicInteger();
+  private final int maxPermits;
+  private final AtomicInteger inUse = new AtomicInteger();
   private final AtomicInteger admitted = new AtomicInteger();
   private final AtomicInteger refused = new AtomicInteger();
 
-  /** Without limit. */
+  /** Creates a gate without a limit. */
   public CountingGate() {
     this(Integer.MAX_VALUE);
   }
 
-  /** With so many places. */
-  public CountingGate(int places) {
-    this.places = places;
+  /** Creates a gate with this many permits. */
+  public CountingGate(int maxPermits) {
+    this.maxPermits = maxPermits;
   }
 
   @Override
-  public Optional<Inbound.Permit> admit(Multiaddr remote, Runnable giveWay) {
-    if (taken.incrementAndGet() > places) {
-      taken.decrementAndGet();
+  public Optional<Inbound.Permit> admit(Multiaddr remote, Runnable onEvicted) {
+    if (inUse.incrementAndGet() > maxPermits) {
+      inUse.decrementAndGet();
       refused.incrementAndGet();
       return Optional.empty();
     }
     admitted.incrementAndGet();
-    return Optional.of(new Place());
+    return Optional.of(new CountedPermit());
   }
 
-  /** Whether all permits were given back. */
-  public boolean isEven() {
-    return taken.get() == 0;
+  /** Returns whether every permit has been released. */
+  public boolean allReleased() {
+    return inUse.get() == 0;
   }
 
-  /** Permits that are out. */
-  public int taken() {
-    return taken.get();
+  /** Returns the number of unreleased permits. */
+  public int inUse() {
+    return inUse.get();
   }
 
-  /** Permits that were granted. */
+  /** Returns the number of admitted connections. */
   public int admitted() {
     return admitted.get();
   }
 
-  /** Connections that were refused. */
+  /** Returns the number of refused connections. */
   public int refused() {
     return refused.get();
   }
 
-  private final class Place implements Inbound.Permit {
-    private final AtomicBoolean back = new AtomicBoolean();
+  private final class CountedPermit implements Inbound.Permit {
+    private final AtomicBoolean released = new AtomicBoolean();
 
     @Override
     public void release() {
-      if (back.compareAndSet(false, true)) {
-        taken.decrementAndGet();
+      if (released.compareAndSet(false, true)) {
+        inUse.decrementAndGet();
       }
     }
   }

@@ -16,61 +16,69 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Carries one TCP connection slowly, and counts its round trips: how often the dialer said
- * something that it could only say after an answer had come.
+ * Forwards one TCP connection with a delay, and counts its round trips: how often the dialer sent
+ * data only after it had received a response.
  */
 public final class DelayingTcpProxy implements AutoCloseable {
-  /** A side that takes longer than twice this to react is counted with one round trip more. */
+  /**
+   * One-way delay. A side that needs more than twice this to respond adds a round trip to the
+   * count.
+   */
   private static final long DELAY_MS = 400;
 
   private static final int CHUNK = 1 << 16;
 
-  private final ScheduledExecutorService wire = Executors.newSingleThreadScheduledExecutor();
-  private final ServerSocket entrance;
+  private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
+  private final ServerSocket server;
   private final int listener;
 
-  /** How many round trips lie behind what each side has heard last. */
-  private final AtomicInteger heardByDialer = new AtomicInteger();
+  /** The number of round trips that preceded the data that each side received last. */
+  private final AtomicInteger dialerRoundTrips = new AtomicInteger();
 
-  private final AtomicInteger heardByListener = new AtomicInteger();
+  private final AtomicInteger listenerRoundTrips = new AtomicInteger();
 
-  /** A link to who listens at an address. */
+  /** Creates a proxy for a listen address. */
   public DelayingTcpProxy(Multiaddr listener) {
     this.listener = listener.port(Protocol.TCP).orElseThrow();
     try {
-      entrance = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+      server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    Thread.startVirtualThread(this::carry);
+    Thread.startVirtualThread(this::forward);
   }
 
-  /** Where the listener is dialed through it. */
+  /** Returns the address to dial. */
   public Multiaddr address() {
-    return Multiaddr.of("/ip4/127.0.0.1/tcp/" + entrance.getLocalPort());
+    return Multiaddr.of("/ip4/127.0.0.1/tcp/" + server.getLocalPort());
   }
 
-  /** Round trips until what the dialer has heard last, that of TCP included. */
+  /** Returns the round trips up to the dialer's last received data, including the TCP handshake. */
   public int roundTrips() {
-    return 1 + heardByDialer.get();
+    return 1 + dialerRoundTrips.get();
   }
 
-  private void carry() {
-    try (Socket dialer = entrance.accept();
-        Socket there = new Socket(InetAddress.getLoopbackAddress(), listener)) {
+  private void forward() {
+    try (Socket dialer = server.accept();
+        Socket remote = new Socket(InetAddress.getLoopbackAddress(), listener)) {
       dialer.setTcpNoDelay(true);
-      there.setTcpNoDelay(true);
+      remote.setTcpNoDelay(true);
       Thread back =
-          Thread.startVirtualThread(() -> copy(there, dialer, heardByListener, heardByDialer, 0));
-      copy(dialer, there, heardByDialer, heardByListener, 1);
+          Thread.startVirtualThread(
+              () -> copy(remote, dialer, listenerRoundTrips, dialerRoundTrips, 0));
+      copy(dialer, remote, dialerRoundTrips, listenerRoundTrips, 1);
       back.join();
-    } catch (IOException | InterruptedException over) {
-      return; // the test says what it misses
+    } catch (IOException | InterruptedException e) {
+      return; // the test's own assertion reports the failure
     }
   }
 
   private void copy(
-      Socket from, Socket to, AtomicInteger heardBySender, AtomicInteger heard, int step) {
+      Socket from,
+      Socket to,
+      AtomicInteger senderRoundTrips,
+      AtomicInteger receiverRoundTrips,
+      int step) {
     try {
       OutputStream out = to.getOutputStream();
       byte[] chunk = new byte[CHUNK];
@@ -78,25 +86,25 @@ public final class DelayingTcpProxy implements AutoCloseable {
           size > 0;
           size = from.getInputStream().read(chunk)) {
         byte[] sent = Arrays.copyOf(chunk, size);
-        int trips = heardBySender.get() + step;
+        int trips = senderRoundTrips.get() + step;
         var unused =
-            wire.schedule(
+            scheduler.schedule(
                 () -> {
-                  heard.accumulateAndGet(trips, Math::max);
+                  receiverRoundTrips.accumulateAndGet(trips, Math::max);
                   out.write(sent);
                   return sent;
                 },
                 DELAY_MS,
                 TimeUnit.MILLISECONDS);
       }
-    } catch (IOException | RejectedExecutionException over) {
-      return; // one of them has closed it, or the test is over
+    } catch (IOException | RejectedExecutionException e) {
+      return; // one side has closed, or the test has ended
     }
   }
 
   @Override
   public void close() throws IOException {
-    wire.shutdownNow();
-    entrance.close();
+    scheduler.shutdownNow();
+    server.close();
   }
 }

@@ -10,33 +10,33 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Reads a substream: with all demand at once, or as much as it is told to. */
+/** Reads a substream with controllable demand, and records its size, SHA-256 and first mebibyte. */
 public final class HashingSubscriber implements Flow.Subscriber<Bytes> {
   private static final int KEPT = 1 << 20;
 
   private final MessageDigest digest = sha256();
   private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
   private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
-  private final CompletableFuture<String> end = new CompletableFuture<>();
+  private final CompletableFuture<String> hash = new CompletableFuture<>();
   private final long initialDemand;
   private final AtomicLong size = new AtomicLong();
-  private final AtomicInteger largest = new AtomicInteger();
+  private final AtomicInteger largestChunk = new AtomicInteger();
   private final AtomicInteger chunks = new AtomicInteger();
 
   private HashingSubscriber(long initialDemand) {
     this.initialDemand = initialDemand;
   }
 
-  /** Reads all there is. */
+  /** Subscribes with unbounded demand. */
   public static HashingSubscriber all(Flow.Publisher<Bytes> from) {
     return of(from, Long.MAX_VALUE);
   }
 
-  /** Asks for so many chunks to begin with. */
+  /** Subscribes with the given initial demand. */
   public static HashingSubscriber of(Flow.Publisher<Bytes> from, long demand) {
-    HashingSubscriber reading = new HashingSubscriber(demand);
-    from.subscribe(reading);
-    return reading;
+    HashingSubscriber reader = new HashingSubscriber(demand);
+    from.subscribe(reader);
+    return reader;
   }
 
   @Override
@@ -53,54 +53,54 @@ public final class HashingSubscriber implements Flow.Subscriber<Bytes> {
     if (kept.size() + chunk.size() <= KEPT) {
       kept.write(chunk.array(), chunk.offset(), chunk.size());
     }
-    largest.accumulateAndGet(chunk.size(), Math::max);
+    largestChunk.accumulateAndGet(chunk.size(), Math::max);
     chunks.incrementAndGet();
     size.addAndGet(chunk.size());
   }
 
   @Override
   public void onError(Throwable cause) {
-    end.completeExceptionally(cause);
+    hash.completeExceptionally(cause);
   }
 
   @Override
   public void onComplete() {
-    end.complete(Bytes.wrap(digest.digest()).hex());
+    hash.complete(Bytes.wrap(digest.digest()).hex());
   }
 
-  /** Asks for more chunks. */
-  public void more(long n) {
+  /** Requests more chunks. */
+  public void request(long n) {
     subscription.join().request(n);
   }
 
-  /** The size of the largest chunk so far. */
-  public int largest() {
-    return largest.get();
+  /** Returns the size of the largest chunk so far. */
+  public int largestChunk() {
+    return largestChunk.get();
   }
 
-  /** Wants no more. */
+  /** Cancels the subscription. */
   public void cancel() {
     subscription.join().cancel();
   }
 
-  /** Bytes so far. */
+  /** Returns the bytes received so far. */
   public long size() {
     return size.get();
   }
 
-  /** Chunks so far. */
+  /** Returns the chunks received so far. */
   public int chunks() {
     return chunks.get();
   }
 
-  /** What was read, of at most a mebibyte. */
+  /** Returns up to the first mebibyte as text. */
   public String text() {
     return kept.toString(StandardCharsets.UTF_8);
   }
 
-  /** The SHA-256 of everything, when it has ended. */
-  public CompletableFuture<String> end() {
-    return end;
+  /** Returns a future of the SHA-256 of all data, which completes when the stream ends. */
+  public CompletableFuture<String> hash() {
+    return hash;
   }
 
   static MessageDigest sha256() {

@@ -13,15 +13,15 @@ import java.util.function.Function;
 public record HostPair(TransportHost dialer, TransportHost listener, Connection connection)
     implements AutoCloseable {
 
-  /** Connects two hosts of a transport. */
-  public static HostPair of(Function<Identity, Transport> transports, Multiaddr anywhere) {
+  /** Creates two hosts and connects them. */
+  public static HostPair of(Function<Identity, Transport> transports, Multiaddr anyAddress) {
     TransportHost listener = new TransportHost(1, transports);
     TransportHost dialer = new TransportHost(2, transports);
-    Listener at = listener.listen(anywhere);
+    Listener at = listener.listen(anyAddress);
     return new HostPair(dialer, listener, dialer.dial(at, listener.peerId()));
   }
 
-  /** A substream from the dialer. */
+  /** Opens a substream from the dialer. */
   public Substream open(String protocol) {
     return Wait.value(connection.open(List.of(protocol)));
   }

@@ -6,23 +6,23 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
- * Keeps what Netty reports of buffers that were lost without a release. Netty makes its instances,
- * because a system property names it.
+ * Records the buffer leaks that Netty detects. Netty instantiates it through the system property
+ * {@code io.netty.customResourceLeakDetector}.
  */
 public final class LeakRecorder<T> extends ResourceLeakDetector<T> {
   private static final Queue<String> LEAKS = new ConcurrentLinkedQueue<>();
 
-  /** As Netty wants it. */
+  /** Called reflectively by Netty. */
   public LeakRecorder(Class<?> resourceType, int samplingInterval) {
     super(resourceType, samplingInterval);
   }
 
-  /** As older code of Netty wants it. */
+  /** Called reflectively by Netty's deprecated factory method. */
   public LeakRecorder(Class<?> resourceType, int samplingInterval, long maxActive) {
     this(resourceType, samplingInterval);
   }
 
-  /** All leaks so far, each with where the buffer was touched. */
+  /** Forces leak detection, and returns all leaks so far with their access records. */
   public static Queue<String> leaks() {
     for (int i = 0; i < 3; i++) {
       System.gc();

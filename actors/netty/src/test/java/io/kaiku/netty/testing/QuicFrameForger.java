@@ -39,25 +39,25 @@ import org.bouncycastle.crypto.generators.HKDFBytesGenerator;
 import org.bouncycastle.crypto.params.HKDFParameters;
 
 /**
- * A dialer over QUIC that shakes hands as it should, and then sends frames that no library would
- * (RFC 9000, 19): it has the keys from the log of TLS, and seals packets by itself (RFC 9001, 5).
+ * A QUIC client that completes a normal handshake and then sends arbitrary frames (RFC 9000, 19).
+ * It takes the keys from the TLS key log and encrypts packets itself (RFC 9001, 5).
  */
 public final class QuicFrameForger implements AutoCloseable {
-  private static final int ID = 20;
+  private static final int ID_LENGTH = 20;
   private static final String SECRET = "CLIENT_TRAFFIC_SECRET_0 ";
 
   private final EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
   private final CompletableFuture<byte[]> secret = new CompletableFuture<>();
   private final CompletableFuture<Integer> closed = new CompletableFuture<>();
-  private final UdpProxy link;
-  private final Bytes to;
+  private final UdpProxy proxy;
+  private final Bytes connectionId;
 
-  /** Far above those that the codec sends. */
+  /** The packet number, far above those that the codec uses. */
   private int number = 1 << 20;
 
-  /** Connects through a link that nobody else uses. */
-  public QuicFrameForger(UdpProxy link) throws Exception {
-    this.link = link;
+  /** Connects through a proxy that no other client uses. */
+  public QuicFrameForger(UdpProxy proxy) throws Exception {
+    this.proxy = proxy;
     SecureRandom random = new SecureRandom();
     Identity identity = Identity.generate(KeyType.ED25519, random);
     QuicSslContext tls =
@@ -67,7 +67,7 @@ public final class QuicFrameForger implements AutoCloseable {
             .trustManager(new PeerTrustManager(InstantSource.system()))
             .endpointIdentificationAlgorithm(null)
             .applicationProtocols("libp2p")
-            .keylog((engine, line) -> heard(line))
+            .keylog((engine, line) -> onKeyLog(line))
             .build();
     Channel socket =
         new Bootstrap()
@@ -82,24 +82,24 @@ public final class QuicFrameForger implements AutoCloseable {
             .sync()
             .channel();
     QuicChannel.newBootstrap(socket)
-        .handler(new Ending())
-        .remoteAddress(link.near())
+        .handler(new CloseRecorder())
+        .remoteAddress(proxy.socketAddress())
         .connect()
         .get();
-    Wait.until("the first packet without a long header", () -> link.last().at(0) > 0);
-    to = link.last().slice(1, 1 + ID);
+    Wait.until("the first packet without a long header", () -> proxy.lastDialerPacket().at(0) > 0);
+    connectionId = proxy.lastDialerPacket().slice(1, 1 + ID_LENGTH);
   }
 
-  /** The code with which the other side has closed the connection. */
+  /** Returns a future of the error code with which the server closes the connection. */
   public CompletableFuture<Integer> closed() {
     return closed;
   }
 
-  /** Sends a packet with these frames and nothing else. */
+  /** Sends a packet that contains exactly these frames. */
   public void send(Bytes frames) throws IOException {
-    byte[] header = ByteBuffer.allocate(1 + ID + 4).put((byte) 0x43).array();
-    to.copyTo(header, 1);
-    ByteBuffer.wrap(header).putInt(1 + ID, ++number);
+    byte[] header = ByteBuffer.allocate(1 + ID_LENGTH + 4).put((byte) 0x43).array();
+    connectionId.copyTo(header, 1);
+    ByteBuffer.wrap(header).putInt(1 + ID_LENGTH, ++number);
     try {
       byte[] nonce = expand("quic iv", 12);
       ByteBuffer numbered = ByteBuffer.wrap(nonce);
@@ -116,9 +116,9 @@ public final class QuicFrameForger implements AutoCloseable {
       byte[] masked = mask.doFinal(sealed, 0, 16);
       header[0] ^= (byte) (masked[0] & 0x1f);
       for (int i = 0; i < 4; i++) {
-        header[1 + ID + i] ^= masked[1 + i];
+        header[1 + ID_LENGTH + i] ^= masked[1 + i];
       }
-      link.send(Bytes.join(Bytes.wrap(header), Bytes.wrap(sealed)).toArray());
+      proxy.sendToListener(Bytes.join(Bytes.wrap(header), Bytes.wrap(sealed)).toArray());
     } catch (GeneralSecurityException e) {
       throw new AssertionError(e);
     }
@@ -129,7 +129,7 @@ public final class QuicFrameForger implements AutoCloseable {
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
   }
 
-  private void heard(String line) {
+  private void onKeyLog(String line) {
     if (line.startsWith(SECRET)) {
       secret.complete(HexFormat.of().parseHex(line.substring(line.lastIndexOf(' ') + 1).trim()));
     }
@@ -151,7 +151,7 @@ public final class QuicFrameForger implements AutoCloseable {
     return Arrays.copyOf(key, size);
   }
 
-  private final class Ending extends ChannelInboundHandlerAdapter {
+  private final class CloseRecorder extends ChannelInboundHandlerAdapter {
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
       if (event instanceof QuicConnectionCloseEvent end) {

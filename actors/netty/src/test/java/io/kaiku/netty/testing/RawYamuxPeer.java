@@ -26,7 +26,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 
-/** A peer that can say anything: raw bytes, or frames of its making after an honest handshake. */
+/**
+ * A blocking test peer that sends raw bytes, or arbitrary Yamux frames after a normal handshake.
+ */
 public final class RawYamuxPeer implements AutoCloseable {
   /** Types and flags of Yamux frames. */
   public static final int DATA = 0;
@@ -43,13 +45,13 @@ public final class RawYamuxPeer implements AutoCloseable {
 
   private final Socket socket;
   private final ByteArrayOutputStream unframed = new ByteArrayOutputStream();
-  private final ByteBuf untaken = Unpooled.buffer();
+  private final ByteBuf ciphertext = Unpooled.buffer();
   private Upgraded upgraded;
 
-  /** A frame that was heard. */
+  /** A received Yamux frame. */
   public record Frame(int type, int flags, long stream, int length, Bytes payload) {}
 
-  /** Works on a connected socket. */
+  /** Wraps a connected socket. */
   public RawYamuxPeer(Socket socket) {
     this.socket = socket;
     try {
@@ -60,7 +62,7 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  /** Connects to a port of this machine. */
+  /** Connects to a loopback port. */
   public static RawYamuxPeer connect(int port) {
     try {
       Socket socket = new Socket();
@@ -71,14 +73,14 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  /** Connects, and upgrades as an honest peer would. */
+  /** Connects to a loopback port and performs a normal upgrade. */
   public static RawYamuxPeer upgraded(int port) {
     RawYamuxPeer peer = connect(port);
     peer.upgrade();
     return peer;
   }
 
-  /** Sends bytes as they are. */
+  /** Sends bytes without encryption. */
   public void sendRaw(Bytes bytes) {
     try {
       socket.getOutputStream().write(bytes.toArray());
@@ -87,7 +89,7 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  /** Sends plaintext in the secure channel. */
+  /** Encrypts and sends bytes. */
   public void send(Bytes... plaintext) {
     try {
       ByteBuf sealed = Unpooled.buffer();
@@ -98,7 +100,7 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  /** Sends records of one frame each, all of them in one segment. */
+  /** Sends the same plaintext as several records in one write. */
   public void sendRecords(Bytes each, int times) {
     try {
       ByteBuf sealed = Unpooled.buffer();
@@ -111,12 +113,12 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  /** A frame of version 0. */
+  /** Encodes a Yamux frame of version 0. */
   public static Bytes frame(int type, int flags, int stream, int length, Bytes payload) {
     return frame(0, type, flags, stream, length).concat(payload);
   }
 
-  /** The header of a frame. */
+  /** Encodes a Yamux frame header. */
   public static Bytes frame(int version, int type, int flags, int stream, int length) {
     ByteBuffer header = ByteBuffer.allocate(12);
     header.put((byte) version).put((byte) type).putShort((short) flags);
@@ -124,17 +126,17 @@ public final class RawYamuxPeer implements AutoCloseable {
     return Bytes.wrap(header.array());
   }
 
-  /** A line of multistream-select. */
+  /** Encodes a multistream-select message. */
   public static Bytes line(String text) {
     Bytes content = Bytes.utf8(text + "\n");
     return Bytes.wrap(new byte[] {(byte) content.size()}).concat(content);
   }
 
-  /** The next frame, or null when the other side has closed. */
-  public Frame hear() {
+  /** Returns the next frame, or null if the remote peer has closed the connection. */
+  public Frame readFrame() {
     byte[] all = unframed.toByteArray();
     while (all.length < 12 || all.length < 12 + payloadSize(all)) {
-      if (!more()) {
+      if (!decryptMore()) {
         return null;
       }
       all = unframed.toByteArray();
@@ -154,20 +156,22 @@ public final class RawYamuxPeer implements AutoCloseable {
     return frame;
   }
 
-  /** The next frame of a type. */
-  public Frame hear(int type) {
-    Frame frame = hear();
+  /** Returns the next frame of a type, skipping all other frames. */
+  public Frame readFrame(int type) {
+    Frame frame = readFrame();
     while (frame != null && frame.type() != type) {
-      frame = hear();
+      frame = readFrame();
     }
     if (frame == null) {
-      throw new AssertionError("the other side closed before it sent a frame of type " + type);
+      throw new AssertionError("the remote peer closed before it sent a frame of type " + type);
     }
     return frame;
   }
 
-  /** Reads until the other side closes, and returns how many raw bytes that were. */
-  public long awaitEnd() {
+  /**
+   * Reads until the remote peer closes the connection, and returns the number of raw bytes read.
+   */
+  public long awaitClose() {
     long count = 0;
     try {
       InputStream in = socket.getInputStream();
@@ -192,7 +196,7 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  /** Upgrades as an honest initiator would, whoever has connected. */
+  /** Performs a normal upgrade as the initiator, regardless of which side dialed. */
   public void upgrade() {
     SplittableRandom random = new SplittableRandom(99);
     Identity identity = Identity.generate(KeyType.ED25519, random);
@@ -207,7 +211,7 @@ public final class RawYamuxPeer implements AutoCloseable {
         out.forEach(this::sendRaw);
         out.clear();
         read();
-        upgraded = upgrade.receive(untaken, out);
+        upgraded = upgrade.receive(ciphertext, out);
       }
       out.forEach(this::sendRaw);
     } catch (WireException | IOException e) {
@@ -215,12 +219,12 @@ public final class RawYamuxPeer implements AutoCloseable {
     }
   }
 
-  private boolean more() {
+  private boolean decryptMore() {
     try {
-      Bytes plain = upgraded.secured().channel().open(untaken, new ArrayList<>());
+      Bytes plain = upgraded.secured().channel().open(ciphertext, new ArrayList<>());
       while (plain == null) {
         read();
-        plain = upgraded.secured().channel().open(untaken, new ArrayList<>());
+        plain = upgraded.secured().channel().open(ciphertext, new ArrayList<>());
       }
       unframed.write(plain.toArray());
       return true;
@@ -237,7 +241,7 @@ public final class RawYamuxPeer implements AutoCloseable {
     if (n < 0) {
       throw new EOFException();
     }
-    untaken.discardReadBytes().writeBytes(some, 0, n);
+    ciphertext.discardReadBytes().writeBytes(some, 0, n);
   }
 
   private static int payloadSize(byte[] frame) {

@@ -9,10 +9,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** A certificate for this machine, which is its own authority. */
+/** A self-signed CA certificate that also serves as a server certificate. */
 public record TestCertificate(X509Bundle bundle) {
 
-  /** One for a name, and for 127.0.0.1. */
+  /** Creates a certificate for a DNS name and for 127.0.0.1. */
   public static TestCertificate of(String name) throws Exception {
     return new TestCertificate(
         new CertificateBuilder()
@@ -23,10 +23,13 @@ public record TestCertificate(X509Bundle bundle) {
             .buildSelfSigned());
   }
 
-  /** Writes it, its key, and whom to trust, in place of what is there. */
-  public WebSocketConfig write(Path folder) throws IOException {
-    Path certificate = folder.resolve("certificate.pem");
-    Path key = folder.resolve("key.pem");
+  /**
+   * Writes or overwrites the certificate and key files, and returns settings that use and trust
+   * them.
+   */
+  public WebSocketConfig write(Path directory) throws IOException {
+    Path certificate = directory.resolve("certificate.pem");
+    Path key = directory.resolve("key.pem");
     Files.writeString(certificate, bundle.getCertificatePathPEM());
     Files.writeString(key, bundle.getPrivateKeyPEM());
     return new WebSocketConfig(

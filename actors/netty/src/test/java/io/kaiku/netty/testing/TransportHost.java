@@ -15,12 +15,12 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** A peer of a test: an identity with one transport, which echoes and keeps what it is sent. */
+/** A test peer: an identity with one transport and two protocols. */
 public final class TransportHost implements AutoCloseable {
-  /** Sends back what comes. */
+  /** A protocol that echoes its input. */
   public static final String ECHO = "/echo/1.0.0";
 
-  /** Keeps substreams for the test, untouched. */
+  /** A protocol whose substreams are queued untouched for {@link #nextKept}. */
   public static final String KEEP = "/keep/1.0.0";
 
   private final Identity identity;
@@ -28,71 +28,68 @@ public final class TransportHost implements AutoCloseable {
   private final LinkedBlockingQueue<Connection> inbound = new LinkedBlockingQueue<>();
   private final LinkedBlockingQueue<Substream> kept = new LinkedBlockingQueue<>();
 
-  /** A host with the key of a seed. */
+  /** Creates a host whose key is derived from the seed. */
   public TransportHost(long seed, Function<Identity, Transport> transports) {
     this.identity = Identity.generate(KeyType.ED25519, new SplittableRandom(seed));
     this.transport = transports.apply(identity);
   }
 
-  /** Its transport. */
   public Transport transport() {
     return transport;
   }
 
-  /** Its identity. */
   public Identity identity() {
     return identity;
   }
 
-  /** Who it is. */
   public PeerId peerId() {
     return identity.peerId();
   }
 
-  /** Listens, and answers inbound connections. */
+  /** Listens and serves all inbound connections. */
   public Listener listen(Multiaddr address) {
-    return listen(address, AdmissionGate.OPEN, connection -> connection.accept(answering()));
+    return listen(address, AdmissionGate.OPEN, connection -> connection.accept(handler()));
   }
 
-  /** Listens behind a gate, with something to do for each connection. */
+  /** Listens behind an admission gate, and passes each connection to a consumer. */
   public Listener listen(Multiaddr address, AdmissionGate gate, Consumer<Connection> each) {
     return Wait.value(
         transport.listen(
             address,
-            gate.then(
+            gate.toInbound(
                 connection -> {
                   each.accept(connection);
                   inbound.add(connection);
                 })));
   }
 
-  /** Answers an inbound connection, and keeps it for {@link #nextInbound}. */
-  public void take(Connection connection) {
-    connection.accept(answering());
+  /** Serves an inbound connection, and queues it for {@link #nextInbound}. */
+  public void accept(Connection connection) {
+    connection.accept(handler());
     inbound.add(connection);
   }
 
-  /** Dials and answers on the connection, too. */
+  /** Dials a listener, and serves inbound substreams on the new connection. */
   public Connection dial(Listener listener, PeerId expected) {
     Multiaddr address = listener.addresses().getFirst();
     Connection connection =
         Wait.value(transport.dial(Dial.to(address).expecting(expected)).connection());
-    connection.accept(answering());
+    connection.accept(handler());
     return connection;
   }
 
-  /** The next inbound connection. */
+  /** Waits for the next inbound connection. */
   public Connection nextInbound() {
     return next(inbound);
   }
 
-  /** The next substream of {@link #KEEP}. */
+  /** Waits for the next {@link #KEEP} substream. */
   public Substream nextKept() {
     return next(kept);
   }
 
-  /** Echoes and keeps. */
-  public SubstreamHandler answering() {
+  /** Returns a handler for {@link #ECHO} and {@link #KEEP}. */
+  public SubstreamHandler handler() {
     return new SubstreamHandler() {
       @Override
       public boolean supports(String protocol) {

@@ -18,122 +18,125 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A path of UDP between one dialer and a listener, as a NAT makes it: it may change and break. */
+/**
+ * A UDP proxy between one dialer and a listener. It can drop, delay and reorder packets, and rebind
+ * like a NAT.
+ */
 public final class UdpProxy implements AutoCloseable {
-  private final ScheduledExecutorService wire = Executors.newSingleThreadScheduledExecutor();
-  private final DatagramSocket near = open();
+  private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
+  private final DatagramSocket socketAddress = openSocket();
   private final AtomicLong passed = new AtomicLong();
   private final InetSocketAddress listener;
-  private volatile DatagramSocket far = open();
-  private volatile SocketAddress dialer = near.getLocalSocketAddress();
-  private volatile Bytes last = Bytes.EMPTY;
+  private volatile DatagramSocket far = openSocket();
+  private volatile SocketAddress dialer = socketAddress.getLocalSocketAddress();
+  private volatile Bytes lastDialerPacket = Bytes.EMPTY;
   private volatile boolean broken;
   private volatile boolean muted;
-  private volatile int losing = Integer.MAX_VALUE;
-  private volatile int holding = Integer.MAX_VALUE;
-  private volatile int largest = Integer.MAX_VALUE;
+  private volatile int dropInterval = Integer.MAX_VALUE;
+  private volatile int reorderInterval = Integer.MAX_VALUE;
+  private volatile int maxPacketSize = Integer.MAX_VALUE;
   private volatile long delayMs;
 
-  /** How many round trips lie behind what the dialer and the listener have heard last. */
-  private final AtomicInteger heardByDialer = new AtomicInteger();
+  /** The number of round trips that preceded the packet that each side received last. */
+  private final AtomicInteger dialerRoundTrips = new AtomicInteger();
 
-  private final AtomicInteger heardByListener = new AtomicInteger();
+  private final AtomicInteger listenerRoundTrips = new AtomicInteger();
 
-  /** A path to the first address of a listener. */
+  /** Creates a proxy for the first address of a listener. */
   public UdpProxy(Listener to) {
     int port = to.addresses().getFirst().port(Protocol.UDP).orElseThrow();
     listener = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
-    Thread.ofVirtual().start(() -> carry(near, true));
+    Thread.ofVirtual().start(() -> forward(socketAddress, true));
     DatagramSocket first = far;
-    Thread.ofVirtual().start(() -> carry(first, false));
+    Thread.ofVirtual().start(() -> forward(first, false));
   }
 
-  /** Where to dial. */
+  /** Returns the address to dial. */
   public Multiaddr address() {
-    return Multiaddr.of("/ip4/127.0.0.1/udp/" + near.getLocalPort() + "/quic-v1");
+    return Multiaddr.of("/ip4/127.0.0.1/udp/" + socketAddress.getLocalPort() + "/quic-v1");
   }
 
-  /** From now on the dialer seems to come from another port. */
+  /** Changes the source port that the listener sees. */
   public void rebind() {
     DatagramSocket before = far;
-    DatagramSocket next = open();
+    DatagramSocket next = openSocket();
     far = next;
-    Thread.ofVirtual().start(() -> carry(next, false));
+    Thread.ofVirtual().start(() -> forward(next, false));
     before.close();
   }
 
-  /** Nothing passes any more. */
+  /** Drops all further packets. */
   public void cut() {
     broken = true;
   }
 
-  /** Whether nothing passes that the listener sends. */
-  public void mute(boolean value) {
+  /** Sets whether the listener's packets are dropped. */
+  public void muteListener(boolean value) {
     muted = value;
   }
 
-  /** Loses one of so many packets from now on. */
-  public void loseOneOf(int packets) {
-    losing = packets;
+  /** Drops every n-th packet. */
+  public void dropOneIn(int packets) {
+    dropInterval = packets;
   }
 
-  /** Has one of so many packets of each side wait until the next has passed. */
-  public void holdOneOf(int packets) {
-    holding = packets;
+  /** Holds every n-th packet back until the next one in its direction has passed. */
+  public void reorderOneIn(int packets) {
+    reorderInterval = packets;
   }
 
-  /** Loses packets of more bytes than that. */
-  public void narrow(int bytes) {
-    largest = bytes;
+  /** Drops packets larger than this. */
+  public void limitPacketSize(int bytes) {
+    maxPacketSize = bytes;
   }
 
-  /** Every packet takes so long from now on. */
+  /** Delays all further packets. */
   public void delay(long ms) {
     delayMs = ms;
   }
 
   /**
-   * Round trips until what the dialer has heard last: how often it said something that it could
-   * only say after an answer had come.
+   * Returns the round trips up to the dialer's last received packet: how often the dialer sent data
+   * only after it had received a response.
    */
   public int roundTrips() {
-    return heardByDialer.get();
+    return dialerRoundTrips.get();
   }
 
-  /** Sends the dialer a packet that seems to come from the listener. */
-  public void forge(byte[] packet) throws IOException {
-    near.send(new DatagramPacket(packet, packet.length, dialer));
+  /** Sends the dialer a packet that appears to come from the listener. */
+  public void sendToDialer(byte[] packet) throws IOException {
+    socketAddress.send(new DatagramPacket(packet, packet.length, dialer));
   }
 
-  /** Sends the listener a packet that seems to come from the dialer. */
-  public void send(byte[] packet) throws IOException {
+  /** Sends the listener a packet that appears to come from the dialer. */
+  public void sendToListener(byte[] packet) throws IOException {
     far.send(new DatagramPacket(packet, packet.length, listener));
   }
 
-  /** Where to dial, as a socket. */
-  public InetSocketAddress near() {
-    return (InetSocketAddress) near.getLocalSocketAddress();
+  /** Returns the socket address to dial. */
+  public InetSocketAddress socketAddress() {
+    return (InetSocketAddress) socketAddress.getLocalSocketAddress();
   }
 
-  /** The last packet of the dialer. */
-  public Bytes last() {
-    return last;
+  /** Returns the last packet that the dialer sent. */
+  public Bytes lastDialerPacket() {
+    return lastDialerPacket;
   }
 
-  /** The listening end. */
+  /** Returns the listener's socket address. */
   public InetSocketAddress listener() {
     return listener;
   }
 
   @Override
   public void close() {
-    wire.shutdownNow();
-    near.close();
+    scheduler.shutdownNow();
+    socketAddress.close();
     far.close();
   }
 
-  /** A socket on loopback. */
-  public static DatagramSocket open() {
+  /** Opens a UDP socket on loopback. */
+  public static DatagramSocket openSocket() {
     try {
       return new DatagramSocket(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
     } catch (SocketException e) {
@@ -141,7 +144,7 @@ public final class UdpProxy implements AutoCloseable {
     }
   }
 
-  private void carry(DatagramSocket from, boolean outward) {
+  private void forward(DatagramSocket from, boolean outward) {
     DatagramPacket packet = new DatagramPacket(new byte[65_536], 65_536);
     DatagramPacket held = null;
     boolean open = true;
@@ -151,26 +154,26 @@ public final class UdpProxy implements AutoCloseable {
         from.receive(packet);
         if (outward) {
           dialer = packet.getSocketAddress();
-          last = Bytes.wrap(Arrays.copyOf(packet.getData(), packet.getLength()));
+          lastDialerPacket = Bytes.wrap(Arrays.copyOf(packet.getData(), packet.getLength()));
         }
         if (!broken
             && (outward || !muted)
-            && packet.getLength() <= largest
-            && passed.incrementAndGet() % losing != 0) {
+            && packet.getLength() <= maxPacketSize
+            && passed.incrementAndGet() % dropInterval != 0) {
           packet.setSocketAddress(outward ? listener : dialer);
           if (delayMs > 0) {
             sendLater(packet, outward);
             packet = new DatagramPacket(new byte[65_536], 65_536);
             continue;
           }
-          if (held == null && passed.get() % holding == 0) {
+          if (held == null && passed.get() % reorderInterval == 0) {
             held = packet;
             packet = new DatagramPacket(new byte[65_536], 65_536);
             continue;
           }
-          (outward ? far : near).send(packet);
+          (outward ? far : socketAddress).send(packet);
           if (held != null) {
-            (outward ? far : near).send(held);
+            (outward ? far : socketAddress).send(held);
             held = null;
           }
         }
@@ -181,13 +184,13 @@ public final class UdpProxy implements AutoCloseable {
   }
 
   private void sendLater(DatagramPacket packet, boolean outward) {
-    AtomicInteger heard = outward ? heardByListener : heardByDialer;
-    int trips = outward ? heardByDialer.get() + 1 : heardByListener.get();
+    AtomicInteger receiverRoundTrips = outward ? listenerRoundTrips : dialerRoundTrips;
+    int trips = outward ? dialerRoundTrips.get() + 1 : listenerRoundTrips.get();
     var unused =
-        wire.schedule(
+        scheduler.schedule(
             () -> {
-              heard.accumulateAndGet(trips, Math::max);
-              (outward ? far : near).send(packet);
+              receiverRoundTrips.accumulateAndGet(trips, Math::max);
+              (outward ? far : socketAddress).send(packet);
               return trips;
             },
             delayMs,

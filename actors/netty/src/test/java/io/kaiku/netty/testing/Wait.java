@@ -7,42 +7,42 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 
-/** Awaits what happens on other threads; gives up long after it should have happened. */
+/** Waits for results from other threads, with a timeout that only a broken test reaches. */
 public final class Wait {
   private static final long LIMIT_SECONDS = 60;
   private static final long MAX_PAUSE_MS = 20;
 
   private Wait() {}
 
-  /** The value of a stage. */
+  /** Waits for a future and returns its value. */
   public static <T> T value(CompletionStage<T> stage) {
     try {
       return stage.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
-      throw new AssertionError("the stage failed: " + e.getCause(), e.getCause());
+      throw new AssertionError("the future failed: " + e.getCause(), e.getCause());
     } catch (InterruptedException | TimeoutException e) {
-      throw new AssertionError("nothing came within " + LIMIT_SECONDS + " s", e);
+      throw new AssertionError("no result within " + LIMIT_SECONDS + " s", e);
     }
   }
 
-  /** What a stage fails with. */
+  /** Waits for a future to fail and returns the cause. */
   public static Throwable failure(CompletionStage<?> stage) {
     try {
       Object value = stage.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      throw new AssertionError("the stage did not fail but gave " + value);
+      throw new AssertionError("the future did not fail but returned " + value);
     } catch (ExecutionException e) {
       return e.getCause();
     } catch (InterruptedException | TimeoutException e) {
-      throw new AssertionError("nothing came within " + LIMIT_SECONDS + " s", e);
+      throw new AssertionError("no result within " + LIMIT_SECONDS + " s", e);
     }
   }
 
-  /** Returns when the condition holds. */
+  /** Polls until the condition is true. */
   public static void until(String what, BooleanSupplier condition) {
     long start = System.nanoTime();
     for (int polls = 1; !condition.getAsBoolean(); polls++) {
       if (System.nanoTime() - start > TimeUnit.SECONDS.toNanos(LIMIT_SECONDS)) {
-        throw new AssertionError("did not come true within " + LIMIT_SECONDS + " s: " + what);
+        throw new AssertionError("condition not met within " + LIMIT_SECONDS + " s: " + what);
       }
       pause(Math.min(polls, MAX_PAUSE_MS));
     }

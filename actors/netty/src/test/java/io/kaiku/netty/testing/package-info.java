@@ -1,3 +1,3 @@
-/** What tests of transports share. */
+/** Fixtures for the transport tests. */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.netty.testing;

@@ -32,10 +32,10 @@ import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Clients that speak TLS and break the rules of libp2p; their engine is that of Java. */
+/** TLS clients, built on the JDK's engine, that violate the libp2p TLS specification. */
 class TlsHostileTest {
   private static final InstantSource CLOCK = InstantSource.system();
-  private static final String[] USUAL = {"/yamux/1.0.0", "libp2p"};
+  private static final String[] ALPN = {"/yamux/1.0.0", "libp2p"};
   private static final char[] NO_PASSWORD = new char[0];
 
   private static Identity identity(long seed) {
@@ -66,30 +66,30 @@ class TlsHostileTest {
     return engine;
   }
 
-  /** Shakes hands with us; throws what we throw. */
-  private static @Nullable HandshakeResult greet(SSLEngine client)
+  /** Runs a handshake against {@link TlsProtocol}, and propagates the exception that it throws. */
+  private static @Nullable HandshakeResult handshake(SSLEngine client)
       throws WireException, SSLException {
-    Handshake ours =
+    Handshake server =
         new TlsProtocol(identity(2), "", CLOCK, new SecureRandom())
             .newHandshake(Role.RESPONDER, Optional.empty(), List.of("/yamux/1.0.0"));
-    ours.start(List.of());
-    ByteBuffer heard = ByteBuffer.allocate(1 << 16).flip();
+    server.start(List.of());
+    ByteBuffer fromServer = ByteBuffer.allocate(1 << 16).flip();
     client.beginHandshake();
     HandshakeResult secured = null;
     while (secured == null) {
       HandshakeStatus status = client.getHandshakeStatus();
       if (status == HandshakeStatus.NEED_TASK) {
         client.getDelegatedTask().run();
-      } else if (status == HandshakeStatus.NEED_UNWRAP && heard.hasRemaining()) {
-        client.unwrap(heard, ByteBuffer.allocate(1 << 15));
+      } else if (status == HandshakeStatus.NEED_UNWRAP && fromServer.hasRemaining()) {
+        client.unwrap(fromServer, ByteBuffer.allocate(1 << 15));
       } else if (status == HandshakeStatus.NEED_WRAP) {
-        ByteBuffer said = ByteBuffer.allocate(1 << 15);
-        client.wrap(ByteBuffer.allocate(0), said);
-        List<Bytes> answers = new ArrayList<>();
-        secured = ours.receive(Unpooled.wrappedBuffer(said.flip()), answers);
-        heard.compact();
-        answers.forEach(answer -> heard.put(answer.asByteBuffer()));
-        heard.flip();
+        ByteBuffer fromClient = ByteBuffer.allocate(1 << 15);
+        client.wrap(ByteBuffer.allocate(0), fromClient);
+        List<Bytes> responses = new ArrayList<>();
+        secured = server.receive(Unpooled.wrappedBuffer(fromClient.flip()), responses);
+        fromServer.compact();
+        responses.forEach(response -> fromServer.put(response.asByteBuffer()));
+        fromServer.flip();
       } else {
         return null;
       }
@@ -98,33 +98,30 @@ class TlsHostileTest {
   }
 
   @Test
-  void whoKeepsTheRulesIsLetIn() throws Exception {
-    HandshakeResult secured = greet(client(true, "TLSv1.3", USUAL));
+  void conformingClientIsAccepted() throws Exception {
+    HandshakeResult secured = handshake(client(true, "TLSv1.3", ALPN));
     assertThat(secured.remotePeer()).isEqualTo(identity(1).peerId());
     assertThat(secured.muxer()).contains("/yamux/1.0.0");
   }
 
-  /** TL1. */
   @Test
   void olderVersionsAreRefused() throws Exception {
-    SSLEngine old = client(true, "TLSv1.2", USUAL);
-    assertThat(catchThrowableOfType(WireException.class, () -> greet(old)).getMessage())
+    SSLEngine old = client(true, "TLSv1.2", ALPN);
+    assertThat(catchThrowableOfType(WireException.class, () -> handshake(old)).getMessage())
         .containsIgnoringCase("protocol");
   }
 
-  /** TL3. */
   @Test
-  void whoShowsNoCertificateIsRefused() throws Exception {
-    SSLEngine nobody = client(false, "TLSv1.3", USUAL);
-    assertThat(catchThrowableOfType(WireException.class, () -> greet(nobody))).isNotNull();
+  void clientWithoutACertificateIsRejected() throws Exception {
+    SSLEngine anonymous = client(false, "TLSv1.3", ALPN);
+    assertThat(catchThrowableOfType(WireException.class, () -> handshake(anonymous))).isNotNull();
   }
 
-  /** TL3. */
   @Test
-  void whoWantsAnotherProtocolIsRefused() throws Exception {
+  void clientWithoutASupportedAlpnIsRejected() throws Exception {
     for (String[] protocols : new String[][] {{}, {"h2"}}) {
       SSLEngine other = client(true, "TLSv1.3", protocols);
-      assertThat(catchThrowableOfType(WireException.class, () -> greet(other)).getMessage())
+      assertThat(catchThrowableOfType(WireException.class, () -> handshake(other)).getMessage())
           .contains("no application protocol");
     }
   }

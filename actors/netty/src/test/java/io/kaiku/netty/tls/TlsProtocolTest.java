@@ -39,11 +39,11 @@ class TlsProtocolTest {
     return Identity.generate(KeyType.ED25519, new SplittableRandom(seed));
   }
 
-  /** One end, and what it has still to say. */
+  /** One side of a handshake, with its unsent output. */
   private static final class Side {
     final Handshake handshake;
     final List<Bytes> unsent = new ArrayList<>();
-    ByteBuf untaken = Unpooled.EMPTY_BUFFER;
+    ByteBuf unread = Unpooled.EMPTY_BUFFER;
     @Nullable HandshakeResult secured;
 
     Side(Identity identity, Role role, Optional<PeerId> expected, String... muxers) {
@@ -52,45 +52,45 @@ class TlsProtocolTest {
       handshake.start(unsent);
     }
 
-    void hear(Side other, int piece) throws WireException {
+    void receiveFrom(Side other, int piece) throws WireException {
       Bytes all = Bytes.join(other.unsent.toArray(Bytes[]::new));
       other.unsent.clear();
       for (int at = 0; at < all.size(); at += piece) {
         Bytes next = all.slice(at, Math.min(all.size(), at + piece));
-        untaken = Unpooled.wrappedBuffer(untaken, Unpooled.wrappedBuffer(next.toArray()));
-        secured = secured == null ? handshake.receive(untaken, unsent) : secured;
+        unread = Unpooled.wrappedBuffer(unread, Unpooled.wrappedBuffer(next.toArray()));
+        secured = secured == null ? handshake.receive(unread, unsent) : secured;
       }
     }
   }
 
-  private static void converse(Side dialer, Side listener, int piece) throws WireException {
+  private static void runHandshake(Side dialer, Side listener, int piece) throws WireException {
     while (!dialer.unsent.isEmpty() || !listener.unsent.isEmpty()) {
-      listener.hear(dialer, piece);
-      dialer.hear(listener, piece);
+      listener.receiveFrom(dialer, piece);
+      dialer.receiveFrom(listener, piece);
     }
   }
 
-  private static void say(Side from, Side to, Bytes text) throws WireException {
+  private static void assertDelivered(Side from, Side to, Bytes text) throws WireException {
     ByteBuf sealed = Unpooled.buffer();
     SecureChannel channel = from.secured.channel();
     channel.seal(List.of(text.slice(0, 1), text.slice(1)), sealed);
-    ByteBuf in = Unpooled.wrappedBuffer(to.untaken, sealed);
-    var heard = new ArrayList<Bytes>();
+    ByteBuf in = Unpooled.wrappedBuffer(to.unread, sealed);
+    var received = new ArrayList<Bytes>();
     for (Bytes plain = to.secured.channel().open(in, new ArrayList<>());
         plain != null;
         plain = to.secured.channel().open(in, new ArrayList<>())) {
-      heard.add(plain);
+      received.add(plain);
     }
-    to.untaken = Unpooled.EMPTY_BUFFER;
-    assertThat(Bytes.join(heard.toArray(Bytes[]::new))).isEqualTo(text);
+    to.unread = Unpooled.EMPTY_BUFFER;
+    assertThat(Bytes.join(received.toArray(Bytes[]::new))).isEqualTo(text);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 7, 100_000})
-  void bothSidesKnowOneAnotherAndTheMuxer(int piece) throws WireException {
+  void handshakeAuthenticatesBothPeersAndSelectsTheMuxer(int piece) throws WireException {
     var dialer = new Side(DIALER, Role.INITIATOR, Optional.of(LISTENER.peerId()), "/a", YAMUX);
     var listener = new Side(LISTENER, Role.RESPONDER, Optional.empty(), YAMUX, "/b");
-    converse(dialer, listener, piece);
+    runHandshake(dialer, listener, piece);
 
     assertThat(dialer.secured.remotePeer()).isEqualTo(LISTENER.peerId());
     assertThat(listener.secured.remotePeer()).isEqualTo(DIALER.peerId());
@@ -101,8 +101,8 @@ class TlsProtocolTest {
     byte[] large = new byte[100_000];
     new SplittableRandom(1).nextBytes(large);
     for (int i = 0; i < 3; i++) {
-      say(dialer, listener, Bytes.wrap(large));
-      say(listener, dialer, Bytes.utf8("short"));
+      assertDelivered(dialer, listener, Bytes.wrap(large));
+      assertDelivered(listener, dialer, Bytes.utf8("short"));
     }
   }
 
@@ -110,21 +110,22 @@ class TlsProtocolTest {
   void theMuxerMayBeNegotiatedLater() throws WireException {
     var dialer = new Side(DIALER, Role.INITIATOR, Optional.empty(), "/a");
     var listener = new Side(LISTENER, Role.RESPONDER, Optional.empty(), "/b");
-    converse(dialer, listener, 1_000);
+    runHandshake(dialer, listener, 1_000);
 
     assertThat(dialer.secured.muxer()).isEmpty();
     assertThat(listener.secured.muxer()).isEmpty();
   }
 
   @Test
-  void whoeverReachesAnotherPeerSaysNoMore() {
+  void dialerAbortsOnAnUnexpectedPeer() {
     var dialer = new Side(DIALER, Role.INITIATOR, Optional.of(DIALER.peerId()), YAMUX);
     var listener = new Side(LISTENER, Role.RESPONDER, Optional.empty(), YAMUX);
 
     var refused =
-        catchThrowableOfType(UnexpectedPeer.class, () -> converse(dialer, listener, 100_000));
+        catchThrowableOfType(UnexpectedPeer.class, () -> runHandshake(dialer, listener, 100_000));
     assertThat(refused.actual()).isEqualTo(LISTENER.peerId());
-    assertThatThrownBy(() -> listener.hear(dialer, 100_000)).isInstanceOf(WireException.class);
+    assertThatThrownBy(() -> listener.receiveFrom(dialer, 100_000))
+        .isInstanceOf(WireException.class);
     assertThat(listener.secured).isNull();
   }
 }

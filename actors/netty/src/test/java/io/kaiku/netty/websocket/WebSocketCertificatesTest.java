@@ -25,7 +25,7 @@ class WebSocketCertificatesTest {
 
     var certificates = new WebSocketCertificates(config);
 
-    assertThat(certificates.showing(complaint -> fail(complaint)).isServer()).isTrue();
-    assertThat(certificates.trusting().isClient()).isTrue();
+    assertThat(certificates.serverContext(problem -> fail(problem)).isServer()).isTrue();
+    assertThat(certificates.clientContext().isClient()).isTrue();
   }
 }

@@ -13,45 +13,51 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 
-/** One target that is being dialed: who waits for it, what is tried, what comes next. */
+/**
+ * The state of a dial to one target: its waiting requests, attempts in flight, and queued
+ * addresses.
+ */
 final class ActiveDial {
   final long id;
   final DialTarget target;
 
-  /** The tickets of those who wait. */
-  final Set<Long> tickets = new LinkedHashSet<>();
+  /** The requests that are waiting for this dial. */
+  final Set<Long> requestIds = new LinkedHashSet<>();
 
-  /** Names being looked up. */
+  /** DNS lookups in flight, by ID. */
   final Map<Long, Multiaddr> lookups = new LinkedHashMap<>();
 
-  /** Addresses being tried. */
+  /** Attempts in flight, by ID. */
   final Map<Long, Multiaddr> attempts = new LinkedHashMap<>();
 
-  /** Where the callers say that the target is. */
-  final Set<Multiaddr> given = new LinkedHashSet<>();
+  /** All addresses that the requests have supplied. */
+  final Set<Multiaddr> suppliedAddresses = new LinkedHashSet<>();
 
-  /** What the local user gave, and what the names among it stand for. */
-  final Set<Multiaddr> own = new LinkedHashSet<>();
+  /** Addresses supplied by the local user, and the addresses that they resolve to. */
+  final Set<Multiaddr> userAddresses = new LinkedHashSet<>();
 
   final List<AddressFailure> failures = new ArrayList<>();
 
-  /** What they prove depends on how the dial ends. */
-  final List<DialSuccessEstimator.Miss> misses = new ArrayList<>();
+  /**
+   * Failed attempts. They are recorded when the dial ends, because their meaning depends on its
+   * result.
+   */
+  final List<DialSuccessEstimator.FailedAttempt> failedAttempts = new ArrayList<>();
 
-  /** Whether we listen at one of its addresses ourselves. */
-  boolean self;
+  /** Whether one of the addresses is a listen address of the local peer. */
+  boolean dialedSelf;
 
-  boolean urgent;
+  boolean ignoreBackoff;
 
-  /** Whether anything was asked of the network. */
-  boolean tried;
+  /** Whether any attempt or DNS lookup has been started. */
+  boolean attempted;
 
-  /** The shortest time that an address is still left alone, in milliseconds; 0: none is. */
-  long backOffMs;
+  /** The shortest remaining back-off among the skipped addresses, or 0 if none was skipped. */
+  long backoffMs;
 
   private final Set<Multiaddr> seen = new LinkedHashSet<>();
   private final Set<Multiaddr> skipped = new LinkedHashSet<>();
-  private final Deque<Due> queue = new ArrayDeque<>();
+  private final Deque<ScheduledAddress> queue = new ArrayDeque<>();
   private boolean timerSet;
   private long timerAtMs;
 
@@ -60,64 +66,67 @@ final class ActiveDial {
     this.target = target;
   }
 
-  /** Whether the address is looked at for the first time and there is room for it. */
-  boolean isNew(Multiaddr address, int maxAddresses) {
+  /** Records an address. Returns false if it is a duplicate or the address limit is reached. */
+  boolean markSeen(Multiaddr address, int maxAddresses) {
     return seen.size() < maxAddresses && seen.add(address);
   }
 
-  int room(int maxAddresses) {
+  int remainingCapacity(int maxAddresses) {
     return maxAddresses - seen.size();
   }
 
-  /** What failed, and what has not answered yet. */
+  /** Returns the failures so far, plus an entry for each attempt and lookup still in flight. */
   List<AddressFailure> failuresSoFar() {
     List<AddressFailure> all = new ArrayList<>(failures);
-    attempts.values().forEach(open -> all.add(new AddressFailure(open, "no answer yet")));
+    attempts.values().forEach(open -> all.add(new AddressFailure(open, "no response yet")));
     lookups.values().forEach(name -> all.add(new AddressFailure(name, "not resolved yet")));
     return all;
   }
 
-  void failed(Multiaddr address, String reason) {
+  void addFailure(Multiaddr address, String reason) {
     failures.add(new AddressFailure(address, reason));
   }
 
-  void leftAlone(Multiaddr address, long remainingMs) {
+  void skipForBackoff(Multiaddr address, long remainingMs) {
     skipped.add(address);
-    failed(address, "failed a moment ago, left alone for " + remainingMs + " ms");
-    backOffMs = backOffMs == 0 ? remainingMs : Math.min(backOffMs, remainingMs);
+    addFailure(address, "failed recently, in back-off for " + remainingMs + " ms");
+    backoffMs = backoffMs == 0 ? remainingMs : Math.min(backoffMs, remainingMs);
   }
 
-  /** Takes back what was left alone, so that it may be looked at again. */
-  List<Multiaddr> takeLeftAlone() {
+  /**
+   * Removes and returns the addresses that were skipped for back-off, so that they can be added
+   * again.
+   */
+  List<Multiaddr> takeSkipped() {
     List<Multiaddr> taken = List.copyOf(skipped);
     failures.removeIf(failure -> skipped.contains(failure.address()));
     seen.removeAll(skipped);
     skipped.clear();
-    backOffMs = 0;
+    backoffMs = 0;
     return taken;
   }
 
-  /** Ranks new addresses together with those that wait. */
+  /** Rebuilds the queue by ranking the new addresses together with those already queued. */
   void plan(
-      Collection<Multiaddr> fresh,
+      Collection<Multiaddr> added,
       long fromMs,
       Function<List<Multiaddr>, List<DialPlan.Step>> ranking) {
-    List<Multiaddr> waiting = new ArrayList<>(fresh);
+    List<Multiaddr> waiting = new ArrayList<>(added);
     queue.forEach(due -> waiting.add(due.address));
     queue.clear();
     for (DialPlan.Step step : ranking.apply(waiting)) {
       if (waiting.remove(step.address())) {
-        queue.add(new Due(step.address(), fromMs + step.delayMs()));
+        queue.add(new ScheduledAddress(step.address(), fromMs + step.delayMs()));
       }
     }
-    waiting.forEach(address -> failed(address, "the dial policy has left it out"));
+    waiting.forEach(address -> addFailure(address, "excluded by the dial policy"));
   }
 
   boolean hasNext() {
     return !queue.isEmpty();
   }
 
-  /** When the next address is due; only if there is one. */
+  /** Returns when the next address is due. Requires {@link #hasNext}. */
   long nextAtMs() {
     return queue.element().atMs;
   }
@@ -134,7 +143,10 @@ final class ActiveDial {
     return queue.isEmpty() && attempts.isEmpty() && lookups.isEmpty();
   }
 
-  /** Whether a timer must be set for this time because none is due before. */
+  /**
+   * Returns whether a timer must be set for {@code atMs}, and records it. An earlier pending timer
+   * suffices.
+   */
   boolean needsTimer(long atMs, long nowMs) {
     if (timerSet && timerAtMs - nowMs > 0 && timerAtMs - atMs <= 0) {
       return false;
@@ -144,5 +156,5 @@ final class ActiveDial {
     return true;
   }
 
-  private record Due(Multiaddr address, long atMs) {}
+  private record ScheduledAddress(Multiaddr address, long atMs) {}
 }

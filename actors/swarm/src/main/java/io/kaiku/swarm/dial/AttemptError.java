@@ -1,25 +1,25 @@
 package io.kaiku.swarm.dial;
 
-/** How an attempt to reach one address failed. */
+/** The reason why an attempt to dial one address failed. */
 public enum AttemptError {
-  /** Nobody there: refused, or reset. */
+  /** The connection was refused or reset. */
   UNREACHABLE,
-  /** The system, or a router, knows no way there. */
+  /** The local host or a router has no route to the address. */
   NO_ROUTE,
-  /** No answer in time. */
+  /** The attempt timed out. */
   TIMEOUT,
-  /** Security or muxer could not be agreed on, or the other side broke the handshake. */
+  /** Security or muxer negotiation failed, or the remote peer broke off the handshake. */
   HANDSHAKE,
-  /** Somebody else answered; this says nothing about the address for other peers. */
+  /** A different peer is at the address, which may still be valid for that peer. */
   WRONG_PEER,
-  /** No transport of ours speaks this kind of address. */
+  /** No local transport supports the address. */
   UNSUPPORTED,
-  /** Our own policy or one of our own limits is in the way. */
+  /** A local policy or resource limit forbids the attempt. */
   NOT_ALLOWED,
-  /** We listen there ourselves. */
+  /** The address is one of the local peer's listen addresses. */
   SELF;
 
-  /** Whether trying again at once would be a waste. */
+  /** Returns whether this error puts the address into back-off. */
   boolean backsOff() {
     return switch (this) {
       case UNREACHABLE, NO_ROUTE, TIMEOUT, HANDSHAKE, WRONG_PEER -> true;

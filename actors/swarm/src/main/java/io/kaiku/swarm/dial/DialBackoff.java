@@ -8,86 +8,91 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Which addresses of which target failed, and until when they are left alone. Bounded: the target
- * that failed longest ago gives way.
+ * Tracks failed addresses per target, and how long each must not be dialed again. The number of
+ * addresses is bounded: the target whose last failure is oldest is evicted first.
  */
 final class DialBackoff {
   private final DialConfig.BackOff config;
-  private final Map<DialTarget, Page> pages = new LinkedHashMap<>();
+  private final Map<DialTarget, TargetState> targets = new LinkedHashMap<>();
   private int addresses;
 
   DialBackoff(DialConfig.BackOff config) {
     this.config = config;
   }
 
-  /** How long the address is left alone yet, in milliseconds; 0: not at all. */
+  /** Returns the remaining back-off of an address in milliseconds, or 0 if it may be dialed. */
   long remainingMs(DialTarget target, Multiaddr address, long nowMs) {
-    Page page = pages.get(target);
-    Failures failures = page == null ? null : page.failures.get(address);
+    TargetState state = targets.get(target);
+    Failures failures = state == null ? null : state.failures.get(address);
     return failures == null ? 0 : Math.max(0, failures.untilMs - nowMs);
   }
 
-  /** Counts one more failure; with the wrong peer the longest time applies at once. */
-  void failed(DialTarget target, Multiaddr address, boolean wrongPeer, long nowMs) {
-    Page page = pages.remove(target);
-    page = page == null ? new Page() : page;
-    pages.put(target, page);
-    Failures before = page.failures.get(address);
+  /**
+   * Records a failure and extends the back-off. Reaching the wrong peer gives the maximum at once.
+   */
+  void recordFailure(DialTarget target, Multiaddr address, boolean wrongPeer, long nowMs) {
+    TargetState state = targets.remove(target);
+    state = state == null ? new TargetState() : state;
+    targets.put(target, state);
+    Failures before = state.failures.get(address);
     long longestMs = config.longest().toMillis();
     int count = before == null || nowMs - before.untilMs > longestMs ? 1 : before.count + 1;
     long waitMs = wrongPeer ? longestMs : waitMs(count);
-    page.failures.put(address, new Failures(count, nowMs + waitMs, wrongPeer));
-    recount(page);
+    state.failures.put(address, new Failures(count, nowMs + waitMs, wrongPeer));
+    recount(state);
     evict();
   }
 
-  /** Remembers where the target was said to be when it could not be reached. */
-  void unreachable(DialTarget target, Collection<Multiaddr> given) {
-    Page page = pages.get(target);
-    if (page != null) {
-      page.given.clear();
-      page.given.addAll(given);
-      recount(page);
+  /**
+   * Remembers the addresses of a failed dial, so that {@link #resetIfNewAddress} can detect new
+   * ones.
+   */
+  void recordUnreachable(DialTarget target, Collection<Multiaddr> supplied) {
+    TargetState state = targets.get(target);
+    if (state != null) {
+      state.supplied.clear();
+      state.supplied.addAll(supplied);
+      recount(state);
       evict();
     }
   }
 
   /**
-   * Gives every address another chance if the target is said to be somewhere new, for then it was
-   * probably restarted; not the addresses where another peer answered.
+   * Clears the target's back-off if it has a new address, which suggests that it has restarted.
+   * Addresses that led to the wrong peer stay in back-off.
    */
-  void given(DialTarget target, Collection<Multiaddr> given) {
-    Page page = pages.get(target);
-    if (page == null || page.given.isEmpty() || page.given.containsAll(given)) {
+  void resetIfNewAddress(DialTarget target, Collection<Multiaddr> supplied) {
+    TargetState state = targets.get(target);
+    if (state == null || state.supplied.isEmpty() || state.supplied.containsAll(supplied)) {
       return;
     }
-    page.failures.values().removeIf(failures -> !failures.wrongPeer);
-    page.given.clear();
-    recount(page);
-    if (page.failures.isEmpty()) {
-      pages.remove(target);
+    state.failures.values().removeIf(failures -> !failures.wrongPeer);
+    state.supplied.clear();
+    recount(state);
+    if (state.failures.isEmpty()) {
+      targets.remove(target);
     }
   }
 
   void clear(DialTarget target) {
-    Page page = pages.remove(target);
-    addresses -= page == null ? 0 : page.counted;
+    TargetState state = targets.remove(target);
+    addresses -= state == null ? 0 : state.counted;
   }
 
-  /** How many addresses are remembered. */
+  /** Returns the number of tracked addresses. */
   int size() {
     return addresses;
   }
 
-  private void recount(Page page) {
-    int size = page.failures.size() + page.given.size();
-    addresses += size - page.counted;
-    page.counted = size;
+  private void recount(TargetState state) {
+    int size = state.failures.size() + state.supplied.size();
+    addresses += size - state.counted;
+    state.counted = size;
   }
 
   private void evict() {
     while (addresses > config.maxAddresses()) {
-      clear(pages.keySet().iterator().next());
+      clear(targets.keySet().iterator().next());
     }
   }
 
@@ -103,9 +108,9 @@ final class DialBackoff {
 
   private record Failures(int count, long untilMs, boolean wrongPeer) {}
 
-  private static final class Page {
+  private static final class TargetState {
     private final Map<Multiaddr, Failures> failures = new LinkedHashMap<>();
-    private final Set<Multiaddr> given = new LinkedHashSet<>();
+    private final Set<Multiaddr> supplied = new LinkedHashSet<>();
     private int counted;
   }
 }

@@ -5,18 +5,22 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Optional;
 
-/** What the shell tells a {@link Dialer}: wishes of users, and how its own work went. */
+/**
+ * An input of the {@link Dialer}: a dial request, or the result of work that a {@link DialEvent}
+ * asked for.
+ */
 public sealed interface DialCommand {
   /**
-   * Reach somebody; joins a dial of the same target that is under way.
+   * Requests a connection to a target. Joins the dial in progress for that target, if there is one.
    *
-   * @param requestId a number of the caller's choice, not used before; it comes back in {@link
+   * @param requestId an unused ID chosen by the caller; it is returned in {@link
    *     DialEvent.Succeeded} or {@link DialEvent.Failed}
-   * @param addresses where to try, in any order; of those beyond {@link DialConfig#maxAddresses}
-   *     none is tried
-   * @param userAddresses those of the addresses that the local user gave; names among them may lead
-   *     into private networks
-   * @param ignoreBackoff tries addresses that failed a moment ago, too; for wishes of a person
+   * @param addresses candidate addresses in any order; those beyond {@link
+   *     DialConfig.Names#maxAddresses} are ignored
+   * @param userAddresses the subset of the addresses that the local user supplied; DNS names among
+   *     them may resolve to private addresses
+   * @param ignoreBackoff whether to dial addresses that are in back-off; set for explicit user
+   *     requests
    */
   record Dial(
       long requestId,
@@ -30,49 +34,53 @@ public sealed interface DialCommand {
       userAddresses = List.copyOf(userAddresses);
     }
 
-    /** Reaches a peer at the addresses that other peers told. */
-    public static Dial peer(long ticket, PeerId peer, List<Multiaddr> addresses) {
-      return new Dial(ticket, new DialTarget.Peer(peer), addresses, List.of(), false);
+    /** Creates a request for a peer at addresses learned from other peers. */
+    public static Dial peer(long requestId, PeerId peer, List<Multiaddr> addresses) {
+      return new Dial(requestId, new DialTarget.Peer(peer), addresses, List.of(), false);
     }
 
     /**
-     * Reaches whoever is at an address, or the peer at its end; tries it even if it just failed.
+     * Creates a user's request for one address, ignoring back-off. If the address ends in a peer
+     * ID, only that peer is accepted.
      */
-    public static Dial address(long ticket, Multiaddr address) {
-      return new Dial(ticket, DialTarget.of(address), List.of(address), List.of(address), true);
+    public static Dial address(long requestId, Multiaddr address) {
+      return new Dial(requestId, DialTarget.of(address), List.of(address), List.of(address), true);
     }
   }
 
-  /** The caller no longer waits; the last one to leave ends the dial. No answer follows. */
+  /**
+   * Withdraws a request, which then gets no result. The dial stops when its last request is
+   * withdrawn.
+   */
   record Cancel(long requestId) implements DialCommand {}
 
-  /** What a name stands for: an answer to {@link DialEvent.Resolve}. */
+  /** The successful result of a {@link DialEvent.Resolve}. */
   record Resolved(long lookupId, List<Multiaddr> addresses) implements DialCommand {
     public Resolved {
       addresses = List.copyOf(addresses);
     }
   }
 
-  /** A name stands for nothing: an answer to {@link DialEvent.Resolve}. */
+  /** The failure of a {@link DialEvent.Resolve}. */
   record ResolveFailed(long lookupId, String reason) implements DialCommand {}
 
-  /** An attempt is an authenticated connection now; {@code remote} has proved who it is. */
+  /** Reports that an attempt produced a connection, authenticated as {@code remote}. */
   record Established(long attemptId, PeerId remote) implements DialCommand {}
 
   /**
-   * An attempt failed.
+   * Reports that an attempt failed.
    *
-   * @param actual who answered in place of the expected peer, for {@link AttemptError#WRONG_PEER}
+   * @param actual for {@link AttemptError#WRONG_PEER}, the peer found at the address
    */
   record AttemptFailed(long attemptId, AttemptError error, String detail, Optional<PeerId> actual)
       implements DialCommand {
 
-    /** A failure of any kind but {@link AttemptError#WRONG_PEER}. */
-    public static AttemptFailed of(long attempt, AttemptError error, String detail) {
-      return new AttemptFailed(attempt, error, detail, Optional.empty());
+    /** Creates a failure of any kind except {@link AttemptError#WRONG_PEER}. */
+    public static AttemptFailed of(long attemptId, AttemptError error, String detail) {
+      return new AttemptFailed(attemptId, error, detail, Optional.empty());
     }
   }
 
-  /** Forget that addresses of the target failed, for the network has changed. */
+  /** Clears the back-off of a target's addresses, for example after a network change. */
   record ClearBackoff(DialTarget target) implements DialCommand {}
 }

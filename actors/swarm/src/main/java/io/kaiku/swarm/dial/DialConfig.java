@@ -3,13 +3,14 @@ package io.kaiku.swarm.dial;
 import java.time.Duration;
 
 /**
- * Bounds of a {@link Dialer}. A combination that makes no sense cannot be constructed.
+ * Timeouts and limits for dialing ({@code kaiku.swarm.dial}). Constructors throw {@link
+ * IllegalArgumentException} for invalid values.
  *
- * @param timeout how long a caller waits for a dial, over all addresses
- * @param attemptTimeout how long one address may take, handshakes included
- * @param concurrency how much happens at once
- * @param backOff how long addresses that failed are left alone
- * @param names what names may stand for
+ * @param timeout how long a caller waits for a dial, across all addresses
+ * @param attemptTimeout how long an attempt on one address may take, including handshakes
+ * @param concurrency limits on concurrent dials and attempts
+ * @param backOff how long a failed address is skipped
+ * @param names limits on addresses and DNS resolution
  */
 public record DialConfig(
     Duration timeout,
@@ -33,8 +34,9 @@ public record DialConfig(
   }
 
   /**
-   * As go-libp2p has it 15 s a dial, 160 attempts and 8 for one peer, pauses of 5 s, 1 s and 5 min,
-   * 100 addresses and 4 steps from name to name; and 10 s an address.
+   * Returns the defaults. An attempt may take 10 s. The following match go-libp2p: 15 s per dial;
+   * 160 concurrent attempts, 8 per peer; a back-off of 5 s with a step of 1 s, up to 5 min; 100
+   * addresses; a DNS recursion depth of 4.
    */
   public static DialConfig defaults() {
     return new DialConfig(
@@ -50,12 +52,12 @@ public record DialConfig(
   }
 
   /**
-   * How much happens at once.
+   * Limits on concurrent dials and attempts.
    *
-   * @param attempts addresses tried at the same time, over all dials
-   * @param attemptsPerDial addresses tried at the same time for one target
-   * @param maxDials targets under way; further dials fail
-   * @param maxWaiters callers that wait for one target; further callers fail
+   * @param attempts maximum attempts in flight across all dials
+   * @param attemptsPerDial maximum attempts in flight for one target
+   * @param maxDials maximum targets being dialed; further dials fail
+   * @param maxWaiters maximum callers waiting for one target; further callers fail
    */
   public record Concurrency(int attempts, int attemptsPerDial, int maxDials, int maxWaiters) {
     public Concurrency {
@@ -71,10 +73,10 @@ public record DialConfig(
   }
 
   /**
-   * How long an address is left alone after n failures in a row: {@code first + step · (n-1)²}, at
-   * most {@code longest}.
+   * Quadratic back-off: after n consecutive failures an address is skipped for {@code first + step
+   * · (n-1)²}, and at most for {@code longest}.
    *
-   * @param maxAddresses for how many addresses failures are remembered
+   * @param maxAddresses maximum addresses whose failures are remembered
    */
   public record BackOff(Duration first, Duration step, Duration longest, int maxAddresses) {
     public BackOff {
@@ -90,12 +92,12 @@ public record DialConfig(
   }
 
   /**
-   * What names may stand for.
+   * Limits on addresses and DNS resolution.
    *
-   * @param maxAddresses addresses of one dial, given or resolved
-   * @param maxDepth how often a name may stand for another name
-   * @param allowPrivate whether a name that another peer told may stand for an address in a private
-   *     network or on this host; one that the local user gave always may
+   * @param maxAddresses maximum addresses in one dial, whether supplied or resolved
+   * @param maxDepth maximum length of a chain of names that resolve to further names
+   * @param allowPrivate whether a name learned from a remote peer may resolve to a private or
+   *     loopback address; a name from the local user always may
    */
   public record Names(int maxAddresses, int maxDepth, boolean allowPrivate) {
     public Names {
@@ -104,8 +106,8 @@ public record DialConfig(
     }
   }
 
-  private static void require(boolean holds, String key, String rule, Object value) {
-    if (!holds) {
+  private static void require(boolean condition, String key, String rule, Object value) {
+    if (!condition) {
       throw new IllegalArgumentException(
           "kaiku.swarm.dial." + key + " must be " + rule + ", not " + value);
     }

@@ -6,50 +6,53 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 
-/** What a {@link Dialer} tells its shell: work to do, and answers to tickets. */
+/**
+ * An output of the {@link Dialer}: I/O for the runtime to perform, or the result of dial requests.
+ */
 public sealed interface DialEvent {
   /**
-   * Look a name up, one step; answer with {@link DialCommand.Resolved} or {@link
-   * DialCommand.ResolveFailed}. Addresses that are names again are asked for in their turn.
+   * Resolve a DNS address by one step, and reply with {@link DialCommand.Resolved} or {@link
+   * DialCommand.ResolveFailed}. The dialer requests another lookup for each result that is itself a
+   * name.
    *
-   * @param name as it was given, with the peer at its end if it was there
-   * @param maxAddresses how many addresses are of use; more are ignored
+   * @param name the address as supplied, including any trailing peer ID
+   * @param maxAddresses maximum useful results; further ones are ignored
    */
   record Resolve(long lookupId, Multiaddr name, int maxAddresses) implements DialEvent {}
 
-  /** The name is no longer of interest; an answer may come or not. */
+  /** Cancel a lookup. A reply is optional and is ignored. */
   record StopResolving(long lookupId) implements DialEvent {}
 
   /**
-   * Dial one address; answer with {@link DialCommand.Established} or {@link
+   * Dial one address, and reply with {@link DialCommand.Established} or {@link
    * DialCommand.AttemptFailed}.
    *
-   * @param address without the peer at its end
-   * @param expected who must answer
+   * @param address the address without a trailing peer ID
+   * @param expected the required remote peer ID, if known
    */
   record StartAttempt(long attemptId, Multiaddr address, Optional<PeerId> expected)
       implements DialEvent {}
 
   /**
-   * Cancel the attempt. If its connection is established nevertheless, say so as usual: {@link
+   * Cancel an attempt. If it still produces a connection, report it as usual; {@link
    * CloseConnection} follows.
    */
   record StopAttempt(long attemptId) implements DialEvent {}
 
-  /** Close the connection of this attempt: it came too late or leads to the wrong peer. */
+  /** Close the connection of an attempt, because it arrived too late or reached the wrong peer. */
   record CloseConnection(long attemptId) implements DialEvent {}
 
   /**
-   * Keep the connection of this attempt as one more to the peer: it has more merit than the one
-   * that won, or another came in while it was being established, and closing it might close both
-   * ends' only one.
+   * Keep the connection of an attempt as an additional connection to the peer. Either it has higher
+   * merit than the winning one, or it raced with an inbound connection. In a simultaneous dial,
+   * both peers could lose their only connection if each closed its own.
    */
   record KeepConnection(long attemptId, PeerId peer) implements DialEvent {}
 
   /**
-   * The tickets have their peer.
+   * The requests are connected to their peer.
    *
-   * @param attemptId the attempt that won; empty if a connection came in meanwhile
+   * @param attemptId the winning attempt, or empty if another connection to the peer satisfied them
    */
   record Succeeded(List<Long> requestIds, PeerId peer, OptionalLong attemptId)
       implements DialEvent {
@@ -58,7 +61,7 @@ public sealed interface DialEvent {
     }
   }
 
-  /** The tickets have failed. */
+  /** The requests have failed. */
   record Failed(List<Long> requestIds, DialFailure failure) implements DialEvent {
     public Failed {
       requestIds = List.copyOf(requestIds);
@@ -66,8 +69,8 @@ public sealed interface DialEvent {
   }
 
   /**
-   * Another peer answered at an address of this one: it is not an address of this peer, though it
-   * may be one of others.
+   * A different peer was found at an address of {@code expected}. The address is invalid for that
+   * peer, but may be valid for other peers.
    */
   record WrongPeer(PeerId expected, Multiaddr address, Optional<PeerId> actual)
       implements DialEvent {}

@@ -6,10 +6,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Why a target could not be reached.
+ * Describes why a target could not be reached.
  *
- * @param addresses what each address answered, in the order of the answers
- * @param retryAfterMs when another dial can do better, for {@link Kind#BACKING_OFF}; else 0
+ * @param addresses the failure of each address, in the order in which they failed
+ * @param retryAfterMs for {@link Kind#BACKING_OFF}, the time until an address may be dialed again;
+ *     otherwise 0
  */
 public record DialFailure(
     DialTarget target, Kind kind, List<AddressFailure> addresses, long retryAfterMs) {
@@ -19,32 +20,32 @@ public record DialFailure(
     addresses = List.copyOf(addresses);
   }
 
-  /** The kinds of failure. */
+  /** The overall cause of the failure. */
   public enum Kind {
     /** The target is the local peer. */
     SELF,
-    /** No address is known that could be tried. */
+    /** No dialable address is known. */
     NO_ADDRESS,
-    /** Every address failed a moment ago. */
+    /** Every address is in back-off. */
     BACKING_OFF,
-    /** Every address was tried. */
+    /** Every address was tried and failed. */
     ALL_FAILED,
-    /** The dial took as long as it may. */
+    /** The dial timed out. */
     DEADLINE,
-    /** Too many dials are under way. */
+    /** Too many dials are in progress. */
     TOO_MANY_DIALS,
-    /** Too many callers wait for the same target. */
+    /** Too many callers are waiting for the same target. */
     TOO_MANY_WAITERS
   }
 
   /**
-   * What one address answered.
+   * The failure of one address.
    *
-   * @param reason what was in the way; after its last semicolon, if there is one, what to do
+   * @param reason the cause, optionally followed by a semicolon and a remedy
    */
   public record AddressFailure(Multiaddr address, String reason) {
-    /** The reason of an address of a kind that nobody here can dial. */
-    public static final String UNSUPPORTED = "no transport of this peer speaks it";
+    /** The reason given for an address that no local transport supports. */
+    public static final String UNSUPPORTED = "no local transport supports this address";
 
     private Optional<String> remedy() {
       int end = reason.lastIndexOf("; ");
@@ -59,25 +60,25 @@ public record DialFailure(
     }
   }
 
-  /** One readable sentence with every reason and a remedy. */
+  /** Returns a one-sentence message with the reason for each address, and a remedy. */
   public String message() {
-    String unreached = "cannot reach " + target;
+    String prefix = "cannot reach " + target;
     return switch (kind) {
-      case SELF -> target + " is this peer itself; dial another one";
+      case SELF -> target + " is this peer itself; dial a different peer";
       case NO_ADDRESS ->
-          unreached
+          prefix
               + ": no address is known that could be dialed"
               + reasons()
-              + "; give one that ends in /p2p/…, or a seed that knows the peer";
+              + "; supply one that ends in /p2p/…, or a seed that knows the peer";
       case BACKING_OFF ->
-          unreached
-              + ": every address failed a moment ago"
+          prefix
+              + ": every address failed recently"
               + reasons()
               + "; try again in "
               + retryAfterMs
               + " ms";
       case ALL_FAILED ->
-          unreached
+          prefix
               + reasons()
               + "; "
               + addresses.stream()
@@ -85,25 +86,26 @@ public record DialFailure(
                   .findFirst()
                   .orElse(
                       addresses.stream()
-                              .allMatch(one -> one.reason().equals(AddressFailure.UNSUPPORTED))
+                              .allMatch(
+                                  failure -> failure.reason().equals(AddressFailure.UNSUPPORTED))
                           ? TransportException.Unsupported.REMEDY
                           : "is the peer running, and is one of these addresses reachable from"
                               + " here?");
       case DEADLINE ->
-          unreached
+          prefix
               + " in time"
               + reasons()
-              + "; is the peer running, and is it slow? kaiku.swarm.dial.timeout allows more";
+              + "; is the peer running? If it is slow, raise kaiku.swarm.dial.timeout";
       case TOO_MANY_DIALS ->
           "cannot dial "
               + target
-              + ": too many dials are under way; wait for some, or raise"
+              + ": too many dials are in progress; retry later, or raise"
               + " kaiku.swarm.dial.max-dials";
       case TOO_MANY_WAITERS ->
           "cannot dial "
               + target
-              + ": too many callers wait for it already; share the connection, or raise"
-              + " kaiku.swarm.dial.max-waiters";
+              + ": too many callers are already waiting for this dial; share the connection, or"
+              + " raise kaiku.swarm.dial.max-waiters";
     };
   }
 

@@ -12,17 +12,19 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** In which order, and how long after one another, the addresses of a peer are tried. */
+/**
+ * Ranks a peer's addresses: decides the order in which they are dialed, and the delay before each.
+ */
 public final class DialPlan {
   private static final long RELAY_DELAY_MS = 500;
 
-  /** Kinds of transports in the order in which they are tried, with go-libp2p's delays. */
+  /** Transport classes in dial order, with go-libp2p's delays. */
   private enum Kind {
-    /** One round trip to a secure connection. */
+    /** QUIC, which needs only one round trip for a secure connection. */
     QUIC(250, 30),
-    /** TCP, and WebSocket over it; memory for tests. */
+    /** TCP, WebSocket, and the in-memory transport. */
     STREAM(250, 30),
-    /** WebTransport, WebRTC, and what else there is: tried when nothing better answered. */
+    /** WebTransport, WebRTC and anything else; dialed only if nothing better has responded. */
     OTHER(1_000, 100);
 
     final long publicDelayMs;
@@ -46,15 +48,16 @@ public final class DialPlan {
 
   private DialPlan() {}
 
-  /** An address and when it is tried, in milliseconds from the beginning. */
+  /** An address, and the delay in milliseconds from the start of the dial until it is tried. */
   public record Step(Multiaddr address, long delayMs) {}
 
   /**
-   * The order of least expected time: by odds over the time that a handshake takes (Smith's rule),
-   * which puts local networks first. The likelier an address, the longer the next one waits for it.
-   * A circuit costs a relay's bytes and a punch, so it waits while a direct success is likely.
+   * Ranks addresses to minimise the expected time to connect: by success probability divided by
+   * handshake time (Smith's rule), which puts local addresses first. The likelier an address is to
+   * succeed, the longer the next one waits. A relayed connection costs relay bandwidth and a hole
+   * punch, so it is delayed while a direct success is likely.
    */
-  static List<Step> byOdds(Map<Multiaddr, Odds> candidates) {
+  static List<Step> rankByOdds(Map<Multiaddr, Odds> candidates) {
     Function<Multiaddr, Odds> odds = candidates::get;
     List<Multiaddr> ranked =
         rank(candidates.keySet()).stream()
@@ -68,7 +71,8 @@ public final class DialPlan {
     for (Step step : steps) {
       noneInTime *= step.delayMs < RELAY_DELAY_MS ? 1 - odds.apply(step.address).mean() : 1;
     }
-    // Local addresses answer sooner, and those of a relayed peer are mostly of another network.
+    // Wait less for local addresses: they respond sooner, and a relayed peer is usually on another
+    // network.
     boolean onlyLocal = steps.stream().map(Step::address).allMatch(DialPlan::isLocal);
     long relaysMs = noneInTime >= 0.25 ? 0 : onlyLocal ? RELAY_DELAY_MS / 2 : RELAY_DELAY_MS;
     steps.addAll(
@@ -78,26 +82,30 @@ public final class DialPlan {
     return steps;
   }
 
-  /** The more have stayed silent, the less a guess is waited for. */
+  /**
+   * Assigns start times. Each further address without a measured handshake time gets a shorter
+   * wait.
+   */
   private static List<Step> staggered(
-      Stream<Multiaddr> ranked, Function<Multiaddr, Odds> beliefs, long fromMs) {
+      Stream<Multiaddr> ranked, Function<Multiaddr, Odds> oddsOf, long fromMs) {
     List<Step> steps = new ArrayList<>();
     long atMs = fromMs;
-    int[] guesses = new int[2];
+    int[] unmeasured = new int[2];
     for (Multiaddr address : ranked.toList()) {
       steps.add(new Step(address, atMs));
-      Odds odds = beliefs.apply(address);
+      Odds odds = oddsOf.apply(address);
       double nominalMs = handshakeMs(address);
-      double takesMs =
+      double expectedMs =
           odds.successes() > 0.1
               ? Math.clamp(odds.usualMs(), 20, 3 * nominalMs)
-              : nominalMs / ++guesses[isLocal(address) ? 0 : 1];
-      atMs += Math.round(odds.mean() * 1.5 * takesMs + (1 - odds.mean()) * Math.min(20, takesMs));
+              : nominalMs / ++unmeasured[isLocal(address) ? 0 : 1];
+      atMs +=
+          Math.round(odds.mean() * 1.5 * expectedMs + (1 - odds.mean()) * Math.min(20, expectedMs));
     }
     return steps;
   }
 
-  /** Before one was measured. */
+  /** Returns the handshake time to assume for an address that has no measurement. */
   private static double handshakeMs(Multiaddr address) {
     double quicMs = isLocal(address) ? 25 : address.scope() == AddressScope.RELAYED ? 500 : 200;
     return switch (Kind.of(address)) {
@@ -107,20 +115,21 @@ public final class DialPlan {
     };
   }
 
-  /** Whether an address is one of this host, or of a private network. */
+  /** Returns whether an address is a loopback, link-local or private one. */
   static boolean isLocal(Multiaddr address) {
     return nearness(address.scope()) < nearness(AddressScope.PUBLIC);
   }
 
   /**
-   * The fixed ranking of go-libp2p, with the staggered starts of RFC 8305, sorted by delay. Among
-   * equal odds it is ours, too.
+   * Ranks addresses by go-libp2p's fixed rules, with the staggered starts of Happy Eyeballs (RFC
+   * 8305). The result is sorted by delay. {@link #rankByOdds} uses this order to break ties.
    *
-   * <p>Local, public and relayed addresses are ranked apart; local and public ones start together,
-   * relayed ones 500 ms later if there is a direct one. Within a group QUIC comes before TCP and
-   * WebSocket, these before everything else; of each transport the first IPv6 address starts, then
-   * the first IPv4 address, then the rest. WebSockets come after plain TCP, which costs less, and
-   * lower ports first, since they are rather those of a listener.
+   * <p>Local, public and relayed addresses are ranked separately. Local and public ones start
+   * together; relayed ones start 500 ms later if there is a direct address. Within a group, QUIC
+   * precedes TCP and WebSocket, which precede all other transports. For each transport the first
+   * IPv6 address starts, then the first IPv4 address, then the rest. Plain TCP precedes WebSocket
+   * because it is cheaper, and lower ports come first because they are more likely to be listen
+   * ports.
    */
   public static List<Step> rank(Collection<Multiaddr> addresses) {
     List<Multiaddr> local = new ArrayList<>();

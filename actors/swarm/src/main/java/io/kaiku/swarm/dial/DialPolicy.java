@@ -8,15 +8,25 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * How a peer is dialed. Each method has the default behaviour; an application overrides those that
- * it wants otherwise. They are called on threads of the peer, so they must be quick and
- * thread-safe.
+ * Customises how a peer is dialed. Every method has a default, so an application overrides only
+ * what it needs. For example, to take addresses from a service registry:
+ *
+ * <pre>{@code
+ * Peer.builder().dialPolicy(new DialPolicy() {
+ *   public List<Multiaddr> resolve(PeerId peer, List<Multiaddr> known) {
+ *     return registry.cachedAddressesOf(peer);
+ *   }
+ * });
+ * }</pre>
+ *
+ * <p>The methods are called on the peer's internal threads. They must be thread-safe and must not
+ * block.
  */
 public interface DialPolicy {
-  /** Ranks by beliefs. */
+  /** Ranks addresses by the success probabilities learned from earlier dials. */
   DialPolicy DEFAULT = new DialPolicy() {};
 
-  /** Ranks by the fixed rules of go-libp2p, whatever was learnt. */
+  /** Ranks addresses by go-libp2p's fixed rules, ignoring earlier results. */
   DialPolicy FIXED =
       new DialPolicy() {
         @Override
@@ -26,36 +36,38 @@ public interface DialPolicy {
       };
 
   /**
-   * Where a peer is dialed; names among it are looked up afterwards.
+   * Returns the addresses at which to dial a peer. DNS names among them are resolved afterwards.
    *
-   * @param known what the peerstore has, perhaps nothing
+   * @param known the peer's addresses in the peerstore; may be empty
    */
   default List<Multiaddr> resolve(PeerId peer, List<Multiaddr> known) {
     return known;
   }
 
   /**
-   * When each address is tried; those that are left out are not. An address is tried earlier if all
-   * before it have failed.
+   * Returns the delay after which each address is dialed. Omitted addresses are not dialed. An
+   * address starts early if all addresses before it have failed.
    *
-   * @param candidates each with the odds that a dial of it succeeds
+   * @param candidates each address with its estimated probability of success
    */
   default List<DialPlan.Step> rank(Map<Multiaddr, Odds> candidates) {
-    return DialPlan.byOdds(candidates);
+    return DialPlan.rankByOdds(candidates);
   }
 
   /**
-   * Whether an address that is due may be tried beside others of the same peer; else it waits until
-   * one of them fails. The limits of {@code kaiku.swarm.dial} hold in any case.
+   * Returns whether an address that is due may be dialed while other attempts to the same peer are
+   * in flight. If not, it waits until one of them fails. The limits in {@code kaiku.swarm.dial}
+   * always apply.
    */
-  default boolean admits(Multiaddr next, List<Multiaddr> underWay) {
+  default boolean admits(Multiaddr next, List<Multiaddr> inFlight) {
     return true;
   }
 
   /**
-   * What a connection to this address is worth. The first success answers the caller. Attempts of
-   * more merit go on, the others are cancelled, and of several direct connections new substreams
-   * take that of most merit. By default local ones have 2, public ones 1, relayed ones 0.
+   * Returns the preference for a connection to this address; higher is better. The first successful
+   * attempt completes the dial. Attempts with higher merit then continue, and the rest are
+   * cancelled. Among several direct connections, new substreams use the one with the highest merit.
+   * The default is 2 for local, 1 for public and 0 for relayed addresses.
    */
   default int merit(Multiaddr address) {
     return address.scope() == AddressScope.RELAYED ? 0 : DialPlan.isLocal(address) ? 2 : 1;

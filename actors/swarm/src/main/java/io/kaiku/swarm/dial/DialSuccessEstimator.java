@@ -14,26 +14,27 @@ import java.util.OptionalLong;
 import java.util.stream.Collectors;
 
 /**
- * What dials teach, and what they do not (docs/beliefs.md). That an address fails says something of
- * its transport and network only if another address of the same peer works. If none does, the peer
- * may be down, or our own network.
+ * Estimates the probability that dialing an address succeeds, from the results of earlier dials.
+ *
+ * <p>A failure counts against the address's transport and network only if another address of the
+ * same peer worked. If none did, the peer or the local network may be down.
  */
 final class DialSuccessEstimator {
   private static final double PRIOR = 0.8;
-  private static final Duration LONG = Duration.ofDays(1);
-  private static final Duration SHORT = Duration.ofHours(6);
+  private static final Duration LONG_HALF_LIFE = Duration.ofDays(1);
+  private static final Duration SHORT_HALF_LIFE = Duration.ofHours(6);
 
-  /** Of a failure: an attempt that was cancelled after longer than the winner took. */
-  private static final double OVERTAKEN = 0.3;
+  /** Weight, relative to a failure, of an attempt that was cancelled because a later one won. */
+  private static final double OVERTAKEN_WEIGHT = 0.3;
 
-  /** For so long before a dial, a success shows that our own network was up. */
-  private static final long ALIVE_MS = 5_000;
+  /** A success within this time before an attempt shows that the local network was up. */
+  private static final long NETWORK_UP_MS = 5_000;
 
-  /** An attempt that has failed. */
-  record Miss(Multiaddr address, AttemptError error, long beganMs) {}
+  /** A failed attempt and its start time. */
+  record FailedAttempt(Multiaddr address, AttemptError error, long startMs) {}
 
   private final Beliefs beliefs;
-  private OptionalLong succeededMs = OptionalLong.empty();
+  private OptionalLong lastSuccessMs = OptionalLong.empty();
 
   DialSuccessEstimator(Beliefs beliefs) {
     this.beliefs = beliefs;
@@ -43,27 +44,28 @@ final class DialSuccessEstimator {
     return beliefs.odds(question(target, address), nowMs);
   }
 
-  void succeeded(DialTarget target, Multiaddr address, long beganMs, long nowMs) {
-    succeededMs = OptionalLong.of(nowMs);
-    beliefs.succeeded(question(target, address), nowMs - beganMs, nowMs);
+  void recordSuccess(DialTarget target, Multiaddr address, long startMs, long nowMs) {
+    lastSuccessMs = OptionalLong.of(nowMs);
+    beliefs.succeeded(question(target, address), nowMs - startMs, nowMs);
   }
 
-  void overtaken(DialTarget target, Multiaddr address, long nowMs) {
-    beliefs.failed(question(target, address), OVERTAKEN, nowMs);
+  void recordOvertaken(DialTarget target, Multiaddr address, long nowMs) {
+    beliefs.failed(question(target, address), OVERTAKEN_WEIGHT, nowMs);
   }
 
-  /** An attempt has failed, and its peer was {@code reached} at another address, or not. */
-  void missed(DialTarget target, Miss miss, boolean reached, long nowMs) {
-    Question question = question(target, miss.address);
-    boolean alive = succeededMs.stream().anyMatch(thenMs -> miss.beganMs - thenMs <= ALIVE_MS);
-    boolean proves =
-        switch (miss.error) {
+  /** Records a failed attempt. {@code reached} is whether another address of the peer succeeded. */
+  void recordFailure(DialTarget target, FailedAttempt attempt, boolean reached, long nowMs) {
+    Question question = question(target, attempt.address);
+    boolean networkUp =
+        lastSuccessMs.stream().anyMatch(thenMs -> attempt.startMs - thenMs <= NETWORK_UP_MS);
+    boolean conclusive =
+        switch (attempt.error) {
           case UNREACHABLE, HANDSHAKE, WRONG_PEER -> true;
-          case TIMEOUT, NO_ROUTE -> reached || alive;
+          case TIMEOUT, NO_ROUTE -> reached || networkUp;
           case UNSUPPORTED, NOT_ALLOWED, SELF -> false;
         };
-    if (proves) {
-      boolean general = reached && miss.error != AttemptError.WRONG_PEER;
+    if (conclusive) {
+      boolean general = reached && attempt.error != AttemptError.WRONG_PEER;
       beliefs.failed(
           general ? question : new Question(PRIOR, List.of(question.subjects().getLast())),
           1,
@@ -71,7 +73,10 @@ final class DialSuccessEstimator {
     }
   }
 
-  /** Kind of address, network or relay, peer, address. Peers choose addresses: names stay short. */
+  /**
+   * Returns the estimate's keys from general to specific: address type, network or relay, peer, and
+   * address. Remote peers choose the addresses, so the keys are kept short.
+   */
   private static Question question(DialTarget target, Multiaddr address) {
     String kind =
         "dial "
@@ -81,20 +86,20 @@ final class DialSuccessEstimator {
                 .limit(5)
                 .map(part -> part.protocol().name())
                 .collect(Collectors.joining("/"));
-    String place =
+    String network =
         address.has(Protocol.P2P_CIRCUIT)
             ? address.decapsulate(Protocol.P2P_CIRCUIT).peerId().map(PeerId::toString).orElse("")
             : address.ip().map(ip -> IpPrefix.siteOf(ip).toString()).orElse("");
-    String peer = target.expected().map(PeerId::toString).orElse(place);
+    String peer = target.expected().map(PeerId::toString).orElse(network);
     return new Question(
         PRIOR,
         List.of(
-            new Subject(kind, 8, LONG),
-            new Subject(kind + " at " + place, 4, LONG),
-            new Subject(kind + " of " + peer, 8, SHORT),
+            new Subject(kind, 8, LONG_HALF_LIFE),
+            new Subject(kind + " at " + network, 4, LONG_HALF_LIFE),
+            new Subject(kind + " of " + peer, 8, SHORT_HALF_LIFE),
             new Subject(
                 "dial " + peer + " " + Integer.toHexString(address.toString().hashCode()),
                 2,
-                SHORT)));
+                SHORT_HALF_LIFE)));
   }
 }

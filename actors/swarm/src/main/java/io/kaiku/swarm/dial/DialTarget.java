@@ -4,9 +4,9 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Optional;
 
-/** Who is to be reached. Two dials of the same target become one. */
+/** What a dial is meant to reach. Concurrent requests for equal targets share one dial. */
 public sealed interface DialTarget {
-  /** A certain peer, wherever it is. */
+  /** A specific peer, at any of its addresses. */
   record Peer(PeerId id) implements DialTarget {
     @Override
     public String toString() {
@@ -14,7 +14,7 @@ public sealed interface DialTarget {
     }
   }
 
-  /** Whoever answers at an address. */
+  /** Any peer that is listening at an address. */
   record AnyPeerAt(Multiaddr address) implements DialTarget {
     @Override
     public String toString() {
@@ -22,7 +22,7 @@ public sealed interface DialTarget {
     }
   }
 
-  /** The peer that must answer, if it is known beforehand. */
+  /** Returns the required remote peer ID, if it is known in advance. */
   default Optional<PeerId> expected() {
     return switch (this) {
       case Peer(PeerId id) -> Optional.of(id);
@@ -30,7 +30,7 @@ public sealed interface DialTarget {
     };
   }
 
-  /** The peer at the end of an address, or whoever answers there. */
+  /** Returns the peer whose ID ends the address, or else any peer at that address. */
   static DialTarget of(Multiaddr address) {
     return address.peerId().<DialTarget>map(Peer::new).orElseGet(() -> new AnyPeerAt(address));
   }

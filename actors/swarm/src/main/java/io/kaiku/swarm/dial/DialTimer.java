@@ -1,13 +1,15 @@
 package io.kaiku.swarm.dial;
 
-/** Timers of a {@link Dialer}; one for a dial or attempt that has ended says nothing. */
+/**
+ * A timer of the {@link Dialer}. It is ignored if its dial, request or attempt has already ended.
+ */
 public sealed interface DialTimer {
   /** The next addresses of a dial are due. */
   record NextAddress(long dialId) implements DialTimer {}
 
-  /** A caller has waited as long as one may. */
+  /** A request has reached the dial timeout. */
   record RequestTimeout(long requestId) implements DialTimer {}
 
-  /** An attempt has taken as long as it may. */
+  /** An attempt has reached the attempt timeout. */
   record AttemptTimeout(long attemptId) implements DialTimer {}
 }

@@ -31,58 +31,58 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reaches peers: one dial per target however many callers wait for it, addresses in the order of a
- * {@link DialPolicy}, a few at a time; what failed is left alone for a while, what loses is
- * cancelled.
+ * The dialing state machine. It runs one dial per target, however many requests wait for it, and
+ * tries a limited number of addresses at a time in the order that a {@link DialPolicy} gives.
+ * Failed addresses are backed off, and losing attempts are cancelled.
  *
- * <p>It exchanges no messages; its shell does the work that {@link DialEvent} asks for and says
- * with {@link DialCommand} how it went. A {@link In.PeerUp} of a connection without limits answers
- * every caller that waits for the peer.
+ * <p>It performs no I/O. The runtime executes each {@link DialEvent} and reports the result as a
+ * {@link DialCommand}. An {@link In.PeerUp} for a connection that no relay limits completes all
+ * requests for that peer.
  */
 public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialEvent> {
-  private static final String PRIVATE =
-      "another peer told this name, and it stands for private addresses;"
-          + " kaiku.swarm.dial.names.allow-private allows that";
+  private static final String PRIVATE_ADDRESS_REFUSED =
+      "this name came from a remote peer and resolves only to private addresses;"
+          + " set kaiku.swarm.dial.names.allow-private to allow that";
 
-  /** Addresses of a dial whose odds are kept, for whoever asks why. */
-  private static final int EXPLAINED = 8;
+  /** Addresses per dial whose ranking is recorded for diagnostics ({@code kaiku peers --why}). */
+  private static final int MAX_EXPLAINED_ADDRESSES = 8;
 
   private final PeerId self;
   private final DialConfig config;
   private final DialPolicy policy;
   private final Beliefs beliefs;
-  private final DialSuccessEstimator lessons;
-  private final DialBackoff backOff;
+  private final DialSuccessEstimator estimator;
+  private final DialBackoff backoff;
   private final Map<DialTarget, ActiveDial> dials = new LinkedHashMap<>();
   private final Map<Long, ActiveDial> byId = new HashMap<>();
 
-  /** What each caller waits for, by its ticket. */
-  private final Map<Long, ActiveDial> callers = new HashMap<>();
+  /** The dial that each request is waiting for. */
+  private final Map<Long, ActiveDial> byRequestId = new HashMap<>();
 
   private final Map<Long, Lookup> lookups = new HashMap<>();
   private final Map<Long, Attempt> attempts = new HashMap<>();
 
-  /** Attempts that go on though their dial has succeeded, with the peer they lead to. */
-  private final Map<Long, Spare> spares = new LinkedHashMap<>();
+  /** Attempts that continue although their dial has already succeeded. */
+  private final Map<Long, DetachedAttempt> detached = new LinkedHashMap<>();
 
-  /** Dials that have an address due but found no free attempt. */
-  private final Set<ActiveDial> starved = new LinkedHashSet<>();
+  /** Dials that have an address due but are blocked by the global limit on attempts. */
+  private final Set<ActiveDial> waitingForSlot = new LinkedHashSet<>();
 
   private long lastId;
 
-  /** When the input that is being handled came, and where its effects go. */
+  /** The time of the input being handled; {@code out} receives its effects. */
   private long nowMs;
 
   private Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();
 
-  /** A dialer of the peer {@code self}. */
+  /** Creates the dialer of the local peer {@code self}. */
   public Dialer(PeerId self, DialConfig config, DialPolicy policy, Beliefs beliefs) {
     this.policy = policy;
     this.beliefs = beliefs;
-    this.lessons = new DialSuccessEstimator(beliefs);
+    this.estimator = new DialSuccessEstimator(beliefs);
     this.self = self;
     this.config = config;
-    this.backOff = new DialBackoff(config.backOff());
+    this.backoff = new DialBackoff(config.backOff());
   }
 
   @Override
@@ -93,11 +93,11 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     nowMs = timeMs;
     out = effects;
     switch (in) {
-      case In.Do<DialCommand, Void, DialTimer>(DialCommand command) -> obey(command);
-      case In.Fired<DialCommand, Void, DialTimer>(DialTimer timer) -> fired(timer);
+      case In.Do<DialCommand, Void, DialTimer>(DialCommand command) -> onCommand(command);
+      case In.Fired<DialCommand, Void, DialTimer>(DialTimer timer) -> onTimer(timer);
       case In.PeerUp<DialCommand, Void, DialTimer>(PeerId peer, PeerLink link) -> {
         if (!link.limited()) {
-          connected(peer);
+          onPeerConnected(peer);
         }
       }
       case In.PeerDown<DialCommand, Void, DialTimer> down -> {}
@@ -106,33 +106,34 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   /**
-   * How much is under way.
+   * Counts of the work in progress.
    *
-   * @param dials targets
-   * @param waiters callers that wait for them
-   * @param attempts addresses being tried
-   * @param lookups names being looked up
-   * @param backingOff addresses that are remembered because they failed
+   * @param dials targets being dialed
+   * @param waiters requests waiting for them
+   * @param attempts attempts in flight
+   * @param lookups DNS lookups in flight
+   * @param backingOff addresses tracked for back-off
    */
   record Stats(int dials, int waiters, int attempts, int lookups, int backingOff) {}
 
   Stats stats() {
-    return new Stats(dials.size(), callers.size(), attemptCount(), lookups.size(), backOff.size());
+    return new Stats(
+        dials.size(), byRequestId.size(), attemptCount(), lookups.size(), backoff.size());
   }
 
-  private void obey(DialCommand command) {
+  private void onCommand(DialCommand command) {
     switch (command) {
       case Dial dial -> dial(dial);
-      case DialCommand.Cancel(long ticket) -> leave(ticket);
-      case DialCommand.Resolved(long id, List<Multiaddr> found) -> resolved(id, found);
-      case DialCommand.ResolveFailed(long id, String why) -> unresolved(id, why);
-      case Established(long attempt, PeerId remote) -> established(attempt, remote);
-      case AttemptFailed failed -> attemptFailed(failed);
-      case DialCommand.ClearBackoff(DialTarget target) -> backOff.clear(target);
+      case DialCommand.Cancel(long requestId) -> cancel(requestId);
+      case DialCommand.Resolved(long id, List<Multiaddr> found) -> onResolved(id, found);
+      case DialCommand.ResolveFailed(long id, String reason) -> onResolveFailed(id, reason);
+      case Established(long attempt, PeerId remote) -> onEstablished(attempt, remote);
+      case AttemptFailed failed -> onAttemptFailed(failed);
+      case DialCommand.ClearBackoff(DialTarget target) -> backoff.clear(target);
     }
   }
 
-  private void fired(DialTimer timer) {
+  private void onTimer(DialTimer timer) {
     switch (timer) {
       case DialTimer.NextAddress(long id) -> {
         ActiveDial dial = byId.get(id);
@@ -140,44 +141,44 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
           advance(dial);
         }
       }
-      case DialTimer.RequestTimeout(long ticket) -> giveUp(ticket);
+      case DialTimer.RequestTimeout(long requestId) -> onRequestTimeout(requestId);
       case DialTimer.AttemptTimeout(long id) -> {
-        if (attempts.containsKey(id) || spares.containsKey(id)) {
+        if (attempts.containsKey(id) || detached.containsKey(id)) {
           out.emit(new DialEvent.StopAttempt(id));
-          String late = "no connection within " + config.attemptTimeout().toMillis() + " ms";
-          attemptFailed(AttemptFailed.of(id, AttemptError.TIMEOUT, late));
+          String detail = "no connection within " + config.attemptTimeout().toMillis() + " ms";
+          onAttemptFailed(AttemptFailed.of(id, AttemptError.TIMEOUT, detail));
         }
       }
     }
   }
 
-  private void dial(Dial wish) {
-    if (callers.containsKey(wish.requestId())) {
-      throw new IllegalArgumentException("ticket " + wish.requestId() + " is waiting already");
+  private void dial(Dial request) {
+    if (byRequestId.containsKey(request.requestId())) {
+      throw new IllegalArgumentException("request " + request.requestId() + " is already pending");
     }
-    ActiveDial dial = dials.get(wish.target());
-    Optional<Kind> refusal = refusal(wish.target(), dial);
+    ActiveDial dial = dials.get(request.target());
+    Optional<Kind> refusal = refusal(request.target(), dial);
     if (refusal.isPresent()) {
-      DialFailure failure = new DialFailure(wish.target(), refusal.get(), List.of(), 0);
-      out.emit(new DialEvent.Failed(List.of(wish.requestId()), failure));
+      DialFailure failure = new DialFailure(request.target(), refusal.get(), List.of(), 0);
+      out.emit(new DialEvent.Failed(List.of(request.requestId()), failure));
       return;
     }
     if (dial == null) {
-      dial = new ActiveDial(++lastId, wish.target());
+      dial = new ActiveDial(++lastId, request.target());
       dials.put(dial.target, dial);
       byId.put(dial.id, dial);
     }
-    callers.put(wish.requestId(), dial);
-    dial.tickets.add(wish.requestId());
-    out.after(config.timeout().toMillis(), new DialTimer.RequestTimeout(wish.requestId()));
-    if (wish.ignoreBackoff() && !dial.urgent) {
-      dial.urgent = true;
-      consider(dial, dial.takeLeftAlone(), 0);
+    byRequestId.put(request.requestId(), dial);
+    dial.requestIds.add(request.requestId());
+    out.after(config.timeout().toMillis(), new DialTimer.RequestTimeout(request.requestId()));
+    if (request.ignoreBackoff() && !dial.ignoreBackoff) {
+      dial.ignoreBackoff = true;
+      addAddresses(dial, dial.takeSkipped(), 0);
     }
-    backOff.given(dial.target, wish.addresses());
-    wish.addresses().stream().limit(config.maxAddresses()).forEach(dial.given::add);
-    wish.userAddresses().stream().limit(config.maxAddresses()).forEach(dial.own::add);
-    consider(dial, wish.addresses(), 0);
+    backoff.resetIfNewAddress(dial.target, request.addresses());
+    request.addresses().stream().limit(config.maxAddresses()).forEach(dial.suppliedAddresses::add);
+    request.userAddresses().stream().limit(config.maxAddresses()).forEach(dial.userAddresses::add);
+    addAddresses(dial, request.addresses(), 0);
     advance(dial);
   }
 
@@ -185,75 +186,78 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     if (target.expected().filter(self::equals).isPresent()) {
       return Optional.of(Kind.SELF);
     }
-    if (dial != null && dial.tickets.size() >= config.concurrency().maxWaiters()) {
+    if (dial != null && dial.requestIds.size() >= config.concurrency().maxWaiters()) {
       return Optional.of(Kind.TOO_MANY_WAITERS);
     }
     boolean full = dial == null && dials.size() >= config.concurrency().maxDials();
     return full ? Optional.of(Kind.TOO_MANY_DIALS) : Optional.empty();
   }
 
-  /** The time of one caller is up; others may have come later and wait on. */
-  private void giveUp(long ticket) {
-    ActiveDial dial = callers.get(ticket);
+  /** Fails one request. The dial continues for requests that joined later. */
+  private void onRequestTimeout(long requestId) {
+    ActiveDial dial = byRequestId.get(requestId);
     if (dial != null) {
       DialFailure failure = new DialFailure(dial.target, Kind.DEADLINE, dial.failuresSoFar(), 0);
-      leave(ticket);
-      out.emit(new DialEvent.Failed(List.of(ticket), failure));
+      cancel(requestId);
+      out.emit(new DialEvent.Failed(List.of(requestId), failure));
     }
   }
 
-  private void leave(long ticket) {
-    ActiveDial dial = callers.remove(ticket);
-    if (dial != null && dial.tickets.remove(ticket) && dial.tickets.isEmpty()) {
+  private void cancel(long requestId) {
+    ActiveDial dial = byRequestId.remove(requestId);
+    if (dial != null && dial.requestIds.remove(requestId) && dial.requestIds.isEmpty()) {
       stop(dial);
-      feedStarved();
+      resumeWaitingDials();
     }
   }
 
-  private void resolved(long id, List<Multiaddr> found) {
+  private void onResolved(long id, List<Multiaddr> found) {
     if (found.isEmpty()) {
-      unresolved(id, "the name has no address");
+      onResolveFailed(id, "the name has no address");
       return;
     }
     Lookup lookup = lookups.get(id);
     if (lookup == null) {
       return;
     }
-    List<Multiaddr> behind = behind(lookup.dial, lookup.name, found);
-    if (behind.isEmpty()) {
-      unresolved(id, PRIVATE);
+    List<Multiaddr> allowed = allowedResults(lookup.dial, lookup.name, found);
+    if (allowed.isEmpty()) {
+      onResolveFailed(id, PRIVATE_ADDRESS_REFUSED);
       return;
     }
     lookups.remove(id);
     lookup.dial.lookups.remove(id);
-    consider(lookup.dial, behind, lookup.depth + 1);
+    addAddresses(lookup.dial, allowed, lookup.depth + 1);
     advance(lookup.dial);
   }
 
-  private void unresolved(long id, String why) {
+  private void onResolveFailed(long id, String reason) {
     Lookup lookup = lookups.remove(id);
     if (lookup != null) {
       ActiveDial dial = lookup.dial;
       dial.lookups.remove(id);
-      backOff.failed(dial.target, lookup.name, false, nowMs);
-      dial.failed(lookup.name, why);
+      backoff.recordFailure(dial.target, lookup.name, false, nowMs);
+      dial.addFailure(lookup.name, reason);
       advance(dial);
     }
   }
 
-  private void established(long id, PeerId remote) {
-    Spare spare = spares.remove(id);
+  private void onEstablished(long id, PeerId remote) {
+    DetachedAttempt detachedAttempt = detached.remove(id);
     Attempt attempt = attempts.get(id);
-    if (spare != null && spare.peer.equals(remote)) {
-      lessons.succeeded(
-          spare.attempt.dial.target, spare.attempt.address, spare.attempt.beganMs, nowMs);
+    if (detachedAttempt != null && detachedAttempt.peer.equals(remote)) {
+      estimator.recordSuccess(
+          detachedAttempt.attempt.dial.target,
+          detachedAttempt.attempt.address,
+          detachedAttempt.attempt.startMs,
+          nowMs);
       out.emit(new DialEvent.KeepConnection(id, remote));
-      feedStarved();
+      resumeWaitingDials();
       return;
     }
     if (attempt == null) {
       out.emit(new DialEvent.CloseConnection(id));
-      feedStarved();
+      resumeWaitingDials();
       return;
     }
     ActiveDial dial = attempt.dial;
@@ -261,105 +265,116 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     boolean wrong = expected.isPresent() && !expected.get().equals(remote);
     if (wrong || remote.equals(self)) {
       out.emit(new DialEvent.CloseConnection(id));
-      String who = remote.equals(self) ? "we answered ourselves" : remote + " answered";
-      attemptFailed(new AttemptFailed(id, AttemptError.WRONG_PEER, who, Optional.of(remote)));
+      String detail =
+          remote.equals(self) ? "reached this peer itself" : "reached the peer " + remote;
+      onAttemptFailed(new AttemptFailed(id, AttemptError.WRONG_PEER, detail, Optional.of(remote)));
       return;
     }
     attempts.remove(id);
     dial.attempts.remove(id);
-    won(attempt, remote);
+    onWinner(attempt, remote);
     succeed(dial, remote, OptionalLong.of(id));
     if (expected.isEmpty() && !attempt.address.has(Protocol.P2P_CIRCUIT)) {
-      connected(remote);
+      onPeerConnected(remote);
     }
-    feedStarved();
+    resumeWaitingDials();
   }
 
-  /** Attempts of more merit go on. Of the others only those count that began before the winner. */
-  private void won(Attempt winner, PeerId peer) {
+  /**
+   * Records the winning attempt, and detaches attempts with higher merit so that they continue. A
+   * losing attempt counts against its address only if it started before the winner.
+   */
+  private void onWinner(Attempt winner, PeerId peer) {
     ActiveDial dial = winner.dial;
     if (dial.target.expected().isEmpty()) {
-      Odds odds = lessons.odds(dial.target, winner.address, nowMs);
-      beliefs.decided(peer, new Beliefs.Decision(winner.beganMs, "dial " + winner.address, odds));
+      Odds odds = estimator.odds(dial.target, winner.address, nowMs);
+      beliefs.decided(peer, new Beliefs.Decision(winner.startMs, "dial " + winner.address, odds));
     }
-    lessons.succeeded(dial.target, winner.address, winner.beganMs, nowMs);
+    estimator.recordSuccess(dial.target, winner.address, winner.startMs, nowMs);
     for (long id : List.copyOf(dial.attempts.keySet())) {
       Attempt other = Objects.requireNonNull(attempts.get(id));
       if (policy.merit(other.address) > policy.merit(winner.address)) {
-        spare(id, peer);
-      } else if (other.beganMs - winner.beganMs < 0) {
-        lessons.overtaken(dial.target, other.address, nowMs);
+        detach(id, peer);
+      } else if (other.startMs - winner.startMs < 0) {
+        estimator.recordOvertaken(dial.target, other.address, nowMs);
       }
     }
   }
 
-  private void spare(long id, PeerId peer) {
+  private void detach(long id, PeerId peer) {
     Attempt attempt = Objects.requireNonNull(attempts.remove(id));
     attempt.dial.attempts.remove(id);
-    spares.put(id, new Spare(attempt, peer));
+    detached.put(id, new DetachedAttempt(attempt, peer));
   }
 
-  private void attemptFailed(AttemptFailed failed) {
-    Spare spare = spares.remove(failed.attemptId());
-    if (spare != null) {
-      lessons.missed(spare.attempt.dial.target, spare.attempt.miss(failed), true, nowMs);
+  private void onAttemptFailed(AttemptFailed failed) {
+    DetachedAttempt detachedAttempt = detached.remove(failed.attemptId());
+    if (detachedAttempt != null) {
+      estimator.recordFailure(
+          detachedAttempt.attempt.dial.target,
+          detachedAttempt.attempt.toFailure(failed),
+          true,
+          nowMs);
     }
     Attempt attempt = attempts.remove(failed.attemptId());
     if (attempt != null) {
       ActiveDial dial = attempt.dial;
       Multiaddr address = attempt.address;
       dial.attempts.remove(failed.attemptId());
-      dial.failed(address, failed.detail());
-      dial.misses.add(attempt.miss(failed));
-      dial.self |= failed.error() == AttemptError.SELF;
+      dial.addFailure(address, failed.detail());
+      dial.failedAttempts.add(attempt.toFailure(failed));
+      dial.dialedSelf |= failed.error() == AttemptError.SELF;
       boolean wrongPeer = failed.error() == AttemptError.WRONG_PEER;
       if (failed.error().backsOff()) {
-        backOff.failed(dial.target, address, wrongPeer, nowMs);
+        backoff.recordFailure(dial.target, address, wrongPeer, nowMs);
       }
       if (wrongPeer && dial.target instanceof DialTarget.Peer(PeerId peer)) {
         out.emit(new DialEvent.WrongPeer(peer, address, failed.actual()));
       }
       advance(dial);
     }
-    feedStarved();
+    resumeWaitingDials();
   }
 
-  /** Another connection to the peer came in: whoever waits has it. */
-  private void connected(PeerId peer) {
+  /** Completes the dial to a peer that has become connected by other means. */
+  private void onPeerConnected(PeerId peer) {
     DialTarget target = new DialTarget.Peer(peer);
-    backOff.clear(target);
+    backoff.clear(target);
     ActiveDial dial = dials.get(target);
     if (dial == null) {
       return;
     }
-    List.copyOf(dial.attempts.keySet()).forEach(attempt -> spare(attempt, peer));
+    List.copyOf(dial.attempts.keySet()).forEach(attempt -> detach(attempt, peer));
     succeed(dial, peer, OptionalLong.empty());
-    feedStarved();
+    resumeWaitingDials();
   }
 
   /**
-   * Sorts addresses out: plans those that are new to the dial and worth a try, asks for what names
-   * stand for, and writes down why the others are left out.
+   * Adds addresses to a dial: queues the new dialable ones, starts lookups for DNS names, and
+   * records why the rest are skipped.
    *
-   * @param depth how many names led to these addresses
+   * @param depth the number of DNS lookups that led to these addresses
    */
-  private void consider(ActiveDial dial, Collection<Multiaddr> given, int depth) {
+  private void addAddresses(ActiveDial dial, Collection<Multiaddr> candidates, int depth) {
     List<Multiaddr> addresses = new ArrayList<>();
     List<Multiaddr> names = new ArrayList<>();
-    for (Multiaddr one : given) {
-      boolean isName = DialableAddresses.hasDnsName(one);
-      Multiaddr address = isName ? one : one.withoutPeerId();
-      if (leadsElsewhere(dial, one, depth) || !dial.isNew(address, config.maxAddresses())) {
+    for (Multiaddr candidate : candidates) {
+      boolean isName = DialableAddresses.hasDnsName(candidate);
+      Multiaddr address = isName ? candidate : candidate.withoutPeerId();
+      if (isOfAnotherPeer(dial, candidate, depth)
+          || !dial.markSeen(address, config.maxAddresses())) {
         continue;
       }
-      Optional<String> why = DialableAddresses.undialableReason(one, dial.target.expected());
-      long remainingMs = dial.urgent ? 0 : backOff.remainingMs(dial.target, address, nowMs);
-      if (why.isPresent()) {
-        dial.failed(one, why.get());
+      Optional<String> reason =
+          DialableAddresses.undialableReason(candidate, dial.target.expected());
+      long remainingMs = dial.ignoreBackoff ? 0 : backoff.remainingMs(dial.target, address, nowMs);
+      if (reason.isPresent()) {
+        dial.addFailure(candidate, reason.get());
       } else if (isName && depth >= config.names().maxDepth()) {
-        dial.failed(one, "stands behind more than " + config.names().maxDepth() + " names");
+        dial.addFailure(
+            candidate, "resolves through more than " + config.names().maxDepth() + " names");
       } else if (remainingMs > 0) {
-        dial.leftAlone(address, remainingMs);
+        dial.skipForBackoff(address, remainingMs);
       } else {
         (isName ? names : addresses).add(address);
       }
@@ -368,8 +383,10 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       long id = ++lastId;
       lookups.put(id, new Lookup(dial, name, depth));
       dial.lookups.put(id, name);
-      dial.tried = true;
-      out.emit(new DialEvent.Resolve(id, name, Math.max(1, dial.room(config.maxAddresses()))));
+      dial.attempted = true;
+      out.emit(
+          new DialEvent.Resolve(
+              id, name, Math.max(1, dial.remainingCapacity(config.maxAddresses()))));
     }
     if (!addresses.isEmpty()) {
       dial.plan(addresses, nowMs, waiting -> rank(dial.target, waiting));
@@ -378,12 +395,12 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   private List<DialPlan.Step> rank(DialTarget target, List<Multiaddr> addresses) {
     Map<Multiaddr, Odds> candidates = new LinkedHashMap<>();
-    addresses.forEach(address -> candidates.put(address, lessons.odds(target, address, nowMs)));
+    addresses.forEach(address -> candidates.put(address, estimator.odds(target, address, nowMs)));
     List<DialPlan.Step> steps =
         new ArrayList<>(policy.rank(Collections.unmodifiableMap(candidates)));
     steps.removeIf(step -> !candidates.containsKey(step.address()));
     steps.sort(Comparator.comparingLong(DialPlan.Step::delayMs));
-    for (DialPlan.Step step : steps.subList(0, Math.min(steps.size(), EXPLAINED))) {
+    for (DialPlan.Step step : steps.subList(0, Math.min(steps.size(), MAX_EXPLAINED_ADDRESSES))) {
       String what = "dial " + step.address() + " after " + step.delayMs() + " ms";
       var decision =
           new Beliefs.Decision(nowMs, what, Objects.requireNonNull(candidates.get(step.address())));
@@ -392,20 +409,23 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     return steps;
   }
 
-  /** A dnsaddr often lists many peers; the others are no failure of this one. */
-  private static boolean leadsElsewhere(ActiveDial dial, Multiaddr address, int depth) {
+  /**
+   * Returns whether a resolved address belongs to another peer. A dnsaddr record often lists many
+   * peers, so such an address is skipped without counting as a failure.
+   */
+  private static boolean isOfAnotherPeer(ActiveDial dial, Multiaddr address, int depth) {
     Optional<PeerId> expected = dial.target.expected();
     Optional<PeerId> end = address.peerId();
     return depth > 0 && expected.isPresent() && end.isPresent() && !end.equals(expected);
   }
 
   /**
-   * What is of use among the addresses behind a name: all of them if the local user gave it; if
-   * another peer told it, those in private networks only where that is allowed.
+   * Filters the results of a lookup. All are allowed if the local user supplied the name. If a
+   * remote peer supplied it, private addresses are allowed only if the settings permit them.
    */
-  private List<Multiaddr> behind(ActiveDial dial, Multiaddr name, List<Multiaddr> found) {
-    if (dial.own.contains(name)) {
-      found.stream().limit(config.maxAddresses()).forEach(dial.own::add);
+  private List<Multiaddr> allowedResults(ActiveDial dial, Multiaddr name, List<Multiaddr> found) {
+    if (dial.userAddresses.contains(name)) {
+      found.stream().limit(config.maxAddresses()).forEach(dial.userAddresses::add);
       return found;
     }
     return config.names().allowPrivate()
@@ -416,13 +436,14 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   /**
-   * Starts what is due, and at least something if nothing is under way; fails if nothing is left.
+   * Starts the attempts that are due, or the next one if none is in flight. Fails the dial if no
+   * address is left.
    */
   private void advance(ActiveDial dial) {
     if (dial.isExhausted()) {
-      Kind kind = dial.backOffMs > 0 && !dial.tried ? Kind.BACKING_OFF : Kind.ALL_FAILED;
-      kind = dial.self ? Kind.SELF : kind;
-      fail(dial, dial.tried || dial.backOffMs > 0 ? kind : Kind.NO_ADDRESS);
+      Kind kind = dial.backoffMs > 0 && !dial.attempted ? Kind.BACKING_OFF : Kind.ALL_FAILED;
+      kind = dial.dialedSelf ? Kind.SELF : kind;
+      fail(dial, dial.attempted || dial.backoffMs > 0 ? kind : Kind.NO_ADDRESS);
       return;
     }
     if (!dial.hasNext()) {
@@ -431,13 +452,13 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     boolean idle = dial.attempts.isEmpty();
     long horizonMs = idle && dial.nextAtMs() - nowMs > 0 ? dial.nextAtMs() : nowMs;
     while (dial.hasNext() && dial.nextAtMs() - horizonMs <= 0) {
-      List<Multiaddr> underWay = List.copyOf(dial.attempts.values());
-      if (underWay.size() >= config.concurrency().attemptsPerDial()
-          || !(underWay.isEmpty() || policy.admits(dial.next(), underWay))) {
+      List<Multiaddr> inFlight = List.copyOf(dial.attempts.values());
+      if (inFlight.size() >= config.concurrency().attemptsPerDial()
+          || !(inFlight.isEmpty() || policy.admits(dial.next(), inFlight))) {
         return;
       }
       if (attemptCount() >= config.concurrency().attempts()) {
-        starved.add(dial);
+        waitingForSlot.add(dial);
         return;
       }
       start(dial);
@@ -452,54 +473,56 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     Multiaddr address = dial.takeNext();
     attempts.put(id, new Attempt(dial, address, nowMs));
     dial.attempts.put(id, address);
-    dial.tried = true;
+    dial.attempted = true;
     out.emit(new DialEvent.StartAttempt(id, address, dial.target.expected()));
     out.after(config.attemptTimeout().toMillis(), new DialTimer.AttemptTimeout(id));
   }
 
-  private void feedStarved() {
-    ArrayDeque<ActiveDial> hungry = new ArrayDeque<>(starved);
-    starved.clear();
-    while (!hungry.isEmpty() && attemptCount() < config.concurrency().attempts()) {
-      ActiveDial dial = hungry.remove();
+  private void resumeWaitingDials() {
+    ArrayDeque<ActiveDial> waiting = new ArrayDeque<>(waitingForSlot);
+    waitingForSlot.clear();
+    while (!waiting.isEmpty() && attemptCount() < config.concurrency().attempts()) {
+      ActiveDial dial = waiting.remove();
       if (byId.containsKey(dial.id)) {
         advance(dial);
       }
     }
-    hungry.stream().filter(dial -> byId.containsKey(dial.id)).forEach(starved::add);
+    waiting.stream().filter(dial -> byId.containsKey(dial.id)).forEach(waitingForSlot::add);
   }
 
   private int attemptCount() {
-    return attempts.size() + spares.size();
+    return attempts.size() + detached.size();
   }
 
   private void succeed(ActiveDial dial, PeerId peer, OptionalLong attempt) {
-    List<Long> tickets = List.copyOf(dial.tickets);
-    dial.misses.forEach(miss -> lessons.missed(dial.target, miss, true, nowMs));
-    backOff.clear(dial.target);
+    List<Long> requestIds = List.copyOf(dial.requestIds);
+    dial.failedAttempts.forEach(
+        failed -> estimator.recordFailure(dial.target, failed, true, nowMs));
+    backoff.clear(dial.target);
     stop(dial);
-    out.emit(new DialEvent.Succeeded(tickets, peer, attempt));
+    out.emit(new DialEvent.Succeeded(requestIds, peer, attempt));
   }
 
   private void fail(ActiveDial dial, Kind kind) {
-    List<Long> tickets = List.copyOf(dial.tickets);
-    long retryAfterMs = kind == Kind.BACKING_OFF ? dial.backOffMs : 0;
-    dial.misses.forEach(miss -> lessons.missed(dial.target, miss, false, nowMs));
-    backOff.unreachable(dial.target, dial.given);
+    List<Long> requestIds = List.copyOf(dial.requestIds);
+    long retryAfterMs = kind == Kind.BACKING_OFF ? dial.backoffMs : 0;
+    dial.failedAttempts.forEach(
+        failed -> estimator.recordFailure(dial.target, failed, false, nowMs));
+    backoff.recordUnreachable(dial.target, dial.suppliedAddresses);
     stop(dial);
     out.emit(
         new DialEvent.Failed(
-            tickets, new DialFailure(dial.target, kind, dial.failures, retryAfterMs)));
-    feedStarved();
+            requestIds, new DialFailure(dial.target, kind, dial.failures, retryAfterMs)));
+    resumeWaitingDials();
   }
 
-  /** Ends a dial and cancels all that it has under way. */
+  /** Removes a dial, and cancels its attempts and lookups. */
   private void stop(ActiveDial dial) {
     dials.remove(dial.target);
     byId.remove(dial.id);
-    starved.remove(dial);
-    dial.tickets.forEach(callers::remove);
-    dial.tickets.clear();
+    waitingForSlot.remove(dial);
+    dial.requestIds.forEach(byRequestId::remove);
+    dial.requestIds.clear();
     for (long attempt : dial.attempts.keySet()) {
       attempts.remove(attempt);
       out.emit(new DialEvent.StopAttempt(attempt));
@@ -512,11 +535,11 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   private record Lookup(ActiveDial dial, Multiaddr name, int depth) {}
 
-  private record Attempt(ActiveDial dial, Multiaddr address, long beganMs) {
-    DialSuccessEstimator.Miss miss(AttemptFailed failed) {
-      return new DialSuccessEstimator.Miss(address, failed.error(), beganMs);
+  private record Attempt(ActiveDial dial, Multiaddr address, long startMs) {
+    DialSuccessEstimator.FailedAttempt toFailure(AttemptFailed failed) {
+      return new DialSuccessEstimator.FailedAttempt(address, failed.error(), startMs);
     }
   }
 
-  private record Spare(Attempt attempt, PeerId peer) {}
+  private record DetachedAttempt(Attempt attempt, PeerId peer) {}
 }

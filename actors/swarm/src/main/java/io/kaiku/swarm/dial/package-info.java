@@ -1,6 +1,5 @@
 /**
- * Dialing: which addresses of a peer are tried, in which order, how many at once, for how long, and
- * which are left alone for a while because they failed.
+ * Dialing: address ranking, concurrency limits, timeouts and back-off.
  *
  * <p><b>Partly API:</b> {@code DialConfig}, {@code DialPlan.Step}, {@code DialPolicy}. All other
  * types are internal.

@@ -11,12 +11,11 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Who may connect: peers and networks that are denied, and, if only certain ones are wanted, those
- * that are allowed. It is asked before dialing, when a raw connection comes in, and when the
- * identity at the other end is proved. Confined to one thread, or guarded by one lock.
+ * The connection gater: allow and deny lists of peer IDs and IP networks. It is checked before a
+ * dial, when a raw connection is accepted, and once the remote peer is authenticated. Thread-safe.
  *
- * <p>Of networks the longest prefix counts, so that a host may be allowed in a network that is
- * denied.
+ * <p>An empty allow list allows everything that is not denied. For networks the longest matching
+ * prefix wins, so a host can be allowed inside a denied network.
  */
 public final class Gater {
   private final Set<PeerId> deniedPeers = new LinkedHashSet<>();
@@ -24,7 +23,7 @@ public final class Gater {
   private final Set<IpPrefix> allowedNetworks = new LinkedHashSet<>();
   private final Set<IpPrefix> deniedNetworks = new LinkedHashSet<>();
 
-  /** Lets nobody in or be dialed who is this peer; open connections are the caller's to close. */
+  /** Denies connections to and from a peer. The caller must close existing connections. */
   public synchronized void deny(PeerId peer) {
     deniedPeers.add(peer);
   }
@@ -33,45 +32,59 @@ public final class Gater {
     deniedPeers.remove(peer);
   }
 
-  /** From now on only peers that are allowed may connect or be dialed. */
+  /** Adds a peer to the allow list. While that list is not empty, all other peers are refused. */
   public synchronized void allow(PeerId peer) {
     allowedPeers.add(peer);
   }
 
-  /** Takes an allowance back; when the last is gone, every peer that is not denied may connect. */
+  /**
+   * Removes a peer from the allow list. Once the list is empty, every peer that is not denied may
+   * connect.
+   */
   public synchronized void unallow(PeerId peer) {
     allowedPeers.remove(peer);
   }
 
-  /** Lets nobody in or be dialed at an address of this network. */
+  /** Denies connections to and from a network, and removes it from the allow list. */
   public synchronized void deny(IpPrefix network) {
     deniedNetworks.add(network);
     allowedNetworks.remove(network);
   }
 
-  /** From now on only addresses of networks that are allowed may connect or be dialed. */
+  /**
+   * Adds a network to the allow list, and removes it from the deny list. While the allow list is
+   * not empty, addresses outside it are refused.
+   */
   public synchronized void allow(IpPrefix network) {
     allowedNetworks.add(network);
     deniedNetworks.remove(network);
   }
 
-  /** Forgets what was said of this network. */
+  /** Removes a network from both lists. */
   public synchronized void forget(IpPrefix network) {
     allowedNetworks.remove(network);
     deniedNetworks.remove(network);
   }
 
-  /** Refuses a peer that may not connect and not be dialed. */
+  /**
+   * Checks that connections to and from a peer are allowed.
+   *
+   * @throws RefusedException if the peer is denied, or is missing from a non-empty allow list
+   */
   public synchronized void check(PeerId peer) throws RefusedException {
     if (deniedPeers.contains(peer)) {
       throw refused("the peer " + peer + " is denied by kaiku.swarm.gater.deny-peers");
     }
     if (!allowedPeers.isEmpty() && !allowedPeers.contains(peer)) {
-      throw refused("the peer " + peer + " is not among kaiku.swarm.gater.allow-peers");
+      throw refused("the peer " + peer + " is not in kaiku.swarm.gater.allow-peers");
     }
   }
 
-  /** Refuses an address from which nobody may connect and which may not be dialed. */
+  /**
+   * Checks that connections to and from an address are allowed. An address without an IP always is.
+   *
+   * @throws RefusedException if the address is denied, or is outside a non-empty allow list
+   */
   public synchronized void check(Multiaddr address) throws RefusedException {
     Optional<InetAddress> ip = address.ip();
     if (ip.isEmpty() || (allowedNetworks.isEmpty() && deniedNetworks.isEmpty())) {

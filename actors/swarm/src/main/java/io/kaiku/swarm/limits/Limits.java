@@ -18,22 +18,22 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Grants connections and substreams within the limits of every scope that they belong to, as the
- * resource manager of go-libp2p does: all of them or none. Thread-safe; every call takes constant
- * time.
+ * The resource manager, modelled on go-libp2p's. It counts each connection and substream in every
+ * scope that it belongs to, and grants it only if all of those scopes have room. Thread-safe;
+ * reserving and releasing take constant time, except when a half-open connection must be evicted.
  */
 public final class Limits {
-  private enum Thing {
+  private enum Resource {
     CONNECTIONS("connections"),
     STREAMS("substreams");
 
     final String text;
 
-    Thing(String text) {
+    Resource(String text) {
       this.text = text;
     }
 
-    /** The part of the configuration key that stands for it. */
+    /** Returns this resource's segment of a settings key. */
     String key() {
       return this == CONNECTIONS ? "connections" : "streams";
     }
@@ -43,12 +43,12 @@ public final class Limits {
     }
   }
 
-  /** One account: what it may hold and what it holds. */
+  /** The usage of one scope, checked against the limit for its kind. */
   private final class Scope {
     final ScopeKind kind;
     final String name;
 
-    /** Connections in and out, substreams in and out. */
+    /** Inbound connections, outbound connections, inbound substreams, outbound substreams. */
     final int[] held = new int[4];
 
     Scope(ScopeKind kind, String name) {
@@ -56,32 +56,32 @@ public final class Limits {
       this.name = name;
     }
 
-    void check(Thing thing, Direction direction) throws RefusedException {
+    void check(Resource thing, Direction direction) throws RefusedException {
       ScopeLimit.Counts most = thing.of(config.of(kind));
       boolean inbound = direction == Direction.INBOUND;
       int one = held[index(thing, direction)];
       int both = held(thing);
-      int mostOfOne = inbound ? most.inbound() : most.outbound();
-      if (one >= mostOfOne) {
-        String way = inbound ? "inbound" : "outbound";
-        refuse(thing, way, mostOfOne + " " + way + " ");
+      int directionLimit = inbound ? most.inbound() : most.outbound();
+      if (one >= directionLimit) {
+        String label = inbound ? "inbound" : "outbound";
+        refuse(thing, label, directionLimit + " " + label + " ");
       } else if (both >= most.total()) {
         refuse(thing, "total", most.total() + " ");
       }
     }
 
-    private void refuse(Thing thing, String which, String max) throws RefusedException {
+    private void refuse(Resource thing, String which, String max) throws RefusedException {
       String key = LimitsConfig.KEY + kind.key() + "." + thing.key() + "." + which;
       throw RefusedException.atLimit(
           name, max + thing.text, key, ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     }
 
-    /** In both directions. */
-    int held(Thing thing) {
+    /** Returns the usage in both directions together. */
+    int held(Resource thing) {
       return held[index(thing, Direction.INBOUND)] + held[index(thing, Direction.OUTBOUND)];
     }
 
-    void add(Thing thing, Direction direction, int change) {
+    void add(Resource thing, Direction direction, int change) {
       held[index(thing, direction)] += change;
     }
 
@@ -89,176 +89,186 @@ public final class Limits {
       return (held[0] | held[1] | held[2] | held[3]) == 0;
     }
 
-    private int index(Thing thing, Direction direction) {
-      return (thing == Thing.CONNECTIONS ? 0 : 2) + (direction == Direction.INBOUND ? 0 : 1);
+    private int index(Resource thing, Direction direction) {
+      return (thing == Resource.CONNECTIONS ? 0 : 2) + (direction == Direction.INBOUND ? 0 : 1);
     }
   }
 
   private record ProtocolPeer(String protocol, PeerId peer) {}
 
   private LimitsConfig config;
-  private final Scope system;
-  private final Scope halfOpen;
+  private final Scope systemScope;
+  private final Scope transientScope;
   private final PrefixLimits prefixes;
 
-  /** Of peers, protocols, and protocols with a peer: those that hold something. */
+  /** The non-empty scopes, keyed by peer ID, protocol ID or {@link ProtocolPeer}. */
   private final Map<Object, Scope> scopes = new HashMap<>();
 
-  /** Inbound connections in their handshake, by the place that they come from. */
-  private final Map<Optional<IpPrefix>, Set<ConnectionScope>> shakingHands = new LinkedHashMap<>();
+  /** Inbound half-open connections by source prefix, oldest first. */
+  private final Map<Optional<IpPrefix>, Set<ConnectionScope>> halfOpenByPrefix =
+      new LinkedHashMap<>();
 
-  /** Limits of which nothing is used. */
+  /** Creates a resource manager with nothing reserved. */
   public Limits(LimitsConfig config) {
     this.config = config;
-    this.system = new Scope(ScopeKind.SYSTEM, "this peer");
-    this.halfOpen = new Scope(ScopeKind.TRANSIENT, "what is in its handshake");
+    this.systemScope = new Scope(ScopeKind.SYSTEM, "this peer");
+    this.transientScope =
+        new Scope(ScopeKind.TRANSIENT, "the transient scope (handshakes in progress)");
     this.prefixes = new PrefixLimits(config.prefixes());
   }
 
   /**
-   * Has other limits hold from now on; what is held beyond them stays. Which networks are free does
-   * not change.
+   * Applies new limits. Existing reservations stay even if they exceed them. The list of exempt
+   * networks does not change.
    */
   public synchronized void reconfigure(LimitsConfig changed) {
     config = changed;
-    prefixes.change(changed.prefixes());
+    prefixes.reconfigure(changed.prefixes());
   }
 
   /**
-   * Asks for an inbound connection, before its handshake costs anything. It is half-open and takes
-   * nothing but one of the places for such until {@link ConnectionScope#setPeer}; but where nothing
-   * would be left for it then, it is refused now.
+   * Reserves an inbound connection before any work is spent on its handshake. Until {@link
+   * ConnectionScope#setPeer} it counts only in the transient scope, but it is refused now if the
+   * system or prefix limit is already reached.
    *
-   * <p>When there are too many, the oldest of the place that has most gives way: an honest
-   * handshake takes milliseconds, so what is oldest there is most likely nobody's.
+   * <p>If the transient scope is full, the oldest half-open connection of the prefix that has the
+   * most is evicted. An honest handshake takes milliseconds, so that connection is the most likely
+   * to be stalled or malicious.
    *
-   * @param remote empty where there is no IP address, as in memory
-   * @param giveWay called at most once, if it must end because another half-open connection needs
-   *     the place more; nothing is held for it then
+   * @param remote the remote IP address, or empty if the transport has none
+   * @param onEvicted called at most once, if this connection is evicted; its reservation has then
+   *     been released
    */
-  public ConnectionScope openInbound(Optional<InetAddress> remote, Runnable giveWay, long nowMs)
+  public ConnectionScope openInbound(Optional<InetAddress> remote, Runnable onEvicted, long nowMs)
       throws RefusedException {
-    ConnectionScope place = new ConnectionScope(Direction.INBOUND, remote, giveWay);
-    ConnectionScope loser = null;
+    ConnectionScope connection = new ConnectionScope(Direction.INBOUND, remote, onEvicted);
+    ConnectionScope evicted = null;
     synchronized (this) {
-      system.check(Thing.CONNECTIONS, Direction.INBOUND);
+      systemScope.check(Resource.CONNECTIONS, Direction.INBOUND);
       if (remote.isPresent()) {
         prefixes.check(remote.get(), nowMs);
       }
       try {
-        halfOpen.check(Thing.CONNECTIONS, Direction.INBOUND);
+        transientScope.check(Resource.CONNECTIONS, Direction.INBOUND);
       } catch (RefusedException full) {
-        loser = oldestOfMost();
-        if (loser == null) {
+        evicted = oldestOfBusiestPrefix();
+        if (evicted == null) {
           throw full;
         }
-        loser.close();
+        evicted.close();
       }
-      place.begin();
-      shakingHands.computeIfAbsent(place.from(), first -> new LinkedHashSet<>()).add(place);
+      connection.enterTransientScope();
+      halfOpenByPrefix
+          .computeIfAbsent(connection.prefix(), first -> new LinkedHashSet<>())
+          .add(connection);
     }
-    if (loser != null) {
-      loser.giveWay.run();
+    if (evicted != null) {
+      evicted.onEvicted.run();
     }
-    return place;
+    return connection;
   }
 
-  /** Asks for an outbound connection, whose peer is to be attached. */
+  /**
+   * Reserves an outbound connection in the transient scope, until {@link ConnectionScope#setPeer}.
+   */
   public synchronized ConnectionScope openOutbound() throws RefusedException {
-    ConnectionScope place = new ConnectionScope(Direction.OUTBOUND, Optional.empty(), () -> {});
-    halfOpen.check(Thing.CONNECTIONS, Direction.OUTBOUND);
-    place.begin();
-    return place;
+    ConnectionScope connection =
+        new ConnectionScope(Direction.OUTBOUND, Optional.empty(), () -> {});
+    transientScope.check(Resource.CONNECTIONS, Direction.OUTBOUND);
+    connection.enterTransientScope();
+    return connection;
   }
 
-  private @Nullable ConnectionScope oldestOfMost() {
-    return shakingHands.values().stream()
+  private @Nullable ConnectionScope oldestOfBusiestPrefix() {
+    return halfOpenByPrefix.values().stream()
         .reduce((most, next) -> next.size() > most.size() ? next : most)
         .map(most -> most.iterator().next())
         .orElse(null);
   }
 
-  /** What one connection holds, with its substreams. After {@link #close} calls do nothing. */
+  /**
+   * The reservations of one connection and its substreams. After {@link #close}, calls have no
+   * effect.
+   */
   public final class ConnectionScope {
     private final Direction direction;
     private final Optional<InetAddress> remote;
-    private final Runnable giveWay;
+    private final Runnable onEvicted;
     private final Scope own = new Scope(ScopeKind.CONNECTION, "the connection");
     private final Set<Runnable> streams = new LinkedHashSet<>(0);
     private @Nullable PeerId peer;
     private boolean closed;
 
-    ConnectionScope(Direction direction, Optional<InetAddress> remote, Runnable giveWay) {
+    ConnectionScope(Direction direction, Optional<InetAddress> remote, Runnable onEvicted) {
       this.direction = direction;
       this.remote = remote;
-      this.giveWay = giveWay;
+      this.onEvicted = onEvicted;
     }
 
-    private void begin() {
-      halfOpen.add(Thing.CONNECTIONS, direction, 1);
-      own.add(Thing.CONNECTIONS, direction, 1);
+    private void enterTransientScope() {
+      transientScope.add(Resource.CONNECTIONS, direction, 1);
+      own.add(Resource.CONNECTIONS, direction, 1);
     }
 
-    private Optional<IpPrefix> from() {
-      return remote.map(PrefixLimits::placeOf);
+    private Optional<IpPrefix> prefix() {
+      return remote.map(PrefixLimits::prefixOf);
     }
 
     /**
-     * Says who is at the other end, once that is proved: the connection is no longer half-open and
-     * counts for the peer, for its address and for the system. If that is refused, nothing changes;
-     * the connection should be closed.
+     * Moves the authenticated connection from the transient scope to the peer, prefix and system
+     * scopes. If one of them refuses, nothing changes, and the caller should close the connection.
      */
-    public void setPeer(PeerId proved, long nowMs) throws RefusedException {
+    public void setPeer(PeerId remotePeer, long nowMs) throws RefusedException {
       synchronized (Limits.this) {
         if (closed) {
           return;
         }
         if (peer != null) {
-          throw new IllegalStateException("the connection belongs to " + peer + " already");
+          throw new IllegalStateException("the connection already belongs to " + peer);
         }
         if (remote.isPresent()) {
           prefixes.check(remote.get(), nowMs);
         }
-        take(List.of(proved), List.of(system), Thing.CONNECTIONS, direction);
+        reserve(List.of(remotePeer), List.of(systemScope), Resource.CONNECTIONS, direction);
         remote.ifPresent(ip -> prefixes.opened(ip, nowMs));
-        noLongerHalfOpen();
-        peer = proved;
+        leaveTransientScope();
+        peer = remotePeer;
       }
     }
 
     /**
-     * Asks for a substream, only when the peer is known.
+     * Reserves a substream. Requires a prior call of {@link #setPeer}.
      *
-     * @return gives it back, once
+     * @return an idempotent action that releases the reservation
      */
     public Runnable openStream(Direction streamDirection, String protocol) throws RefusedException {
       synchronized (Limits.this) {
         if (closed) {
           return () -> {};
         }
-        PeerId with = peer;
-        if (with == null) {
+        PeerId remotePeer = peer;
+        if (remotePeer == null) {
           throw new IllegalStateException("the connection is half-open");
         }
-        List<Object> counted = List.of(with, protocol, new ProtocolPeer(protocol, with));
-        take(counted, List.of(system, own), Thing.STREAMS, streamDirection);
-        Runnable leave =
+        List<Object> keys = List.of(remotePeer, protocol, new ProtocolPeer(protocol, remotePeer));
+        reserve(keys, List.of(systemScope, own), Resource.STREAMS, streamDirection);
+        Runnable release =
             new Runnable() {
               @Override
               public void run() {
                 synchronized (Limits.this) {
                   if (streams.remove(this)) {
-                    giveBack(counted, List.of(system, own), Thing.STREAMS, streamDirection);
+                    release(keys, List.of(systemScope, own), Resource.STREAMS, streamDirection);
                   }
                 }
               }
             };
-        streams.add(leave);
-        return leave;
+        streams.add(release);
+        return release;
       }
     }
 
-    /** Releases everything, substreams included. Idempotent. */
+    /** Releases the connection and all its substreams. Idempotent. */
     public void close() {
       synchronized (Limits.this) {
         if (closed) {
@@ -267,30 +277,31 @@ public final class Limits {
         closed = true;
         List.copyOf(streams).forEach(Runnable::run);
         if (peer == null) {
-          noLongerHalfOpen();
+          leaveTransientScope();
         } else {
-          giveBack(List.of(peer), List.of(system), Thing.CONNECTIONS, direction);
+          release(List.of(peer), List.of(systemScope), Resource.CONNECTIONS, direction);
           remote.ifPresent(prefixes::closed);
         }
       }
     }
 
-    private void noLongerHalfOpen() {
-      halfOpen.add(Thing.CONNECTIONS, direction, -1);
-      shakingHands.computeIfPresent(
-          from(),
-          (place, all) -> {
+    private void leaveTransientScope() {
+      transientScope.add(Resource.CONNECTIONS, direction, -1);
+      halfOpenByPrefix.computeIfPresent(
+          prefix(),
+          (connection, all) -> {
             all.remove(this);
             return all.isEmpty() ? null : all;
           });
     }
   }
 
-  /** Adds one to every scope or, if one of them refuses, to none. */
-  private void take(List<Object> counted, List<Scope> always, Thing thing, Direction direction)
+  /** Reserves one unit in every scope, or in none if any of them is full. */
+  private void reserve(
+      List<Object> keys, List<Scope> fixedScopes, Resource thing, Direction direction)
       throws RefusedException {
-    List<Scope> all = new ArrayList<>(always);
-    for (Object key : counted) {
+    List<Scope> all = new ArrayList<>(fixedScopes);
+    for (Object key : keys) {
       Scope known = scopes.get(key);
       all.add(known == null ? scopeOf(key) : known);
     }
@@ -298,15 +309,15 @@ public final class Limits {
       scope.check(thing, direction);
     }
     all.forEach(scope -> scope.add(thing, direction, 1));
-    for (int i = 0; i < counted.size(); i++) {
-      scopes.put(counted.get(i), all.get(always.size() + i));
+    for (int i = 0; i < keys.size(); i++) {
+      scopes.put(keys.get(i), all.get(fixedScopes.size() + i));
     }
   }
 
-  private void giveBack(
-      List<Object> counted, List<Scope> always, Thing thing, Direction direction) {
-    always.forEach(scope -> scope.add(thing, direction, -1));
-    for (Object key : counted) {
+  private void release(
+      List<Object> keys, List<Scope> fixedScopes, Resource thing, Direction direction) {
+    fixedScopes.forEach(scope -> scope.add(thing, direction, -1));
+    for (Object key : keys) {
       scopes.computeIfPresent(
           key,
           (same, scope) -> {
@@ -326,37 +337,41 @@ public final class Limits {
   }
 
   /**
-   * How much of a limit is used.
+   * The usage of one limit.
    *
-   * @param thing what is counted, such as {@code connections}
+   * @param thing the name of the resource, such as {@code connections}
+   * @param held the amount in use
+   * @param most the limit
    */
   public record Use(String thing, long held, long most) {}
 
-  /** What the whole local peer holds, and may hold. */
+  /** Returns the usage of the system scope. */
   public synchronized List<Use> systemUsage() {
-    return Arrays.stream(Thing.values())
+    return Arrays.stream(Resource.values())
         .map(
             thing ->
                 new Use(
-                    thing.text, system.held(thing), thing.of(config.of(ScopeKind.SYSTEM)).total()))
+                    thing.text,
+                    systemScope.held(thing),
+                    thing.of(config.of(ScopeKind.SYSTEM)).total()))
         .toList();
   }
 
   /**
-   * How much is used of each limit, by the end of its configuration key, such as {@code
-   * peer.connections}: that of the scope of its kind that holds most.
+   * Returns, for each limit, the usage of the fullest scope of that kind. The keys are the suffixes
+   * of the settings keys, such as {@code peer.connections}.
    */
   public synchronized Map<String, Use> highestUsage() {
     Map<String, Use> uses = new TreeMap<>();
-    highestUsage(uses, system);
-    highestUsage(uses, halfOpen);
+    highestUsage(uses, systemScope);
+    highestUsage(uses, transientScope);
     scopes.values().forEach(scope -> highestUsage(uses, scope));
-    uses.put("prefix.connections", prefixes.fullest());
+    uses.put("prefix.connections", prefixes.highestUsage());
     return uses;
   }
 
   private void highestUsage(Map<String, Use> uses, Scope scope) {
-    for (Thing thing : Thing.values()) {
+    for (Resource thing : Resource.values()) {
       int most = thing.of(config.of(scope.kind)).total();
       if (most < Integer.MAX_VALUE) {
         Use use = new Use(thing.text, scope.held(thing), most);
@@ -368,29 +383,29 @@ public final class Limits {
     }
   }
 
-  /** What the whole local peer holds: connections in and out, substreams in and out. */
-  synchronized int[] system() {
-    return system.held.clone();
+  /** Returns the system scope's counts: connections in and out, then substreams in and out. */
+  synchronized int[] systemScope() {
+    return systemScope.held.clone();
   }
 
-  /** The same of connections in their handshake. */
-  synchronized int[] halfOpen() {
-    return halfOpen.held.clone();
+  /** Returns the transient scope's counts, in the order of {@link #systemScope}. */
+  synchronized int[] transientScope() {
+    return transientScope.held.clone();
   }
 
-  /** The same of a peer, or of a protocol. */
-  synchronized int[] heldBy(Object peerOrProtocol) {
+  /** Returns the counts of a peer's or protocol's scope, in the order of {@link #systemScope}. */
+  synchronized int[] countsOf(Object peerOrProtocol) {
     Scope scope = scopes.get(peerOrProtocol);
     return scope == null ? new int[4] : scope.held.clone();
   }
 
-  /** How many scopes and prefixes are remembered: 0 but for rates when nothing is held. */
+  /** Returns the number of tracked scopes and prefixes, which is 0 when nothing is reserved. */
   synchronized int trackedScopes() {
-    return scopes.size() + shakingHands.size() + prefixes.openPlaces();
+    return scopes.size() + halfOpenByPrefix.size() + prefixes.trackedPrefixes();
   }
 
-  /** For how many places a rate is remembered. */
+  /** Returns the number of prefixes that have a rate limiter. */
   synchronized int trackedRates() {
-    return prefixes.rates();
+    return prefixes.rateLimiters();
   }
 }

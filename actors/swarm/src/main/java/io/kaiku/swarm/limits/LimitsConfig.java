@@ -6,13 +6,14 @@ import java.util.EnumMap;
 import java.util.Map;
 
 /**
- * What each scope may take. A missing kind of scope cannot be constructed.
+ * Resource limits for connections and substreams ({@code kaiku.swarm.limits}).
  *
- * @param scopes a limit for every kind of scope
- * @param prefixes limits of inbound connections by IP address
+ * @param scopes the limit for each kind of scope; the constructor throws {@link
+ *     IllegalArgumentException} if a kind is missing
+ * @param prefixes limits on inbound connections per IP prefix
  */
 public record LimitsConfig(Map<ScopeKind, ScopeLimit> scopes, PrefixLimitsConfig prefixes) {
-  /** Where the limits stand in the configuration. */
+  /** The prefix of the settings keys. */
   public static final String KEY = "kaiku.swarm.limits.";
 
   private static final long BYTES_PER_CONNECTION = 100 << 10;
@@ -32,14 +33,21 @@ public record LimitsConfig(Map<ScopeKind, ScopeLimit> scopes, PrefixLimitsConfig
   }
 
   /**
-   * Limits for a process of this size. One connection for every 100 KiB of heap (5,242 at 512 MiB),
-   * at most half of the file descriptors; half-open connections beside them, half as many and at
-   * most 1,024; half of the inbound ones for one IP address; 16 substreams for each connection; 8
-   * connections of one peer (go-libp2p). Memory is not counted here but where it is held, by the
-   * muxers' shared budget.
+   * Returns default limits scaled to the size of the process.
    *
-   * @param memoryBytes the heap that the process may use
-   * @param fileDescriptors how many it may open
+   * <ul>
+   *   <li>One connection per 100 KiB of heap (5,242 for 512 MiB), using at most half of the file
+   *       descriptors.
+   *   <li>In addition, half as many half-open connections, and at most 1,024.
+   *   <li>Half of the inbound connections for one IP prefix.
+   *   <li>16 substreams per connection.
+   *   <li>8 connections per peer, as in go-libp2p.
+   * </ul>
+   *
+   * <p>Memory is not limited here, but by the budget that the muxers share.
+   *
+   * @param memoryBytes the maximum heap size
+   * @param fileDescriptors the maximum number of open files
    */
   public static LimitsConfig scaled(long memoryBytes, long fileDescriptors) {
     long byMemory = Math.max(MIN_CONNECTIONS, memoryBytes / BYTES_PER_CONNECTION);
@@ -47,13 +55,12 @@ public record LimitsConfig(Map<ScopeKind, ScopeLimit> scopes, PrefixLimitsConfig
     int connections = (int) Math.min(MAX_CONNECTIONS, Math.min(byMemory, byFiles));
     int streams = connections * STREAMS_PER_CONNECTION;
     int halfOpen = Math.min(1_024, connections / 2);
-    int mostConnections = connections - connections / 10; // room for the other direction
+    int perDirection = connections - connections / 10; // room for the other direction
 
     Map<ScopeKind, ScopeLimit> scopes = new EnumMap<>(ScopeKind.class);
     scopes.put(
         ScopeKind.SYSTEM,
-        new ScopeLimit(
-            new Counts(mostConnections, mostConnections, connections), new Counts(streams)));
+        new ScopeLimit(new Counts(perDirection, perDirection, connections), new Counts(streams)));
     scopes.put(
         ScopeKind.TRANSIENT,
         new ScopeLimit(
@@ -66,7 +73,7 @@ public record LimitsConfig(Map<ScopeKind, ScopeLimit> scopes, PrefixLimitsConfig
         ScopeKind.PROTOCOL_PEER, new ScopeLimit(Counts.UNLIMITED, new Counts(512, 1_024, 1_024)));
     scopes.put(
         ScopeKind.CONNECTION, new ScopeLimit(new Counts(1), new Counts(1_000, 2_048, 2_048)));
-    return new LimitsConfig(scopes, PrefixLimitsConfig.of(mostConnections / 2));
+    return new LimitsConfig(scopes, PrefixLimitsConfig.of(perDirection / 2));
   }
 
   public LimitsConfig with(ScopeKind kind, ScopeLimit limit) {
@@ -79,7 +86,7 @@ public record LimitsConfig(Map<ScopeKind, ScopeLimit> scopes, PrefixLimitsConfig
     return new LimitsConfig(scopes, other);
   }
 
-  /** The limit of a kind of scope. */
+  /** Returns the limit for a kind of scope. */
   public ScopeLimit of(ScopeKind kind) {
     ScopeLimit limit = scopes.get(kind);
     if (limit == null) {

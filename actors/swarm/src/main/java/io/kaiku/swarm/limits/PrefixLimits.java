@@ -9,11 +9,14 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Counts inbound connections by the place that they come from, and bounds how fast they come. */
+/** Limits the number and the rate of inbound connections per source IP prefix. */
 final class PrefixLimits {
   private static final int IP4_LENGTH = 32;
 
-  /** What a site is given (RFC 6177); the addresses in it cost nothing. */
+  /**
+   * The typical allocation to one site (RFC 6177), within which an attacker gets addresses for
+   * free.
+   */
   private static final int IP6_LENGTH = 48;
 
   private static final int MAX_RATES = 65_536;
@@ -21,8 +24,8 @@ final class PrefixLimits {
   private PrefixLimitsConfig config;
   private final Map<IpPrefix, Integer> open = new HashMap<>();
 
-  /** Beyond the bound the least recently used is forgotten, for it has refilled most. */
-  private final Map<IpPrefix, TokenBucket> rates =
+  /** Bounded by evicting the least recently used bucket, which has refilled the most. */
+  private final Map<IpPrefix, TokenBucket> rateLimiters =
       new LinkedHashMap<>(16, 0.75f, true) {
         @Override
         protected boolean removeEldestEntry(Map.Entry<IpPrefix, TokenBucket> eldest) {
@@ -34,68 +37,72 @@ final class PrefixLimits {
     this.config = config;
   }
 
-  /** But for the free networks, whose connections were not counted. */
-  void change(PrefixLimitsConfig changed) {
+  /**
+   * Applies new limits, but keeps the exempt networks, because their connections were never
+   * counted.
+   */
+  void reconfigure(PrefixLimitsConfig changed) {
     config = new PrefixLimitsConfig(changed.connections(), changed.perSecond(), config.free());
-    rates.clear();
+    rateLimiters.clear();
   }
 
-  /** The place that an address belongs to. */
-  static IpPrefix placeOf(InetAddress ip) {
+  /** Returns the prefix under which an address is counted. */
+  static IpPrefix prefixOf(InetAddress ip) {
     return IpPrefix.of(ip, ip instanceof Inet4Address ? IP4_LENGTH : IP6_LENGTH);
   }
 
-  /** Whether one more connection may be opened from there now. */
+  /** Throws if another connection from this address would exceed the count or rate limit. */
   void check(InetAddress ip, long nowMs) throws RefusedException {
-    IpPrefix place = placeOf(ip);
-    if (open.getOrDefault(place, 0) >= config.connections()) {
+    IpPrefix prefix = prefixOf(ip);
+    if (open.getOrDefault(prefix, 0) >= config.connections()) {
       String max = config.connections() + " inbound connections";
-      throw refused("connections", place, max, ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+      throw refused("connections", prefix, max, ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     }
-    TokenBucket rate = rates.get(place);
+    TokenBucket rate = rateLimiters.get(prefix);
     if (rate != null && !rate.has(1, nowMs)) {
-      String max = config.perSecond() + " new connections a second after " + config.burst();
-      throw refused("per-second", place, max, ErrorCode.RATE_LIMITED);
+      String max =
+          config.perSecond() + " new connections per second after a burst of " + config.burst();
+      throw refused("per-second", prefix, max, ErrorCode.RATE_LIMITED);
     }
   }
 
   void opened(InetAddress ip, long nowMs) {
     if (isLimited(ip)) {
-      IpPrefix place = placeOf(ip);
-      open.merge(place, 1, Integer::sum);
-      rates
+      IpPrefix prefix = prefixOf(ip);
+      open.merge(prefix, 1, Integer::sum);
+      rateLimiters
           .computeIfAbsent(
-              place, first -> new TokenBucket(config.burst(), config.perSecond(), nowMs))
+              prefix, first -> new TokenBucket(config.burst(), config.perSecond(), nowMs))
           .take(nowMs);
     }
   }
 
   void closed(InetAddress ip) {
     if (isLimited(ip)) {
-      open.computeIfPresent(placeOf(ip), (place, many) -> many == 1 ? null : many - 1);
+      open.computeIfPresent(prefixOf(ip), (prefix, count) -> count == 1 ? null : count - 1);
     }
   }
 
-  /** What the place holds that has most. */
-  Limits.Use fullest() {
-    int most = open.values().stream().mapToInt(many -> many).max().orElse(0);
-    return new Limits.Use("connections", most, config.connections());
+  /** Returns the usage of the prefix with the most connections. */
+  Limits.Use highestUsage() {
+    int highest = open.values().stream().mapToInt(count -> count).max().orElse(0);
+    return new Limits.Use("connections", highest, config.connections());
   }
 
-  int openPlaces() {
+  int trackedPrefixes() {
     return open.size();
   }
 
-  int rates() {
-    return rates.size();
+  int rateLimiters() {
+    return rateLimiters.size();
   }
 
   private boolean isLimited(InetAddress ip) {
     return config.free().stream().noneMatch(network -> network.contains(ip));
   }
 
-  private static RefusedException refused(String key, IpPrefix place, String max, ErrorCode code) {
+  private static RefusedException refused(String key, IpPrefix prefix, String max, ErrorCode code) {
     return RefusedException.atLimit(
-        "the network " + place, max, PrefixLimitsConfig.KEY + key, code);
+        "the network " + prefix, max, PrefixLimitsConfig.KEY + key, code);
   }
 }

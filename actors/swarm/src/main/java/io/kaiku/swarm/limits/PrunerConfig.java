@@ -3,15 +3,15 @@ package io.kaiku.swarm.limits;
 import java.time.Duration;
 
 /**
- * When connections are closed because there are too many.
+ * Watermarks for closing surplus connections, as in go-libp2p's connection manager.
  *
- * @param low how many connections are left
- * @param high with how many more than this closing begins
- * @param grace how old a connection must be to be closed
- * @param silence how long to wait between two rounds
+ * @param low the number of connections that pruning leaves open
+ * @param high the number of connections above which pruning starts
+ * @param grace the minimum age of a connection before it can be pruned
+ * @param silence the minimum time between two pruning rounds
  */
 public record PrunerConfig(int low, int high, Duration grace, Duration silence) {
-  private static final int MOST = 4_000;
+  private static final int MAX_HIGH = 4_000;
 
   public PrunerConfig {
     require(low >= 0 && low <= high, "low", "0 to high", low);
@@ -20,20 +20,20 @@ public record PrunerConfig(int low, int high, Duration grace, Duration silence) 
   }
 
   /**
-   * How many connections to keep at most where so many are the hard limit: three quarters, so that
-   * newcomers find room before they are refused, and never more than 4,000.
+   * Returns the default high watermark for a hard connection limit: three quarters of it, so that
+   * pruning makes room before new connections are refused, and at most 4,000.
    */
   public static int highFor(int maxConnections) {
-    return Math.min(MOST, maxConnections - maxConnections / 4);
+    return Math.min(MAX_HIGH, maxConnections - maxConnections / 4);
   }
 
-  /** How many are left of so many: four fifths. */
+  /** Returns the default low watermark: four fifths of the high one. */
   public static int lowFor(int high) {
     return high - high / 5;
   }
 
-  private static void require(boolean holds, String key, String rule, Object value) {
-    if (!holds) {
+  private static void require(boolean condition, String key, String rule, Object value) {
+    if (!condition) {
       throw new IllegalArgumentException(
           "kaiku.swarm.connections." + key + " must be " + rule + ", not " + value);
     }

@@ -4,19 +4,18 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Reason;
 
 /**
- * Something is not granted, by a limit or by policy. Cheap to throw, for remote peers cause it at
- * will.
+ * Thrown when a resource limit or a policy refuses a connection or substream. It has no stack
+ * trace, because remote peers can trigger it at will.
  */
 public final class RefusedException extends Exception {
   private final String rule;
   private final Reason reason;
 
   /**
-   * Names what is in the way.
+   * Creates the exception.
    *
-   * @param rule the configuration key of the limit or of the policy, also fit as the name of a
-   *     counter
-   * @param reason what the other side and the log are told
+   * @param rule the settings key of the limit or policy; also usable as a counter name
+   * @param reason the error code for the remote peer, and the description for the log
    */
   public RefusedException(String rule, Reason reason) {
     super(reason.detail(), null, false, false);
@@ -25,16 +24,16 @@ public final class RefusedException extends Exception {
   }
 
   static RefusedException atLimit(String scope, String max, String key, ErrorCode code) {
-    String detail = scope + " is at its limit of " + max + "; " + key + " sets it";
+    String detail = scope + " is at its limit of " + max + "; to allow more, raise " + key;
     return new RefusedException(key, new Reason(code, detail));
   }
 
-  /** The configuration key. */
+  /** Returns the settings key of the limit or policy. */
   public String rule() {
     return rule;
   }
 
-  /** For closing a connection or resetting a substream. */
+  /** Returns the reason with which to close the connection or reset the substream. */
   public Reason reason() {
     return reason;
   }

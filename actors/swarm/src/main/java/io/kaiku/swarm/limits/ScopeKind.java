@@ -2,11 +2,11 @@ package io.kaiku.swarm.limits;
 
 import java.util.Locale;
 
-/** The kinds of scopes that resources are counted in. */
+/** The kinds of scope in which resources are counted and limited. */
 public enum ScopeKind {
   /** The whole local peer. */
   SYSTEM,
-  /** What is not known well yet: connections in their handshake, substreams without a protocol. */
+  /** Connections whose handshake, and substreams whose protocol negotiation, is not complete. */
   TRANSIENT,
   /** All connections of one remote peer. */
   PEER,
@@ -17,7 +17,7 @@ public enum ScopeKind {
   /** One connection. */
   CONNECTION;
 
-  /** The part of the configuration key that stands for it: {@code kaiku.swarm.limits.<key>}. */
+  /** Returns this kind's segment in the settings key {@code kaiku.swarm.limits.<key>}. */
   public String key() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -1,10 +1,12 @@
 package io.kaiku.swarm.limits;
 
-/** What one scope may take. */
+/** The maximum connections and substreams of one scope. */
 public record ScopeLimit(Counts connections, Counts streams) {
-  /** How many, by direction and in all; the sum of both directions may exceed {@code total}. */
+  /**
+   * Limits per direction and in total. The two directions may add up to more than {@code total}.
+   */
   public record Counts(int inbound, int outbound, int total) {
-    /** No bound. */
+    /** No limit. */
     public static final Counts UNLIMITED = new Counts(Integer.MAX_VALUE);
 
     public Counts {
@@ -14,7 +16,7 @@ public record ScopeLimit(Counts connections, Counts streams) {
       }
     }
 
-    /** The same bound for each direction and in all. */
+    /** Creates counts with the same limit for each direction and for the total. */
     public Counts(int each) {
       this(each, each, each);
     }

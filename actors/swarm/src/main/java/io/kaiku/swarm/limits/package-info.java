@@ -1,6 +1,6 @@
 /**
- * Limits: how many connections and substreams the system, an IP prefix, a peer, a protocol and a
- * connection may take.
+ * Resource limits and connection gating. Connections and substreams are limited for the whole peer,
+ * and per IP prefix, remote peer, protocol and connection.
  *
  * <p><b>Partly API:</b> {@code Gater}, {@code Limits.Use}, {@code LimitsConfig}, {@code
  * PrefixLimitsConfig}, {@code PrunerConfig}, {@code RefusedException}, {@code ScopeKind}, {@code

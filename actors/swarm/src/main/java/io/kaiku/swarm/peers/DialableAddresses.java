@@ -5,13 +5,13 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Optional;
 
-/** What an address must be to be worth keeping and dialing. */
+/** Checks whether addresses are worth storing and dialing. */
 public final class DialableAddresses {
   private DialableAddresses() {}
 
   /**
-   * Why the peer, or if none is given anybody, cannot be reached there, as a short phrase; empty if
-   * it may be. An address that ends in another peer never leads to it.
+   * Returns a short phrase that explains why an address cannot be dialed, or empty if it can. If
+   * {@code peer} is given, an address that ends in a different peer ID is rejected.
    */
   public static Optional<String> undialableReason(Multiaddr address, Optional<PeerId> peer) {
     Optional<PeerId> end = address.peerId();
@@ -22,16 +22,16 @@ public final class DialableAddresses {
     if (relay.has(Protocol.P2P_CIRCUIT)) {
       return Optional.of("leads through more than one relay");
     }
-    if (address.has(Protocol.P2P_CIRCUIT) && isKnownPeer(relay)) {
+    if (address.has(Protocol.P2P_CIRCUIT) && isOnlyPeerId(relay)) {
       return Optional.empty();
     }
     Multiaddr first = firstHop(address);
     Optional<String> byScope =
         switch (first.scope()) {
-          case UNSPECIFIED -> Optional.of("is an unspecified address, fit only for listening");
+          case UNSPECIFIED -> Optional.of("is an unspecified address, usable only for listening");
           case MULTICAST -> Optional.of("is a multicast address");
-          case RESERVED -> Optional.of("is a reserved address that nobody has");
-          case NONE, RELAYED -> Optional.of("names no place");
+          case RESERVED -> Optional.of("is a reserved address");
+          case NONE, RELAYED -> Optional.of("has no host");
           case LOOPBACK, LINK_LOCAL, PRIVATE, PUBLIC, NAME, OVERLAY -> Optional.empty();
         };
     if (byScope.isPresent()) {
@@ -41,12 +41,15 @@ public final class DialableAddresses {
     return portZero ? Optional.of("has port 0") : Optional.empty();
   }
 
-  /** Whether it is nothing but the name of a peer, which may be connected. */
-  private static boolean isKnownPeer(Multiaddr address) {
+  /**
+   * Returns whether an address is only a peer ID, which identifies a relay that may already be
+   * connected.
+   */
+  private static boolean isOnlyPeerId(Multiaddr address) {
     return address.peerId().isPresent() && address.withoutPeerId().isEmpty();
   }
 
-  /** Whether it must be resolved before it can be dialed. */
+  /** Returns whether an address must be resolved before it can be dialed. */
   public static boolean hasDnsName(Multiaddr address) {
     return address.has(Protocol.DNS)
         || address.has(Protocol.DNS4)
@@ -54,7 +57,7 @@ public final class DialableAddresses {
         || address.has(Protocol.DNSADDR);
   }
 
-  /** The address that is dialed itself: that of the relay, if there is one. */
+  /** Returns the address that is actually dialed, which for a relayed address is the relay's. */
   public static Multiaddr firstHop(Multiaddr address) {
     return address.decapsulate(Protocol.P2P_CIRCUIT).withoutPeerId();
   }

@@ -10,22 +10,22 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The entries of a peerstore by how much they are worth, each kind in the order of last use, with
- * the bounds on their number and their bytes. Every operation but the listing takes constant time.
+ * The entries of a peerstore, in one LRU list per {@link PeerEntry.Retention}, bounded by count and
+ * by bytes. All operations except {@link #all} take constant time.
  */
 final class EvictionLists {
-  private static final int HEARD_OF_SHARE = 4;
+  private static final int NEVER_CONNECTED_SHARE = 4;
 
   private final PeerstoreConfig config;
   private final Map<PeerId, PeerEntry> entries = new HashMap<>();
-  private final Map<PeerEntry.Worth, Map<PeerId, PeerEntry>> shelves =
-      new EnumMap<>(PeerEntry.Worth.class);
+  private final Map<PeerEntry.Retention, Map<PeerId, PeerEntry>> lists =
+      new EnumMap<>(PeerEntry.Retention.class);
   private long bytes;
 
   EvictionLists(PeerstoreConfig config) {
     this.config = config;
-    for (PeerEntry.Worth worth : PeerEntry.Worth.values()) {
-      shelves.put(worth, new LinkedHashMap<>());
+    for (PeerEntry.Retention retention : PeerEntry.Retention.values()) {
+      lists.put(retention, new LinkedHashMap<>());
     }
   }
 
@@ -33,7 +33,10 @@ final class EvictionLists {
     return entries.get(peer);
   }
 
-  /** The entry of a peer; a new one may exceed the bounds until it is settled. */
+  /**
+   * Returns a peer's entry, creating it if needed. The bounds are not enforced until {@link
+   * #commit}.
+   */
   PeerEntry getOrAdd(PeerId peer, long nowMs) {
     PeerEntry known = entries.get(peer);
     if (known != null) {
@@ -42,33 +45,35 @@ final class EvictionLists {
     PeerEntry added = new PeerEntry(peer, config.perPeer());
     added.lastHeardMs = nowMs;
     entries.put(peer, added);
-    shelf(added.shelf).put(peer, added);
-    weigh(added);
+    list(added.list).put(peer, added);
+    updateSize(added);
     return added;
   }
 
   /**
-   * Puts a used entry where it belongs and restores the bounds; false if the entry fell to them. If
-   * nothing may give way, the one that has grown does without what it was told.
+   * Moves a changed entry to the end of its list, and evicts entries until the bounds hold. If
+   * nothing more can be evicted, the changed entry loses the data learned from remote peers.
+   *
+   * @return false if this entry was evicted or lost its data
    */
-  boolean settle(PeerEntry entry, long nowMs) {
+  boolean commit(PeerEntry entry, long nowMs) {
     entry.lastHeardMs = nowMs;
-    weigh(entry);
-    shelf(entry.shelf).remove(entry.peer);
-    entry.shelf = entry.worth();
-    shelf(entry.shelf).put(entry.peer, entry);
+    updateSize(entry);
+    list(entry.list).remove(entry.peer);
+    entry.list = entry.retention();
+    list(entry.list).put(entry.peer, entry);
     evict();
     boolean kept = entries.containsKey(entry.peer);
     if (kept && bytes > config.maxBytes()) {
-      entry.shed();
-      weigh(entry);
+      entry.dropRemoteData();
+      updateSize(entry);
       return false;
     }
     return kept;
   }
 
-  /** Counts the bytes of an entry anew after it has changed. */
-  void weigh(PeerEntry entry) {
+  /** Updates the total size after an entry has changed. */
+  void updateSize(PeerEntry entry) {
     bytes -= entry.countedBytes;
     entry.countedBytes = entry.bytes();
     bytes += entry.countedBytes;
@@ -77,12 +82,12 @@ final class EvictionLists {
   void remove(PeerEntry entry) {
     bytes -= entry.countedBytes;
     entries.remove(entry.peer);
-    shelf(entry.shelf).remove(entry.peer);
+    list(entry.list).remove(entry.peer);
   }
 
-  /** A copy of all entries, the least recently used of each kind first. */
+  /** Returns a copy of all entries, least recently used first within each list. */
   List<PeerEntry> all() {
-    return shelves.values().stream().flatMap(shelf -> shelf.values().stream()).toList();
+    return lists.values().stream().flatMap(list -> list.values().stream()).toList();
   }
 
   long bytes() {
@@ -93,25 +98,27 @@ final class EvictionLists {
     while (entries.size() > config.maxPeers() || bytes > config.maxBytes()) {
       PeerEntry victim = victim();
       if (victim == null) {
-        return; // what is left is connected or configured; other limits bound its number
+        return; // only pinned entries remain, and other limits bound their number
       }
       remove(victim);
     }
   }
 
   /**
-   * Peers heard of first, as long as they hold more than their share; so no flood erases those we
-   * met.
+   * Returns the next entry to evict. Peers that were never connected go first while they exceed
+   * their share, so that a flood of them cannot displace previously connected peers.
    */
   private @Nullable PeerEntry victim() {
-    Map<PeerId, PeerEntry> heardOf = shelf(PeerEntry.Worth.HEARD_OF);
-    Map<PeerId, PeerEntry> met = shelf(PeerEntry.Worth.MET);
-    boolean takeHeardOf = met.isEmpty() || heardOf.size() > config.maxPeers() / HEARD_OF_SHARE;
-    Map<PeerId, PeerEntry> from = takeHeardOf ? heardOf : met;
+    Map<PeerId, PeerEntry> neverConnected = list(PeerEntry.Retention.NEVER_CONNECTED);
+    Map<PeerId, PeerEntry> previouslyConnected = list(PeerEntry.Retention.PREVIOUSLY_CONNECTED);
+    boolean evictNeverConnected =
+        previouslyConnected.isEmpty()
+            || neverConnected.size() > config.maxPeers() / NEVER_CONNECTED_SHARE;
+    Map<PeerId, PeerEntry> from = evictNeverConnected ? neverConnected : previouslyConnected;
     return from.isEmpty() ? null : from.values().iterator().next();
   }
 
-  private Map<PeerId, PeerEntry> shelf(PeerEntry.Worth worth) {
-    return Objects.requireNonNull(shelves.get(worth));
+  private Map<PeerId, PeerEntry> list(PeerEntry.Retention retention) {
+    return Objects.requireNonNull(lists.get(retention));
   }
 }

@@ -3,27 +3,29 @@ package io.kaiku.swarm.peers;
 import io.kaiku.kernel.addr.Multiaddr;
 
 /**
- * An address of a peer.
+ * An address of a peer in the peerstore.
  *
- * @param address without the peer at its end
- * @param provenance the most trusted way in which it was learned
- * @param expiresAtMs when it is forgotten unless the peer is connected, or {@link #NEVER}
+ * @param address the address without a trailing peer ID
+ * @param provenance the most trusted source from which it was learned
+ * @param expiresAtMs when it expires unless the peer is connected, or {@link #NEVER}
  */
 public record KnownAddress(Multiaddr address, Provenance provenance, long expiresAtMs) {
-  /** The expiry of what is kept until it is removed. */
+  /** The expiry time of an address that is kept until it is removed. */
   public static final long NEVER = Long.MAX_VALUE;
 
   boolean isExpired(long nowMs) {
     return expiresAtMs != NEVER && nowMs - expiresAtMs >= 0;
   }
 
-  /** The same address learned again: the better provenance and the later expiry stand. */
+  /**
+   * Merges two records of one address, keeping the more trusted provenance and the later expiry.
+   */
   KnownAddress mergedWith(KnownAddress other) {
     Provenance better = provenance.compareTo(other.provenance) >= 0 ? provenance : other.provenance;
     return new KnownAddress(address, better, later(expiresAtMs, other.expiresAtMs));
   }
 
-  KnownAddress heldUntil(long timeMs) {
+  KnownAddress extendedTo(long timeMs) {
     return new KnownAddress(address, provenance, later(expiresAtMs, timeMs));
   }
 

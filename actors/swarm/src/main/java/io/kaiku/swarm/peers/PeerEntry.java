@@ -12,62 +12,65 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What the peerstore holds of one peer, within the bounds of one peer. */
+/** The peerstore's data about one peer, within the per-peer limits. */
 final class PeerEntry {
   private static final int BASE_BYTES = 512;
   private static final int ADDRESS_BYTES = 288;
   private static final int KEY_BYTES = 1_024;
   private static final int TEXT_BYTES = 64;
 
-  /** How much an entry is worth, from the least on. */
-  enum Worth {
-    /** Somebody spoke of it. */
-    HEARD_OF,
-    /** We were connected to it. */
-    MET,
-    /** It is connected, or the user wants it kept: never evicted. */
-    KEPT
+  /** The eviction class of an entry, from first evicted to never evicted. */
+  enum Retention {
+    /** The peer is known only from other sources. */
+    NEVER_CONNECTED,
+    /** The peer has been connected before. */
+    PREVIOUSLY_CONNECTED,
+    /** The peer is connected, or the user has configured or named it. It is never evicted. */
+    PINNED
   }
 
   final PeerId peer;
 
-  /** Where it stands, and as how many bytes it was counted: for {@link EvictionLists}. */
-  Worth shelf = Worth.HEARD_OF;
+  /**
+   * The list that holds this entry. This field and {@code countedBytes} belong to {@link
+   * EvictionLists}.
+   */
+  Retention list = Retention.NEVER_CONNECTED;
 
   int countedBytes;
   boolean connected;
   boolean met;
   long lastHeardMs;
   PeerLabels labels = PeerLabels.NONE;
-  @Nullable PublicKey key; // null until told, or while the id itself holds it
+  @Nullable PublicKey key; // null if unknown, or embedded in the peer ID
 
-  private final PeerstoreConfig.PerPeer bounds;
+  private final PeerstoreConfig.PerPeer limits;
   private final Map<Multiaddr, KnownAddress> addresses = new LinkedHashMap<>();
   Software software = Software.UNKNOWN;
-  @Nullable Long recordSeq; // of its newest signed record, null while none is known
+  @Nullable Long recordSeq; // of the newest signed peer record, or null if there is none
   private int localAddresses;
   private int addressBytes;
   private int softwareBytes;
 
-  PeerEntry(PeerId peer, PeerstoreConfig.PerPeer bounds) {
+  PeerEntry(PeerId peer, PeerstoreConfig.PerPeer limits) {
     this.peer = peer;
-    this.bounds = bounds;
+    this.limits = limits;
   }
 
-  /** An estimate of the heap that the entry takes. */
+  /** Returns the estimated heap size of this entry. */
   int bytes() {
     int labelBytes = labels.equals(PeerLabels.NONE) ? 0 : 2 * TEXT_BYTES;
     return BASE_BYTES + addressBytes + softwareBytes + labelBytes + (key == null ? 0 : KEY_BYTES);
   }
 
-  Worth worth() {
+  Retention retention() {
     if (connected || localAddresses > 0 || !labels.name().isEmpty()) {
-      return Worth.KEPT;
+      return Retention.PINNED;
     }
-    return met ? Worth.MET : Worth.HEARD_OF;
+    return met ? Retention.PREVIOUSLY_CONNECTED : Retention.NEVER_CONNECTED;
   }
 
-  /** Keeps an address or a better version of it; false if it exceeds a bound. */
+  /** Adds an address, or merges it with the stored one. Returns false if it exceeds a limit. */
   boolean put(KnownAddress learned) {
     KnownAddress before = addresses.get(learned.address());
     if (before == null && !learned.provenance().isLocal() && !makeRoomFor(learned)) {
@@ -103,16 +106,18 @@ final class PeerEntry {
     }
   }
 
-  /** Forgets all that remote peers told, to give its memory back. */
-  void shed() {
+  /** Drops everything learned from remote peers, to free memory. */
+  void dropRemoteData() {
     List.copyOf(addresses.keySet()).forEach(this::removeUnlessLocal);
     software = Software.UNKNOWN;
     recordSeq = null;
     key = null;
-    weighSoftware();
+    updateSoftwareBytes();
   }
 
-  /** Keeps a newer record in place of all earlier claims; its addresses are put afterwards. */
+  /**
+   * Removes the addresses that a newer signed record supersedes. The caller then adds the record's.
+   */
   void replaceClaims(long newerSeq) {
     for (KnownAddress known : List.copyOf(addresses.values())) {
       if (known.provenance().isClaim()) {
@@ -122,12 +127,12 @@ final class PeerEntry {
     recordSeq = newerSeq;
   }
 
-  /** Lets every address hold at least until then. */
-  void holdUntil(long timeMs) {
-    addresses.replaceAll((address, known) -> known.heldUntil(timeMs));
+  /** Extends the expiry of every address to at least {@code timeMs}. */
+  void extendExpiry(long timeMs) {
+    addresses.replaceAll((address, known) -> known.extendedTo(timeMs));
   }
 
-  /** Forgets what has expired; true if nothing is left that is worth an entry. */
+  /** Removes expired addresses. Returns true if the whole entry can be removed. */
   boolean expire(long nowMs) {
     if (connected) {
       return false;
@@ -137,10 +142,10 @@ final class PeerEntry {
         remove(known.address());
       }
     }
-    return addresses.isEmpty() && worth() != Worth.KEPT;
+    return addresses.isEmpty() && retention() != Retention.PINNED;
   }
 
-  List<KnownAddress> live(long nowMs) {
+  List<KnownAddress> liveAddresses(long nowMs) {
     return addresses.values().stream()
         .filter(known -> connected || !known.isExpired(nowMs))
         .toList();
@@ -149,34 +154,34 @@ final class PeerEntry {
   void versions(String agent, String protocol) {
     software =
         software.withVersions(
-            PeerLabels.clean(agent, bounds.maxTextLength()),
-            PeerLabels.clean(protocol, bounds.maxTextLength()));
-    weighSoftware();
+            PeerLabels.clean(agent, limits.maxTextLength()),
+            PeerLabels.clean(protocol, limits.maxTextLength()));
+    updateSoftwareBytes();
   }
 
-  /** Keeps the first protocols that fit. */
-  void protocols(Collection<String> told) {
+  /** Replaces the protocols with those that fit the limits, in the given order. */
+  void protocols(Collection<String> reported) {
     Set<String> kept = new LinkedHashSet<>();
-    int room = bounds.maxBytes() - (bytes() - bytesOf(software.protocols()));
-    for (String protocol : told) {
+    int room = limits.maxBytes() - (bytes() - bytesOf(software.protocols()));
+    for (String protocol : reported) {
       int size = bytesOf(protocol);
-      if (protocol.length() <= bounds.maxTextLength()
-          && kept.size() < bounds.maxProtocols()
+      if (protocol.length() <= limits.maxTextLength()
+          && kept.size() < limits.maxProtocols()
           && size <= room
           && kept.add(protocol)) {
         room -= size;
       }
     }
     software = software.withProtocols(new ArrayList<>(kept));
-    weighSoftware();
+    updateSoftwareBytes();
   }
 
   private boolean makeRoomFor(KnownAddress learned) {
-    if (learned.address().bytes().size() > bounds.maxAddressBytes()) {
+    if (learned.address().bytes().size() > limits.maxAddressBytes()) {
       return false;
     }
-    while (addresses.size() >= bounds.maxAddresses()
-        || bytes() + bytesOf(learned.address()) > bounds.maxBytes()) {
+    while (addresses.size() >= limits.maxAddresses()
+        || bytes() + bytesOf(learned.address()) > limits.maxBytes()) {
       KnownAddress weakest = weakest();
       if (weakest == null || !learned.provenance().mayReplace(weakest.provenance())) {
         return false;
@@ -201,7 +206,7 @@ final class PeerEntry {
     return byTrust != 0 ? byTrust < 0 : one.expiresAtMs() - other.expiresAtMs() < 0;
   }
 
-  private void weighSoftware() {
+  private void updateSoftwareBytes() {
     softwareBytes =
         bytesOf(software.agentVersion())
             + bytesOf(software.protocolVersion())

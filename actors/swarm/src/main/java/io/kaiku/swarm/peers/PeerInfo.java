@@ -4,9 +4,9 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * All that is known of a peer at one moment.
+ * An immutable snapshot of what the peerstore knows about a peer.
  *
- * @param addresses those that have not expired, in the order in which they were learned
+ * @param addresses the unexpired addresses, in the order in which they were learned
  */
 public record PeerInfo(
     PeerId peer,
@@ -20,11 +20,11 @@ public record PeerInfo(
   }
 
   /**
-   * Whether the peer is there.
+   * The connection status of a peer.
    *
-   * @param connected at least one connection is open
-   * @param met a connection was open at some time
-   * @param lastHeardMs when we last learned something from or of it
+   * @param connected whether a connection is open
+   * @param met whether a connection has ever been open
+   * @param lastHeardMs when the peer's entry was last updated
    */
   public record Presence(boolean connected, boolean met, long lastHeardMs) {}
 }

@@ -1,38 +1,40 @@
 package io.kaiku.swarm.peers;
 
 /**
- * What a peer is called.
+ * Human-readable labels of a peer.
  *
- * @param name a friendly name that the local user gave it; empty: none
- * @param dataCentre where it runs, as it said in a signed card; empty: unknown
+ * @param name the name that the local user gave the peer, or empty
+ * @param dataCentre the data centre from the peer's signed metadata, or empty if unknown
  */
 public record PeerLabels(String name, String dataCentre) {
-  /** The longest name or data centre, in characters. */
+  /** Maximum length of a label, in characters. */
   public static final int MAX_LENGTH = 64;
 
-  /** Nothing is known. */
+  /** Empty labels. */
   public static final PeerLabels NONE = new PeerLabels("", "");
 
-  /** Throws {@link IllegalArgumentException} if one is too long or not printable. */
+  /** Throws {@link IllegalArgumentException} if a label is too long or not printable. */
   public PeerLabels {
     check("name", name);
     check("data centre", dataCentre);
   }
 
   /**
-   * What a remote peer calls something, made fit for a label: no control characters, cut to size.
+   * Sanitises untrusted text for use as a label: removes unprintable characters, and truncates it
+   * to {@link #MAX_LENGTH}.
    */
-  public static String clean(String claimed) {
-    return clean(claimed, MAX_LENGTH);
+  public static String clean(String text) {
+    return clean(text, MAX_LENGTH);
   }
 
   /**
-   * Without control and format characters and lone surrogates, and of at most so many characters.
+   * Removes control characters, format characters and lone surrogates, and truncates the result to
+   * {@code maxLength} characters.
    */
-  public static String clean(String claimed, int maxLength) {
-    StringBuilder kept = new StringBuilder(Math.min(claimed.length(), maxLength));
-    for (int at = 0; at < claimed.length(); ) {
-      int point = claimed.codePointAt(at);
+  public static String clean(String text, int maxLength) {
+    StringBuilder kept = new StringBuilder(Math.min(text.length(), maxLength));
+    for (int at = 0; at < text.length(); ) {
+      int point = text.codePointAt(at);
       int size = Character.charCount(point);
       if (isPrintable(point)) {
         if (kept.length() + size > maxLength) {
@@ -70,7 +72,7 @@ public record PeerLabels(String name, String dataCentre) {
     String clean = clean(text);
     if (!text.equals(clean)) {
       throw new IllegalArgumentException(
-          "a " + what + " has at most 64 characters and no control characters: " + clean);
+          "a " + what + " must have at most 64 characters and no control characters: " + clean);
     }
   }
 }

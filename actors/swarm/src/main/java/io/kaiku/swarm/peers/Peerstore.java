@@ -11,174 +11,183 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
- * What is known of other peers: addresses, keys, protocols and names; in memory and within the
- * bounds of its configuration, whatever remote peers tell.
+ * An in-memory store of the addresses, keys, protocols and labels of remote peers. It stays within
+ * its configured limits whatever remote peers send, and ignores data about the local peer.
  *
- * <p>When it is full, peers that were only heard of give way before those that we have met, each
- * kind from the least recently used on; peers that are connected, named by the user or configured
- * as seeds never do. Nothing is stored of ourselves. Confined to one thread.
+ * <p>When it is full, it evicts the least recently used peers, starting with those that were never
+ * connected. Peers that are connected, named by the user, or have a user or seed address are never
+ * evicted.
+ *
+ * <p>Not thread-safe. The {@code nowMs} parameters must all come from the same monotonic clock.
  */
 public final class Peerstore {
   private final PeerId self;
   private final PeerstoreConfig config;
-  private final EvictionLists shelves;
+  private final EvictionLists entries;
 
-  /** An empty peerstore of the peer {@code self}. */
+  /** Creates an empty peerstore for the local peer {@code self}. */
   public Peerstore(PeerId self, PeerstoreConfig config) {
     this.self = self;
     this.config = config;
-    this.shelves = new EvictionLists(config);
+    this.entries = new EvictionLists(config);
   }
 
   /**
-   * Adds addresses; a {@code /p2p} of the peer at their end is cut off, what nobody can be reached
-   * at is left out.
+   * Adds addresses of a peer. A trailing {@code /p2p} component is removed, and undialable
+   * addresses are ignored.
    *
-   * @return how many are kept now
+   * @return how many of the given addresses were stored
    */
-  public int add(PeerId peer, Collection<Multiaddr> addresses, Provenance how, long nowMs) {
+  public int add(PeerId peer, Collection<Multiaddr> addresses, Provenance provenance, long nowMs) {
     if (peer.equals(self) || addresses.isEmpty()) {
       return 0;
     }
-    PeerEntry entry = shelves.getOrAdd(peer, nowMs);
-    int kept = put(entry, addresses, how, nowMs);
-    return shelves.settle(entry, nowMs) ? kept : 0;
+    PeerEntry entry = entries.getOrAdd(peer, nowMs);
+    int kept = put(entry, addresses, provenance, nowMs);
+    return entries.commit(entry, nowMs) ? kept : 0;
   }
 
   /**
-   * Forgets an address of this peer only, for somebody else answered there. What the user said or
-   * configured stays: who answers today may be gone tomorrow.
+   * Removes an address from this peer only, typically because a different peer was found there.
+   * User and seed addresses stay, since that other peer may be temporary.
    */
   public void remove(PeerId peer, Multiaddr address) {
-    PeerEntry entry = shelves.get(peer);
+    PeerEntry entry = entries.get(peer);
     if (entry != null) {
       entry.removeUnlessLocal(address.withoutPeerId());
-      shelves.weigh(entry);
+      entries.updateSize(entry);
     }
   }
 
   /** Removes seed addresses that now lead to another peer, so that this one can be evicted. */
   public void removeSeeds(PeerId peer, Collection<Multiaddr> addresses, long nowMs) {
-    PeerEntry entry = shelves.get(peer);
+    PeerEntry entry = entries.get(peer);
     if (entry != null) {
       addresses.forEach(entry::removeIfSeed);
-      shelves.settle(entry, nowMs);
+      entries.commit(entry, nowMs);
     }
   }
 
-  /** Forgets the peer, unless it is connected. */
+  /** Removes a peer, unless it is connected. */
   public void forget(PeerId peer) {
-    PeerEntry entry = shelves.get(peer);
+    PeerEntry entry = entries.get(peer);
     if (entry != null && !entry.connected) {
-      shelves.remove(entry);
+      entries.remove(entry);
     }
   }
 
   /**
-   * Keeps a signed record if it is newer than the one that is kept; its addresses take the place of
-   * everything that was claimed before (as go-libp2p does since 2026-04). Numbers compare unsigned.
-   * A record that the peer sends itself is kept even if its number is lower: it cannot be a replay,
-   * and the peer may have restarted with an earlier clock.
+   * Stores a signed peer record if it is newer than the stored one, comparing sequence numbers as
+   * unsigned. Its addresses replace those from earlier records, identify and peer exchange (as in
+   * go-libp2p since 2026-04). A record that the peer sends itself is accepted even with a lower
+   * sequence number: it cannot be a replay, and the peer may have restarted with an earlier clock.
    *
-   * @return whether it is kept
+   * @return whether the record was stored
    */
   public boolean accept(SignedRecord signed, RecordSource source, long nowMs) {
     PeerRecord record = signed.record();
-    PeerEntry known = shelves.get(record.peer());
+    PeerEntry known = entries.get(record.peer());
     Long seq = known == null ? null : known.recordSeq;
-    boolean mayCome =
+    boolean sourceAllowed =
         switch (source) {
           case RecordSource.Volunteered(PeerId connection) -> connection.equals(record.peer());
           case RecordSource.Requested(PeerId from) -> true;
         };
     int order = seq == null ? 1 : Long.compareUnsigned(record.seq(), seq);
     boolean supersedes = source instanceof RecordSource.Volunteered ? order != 0 : order > 0;
-    if (record.peer().equals(self) || !mayCome || !supersedes) {
+    if (record.peer().equals(self) || !sourceAllowed || !supersedes) {
       return false;
     }
-    PeerEntry entry = shelves.getOrAdd(record.peer(), nowMs);
+    PeerEntry entry = entries.getOrAdd(record.peer(), nowMs);
     entry.replaceClaims(record.seq());
     put(entry, record.addresses(), Provenance.SIGNED_RECORD, nowMs);
-    return shelves.settle(entry, nowMs);
+    return entries.commit(entry, nowMs);
   }
 
-  /** Keeps the key of a peer whose id does not hold it; throws if it is the key of another peer. */
+  /**
+   * Stores a peer's public key, unless its peer ID embeds the key.
+   *
+   * @throws IllegalArgumentException if the key does not match the peer ID
+   */
   public void key(PeerId peer, PublicKey key, long nowMs) {
     if (!peer.matches(key)) {
       throw new IllegalArgumentException("the key belongs to " + PeerId.of(key) + ", not " + peer);
     }
     if (peer.publicKey().isEmpty() && !peer.equals(self)) {
-      PeerEntry entry = shelves.getOrAdd(peer, nowMs);
+      PeerEntry entry = entries.getOrAdd(peer, nowMs);
       entry.key = key;
-      shelves.settle(entry, nowMs);
+      entries.commit(entry, nowMs);
     }
   }
 
-  /** The key of the peer, from its id or as it was told. */
+  /** Returns a peer's public key, if it is stored or embedded in the peer ID. */
   public Optional<PublicKey> key(PeerId peer) {
-    PeerEntry entry = shelves.get(peer);
+    PeerEntry entry = entries.get(peer);
     return entry == null || entry.key == null ? peer.publicKey() : Optional.of(entry.key);
   }
 
-  /** Replaces the protocols of a peer; those beyond the bounds are left out. */
+  /** Replaces a peer's protocols. Those beyond the per-peer limits are dropped. */
   public void protocols(PeerId peer, Collection<String> protocols, long nowMs) {
     if (!peer.equals(self)) {
-      PeerEntry entry = shelves.getOrAdd(peer, nowMs);
+      PeerEntry entry = entries.getOrAdd(peer, nowMs);
       entry.protocols(protocols);
-      shelves.settle(entry, nowMs);
+      entries.commit(entry, nowMs);
     }
   }
 
-  /** Replaces the versions of a peer; control characters are removed, long ones cut. */
+  /** Replaces a peer's version strings, removing control characters and truncating long values. */
   public void versions(PeerId peer, String agentVersion, String protocolVersion, long nowMs) {
     if (!peer.equals(self)) {
-      PeerEntry entry = shelves.getOrAdd(peer, nowMs);
+      PeerEntry entry = entries.getOrAdd(peer, nowMs);
       entry.versions(agentVersion, protocolVersion);
-      shelves.settle(entry, nowMs);
+      entries.commit(entry, nowMs);
     }
   }
 
-  /** Changes name or data centre; a peer with a name is never evicted. */
+  /** Updates a peer's labels. A peer with a name is never evicted. */
   public void label(PeerId peer, UnaryOperator<PeerLabels> change, long nowMs) {
     if (!peer.equals(self)) {
-      PeerEntry entry = shelves.getOrAdd(peer, nowMs);
+      PeerEntry entry = entries.getOrAdd(peer, nowMs);
       entry.labels = change.apply(entry.labels);
-      shelves.settle(entry, nowMs);
-    }
-  }
-
-  /** The first connection is open: until the last is gone, nothing of the peer expires. */
-  public void connected(PeerId peer, long nowMs) {
-    if (!peer.equals(self)) {
-      PeerEntry entry = shelves.getOrAdd(peer, nowMs);
-      entry.expire(nowMs);
-      entry.connected = true;
-      entry.met = true;
-      shelves.settle(entry, nowMs);
-    }
-  }
-
-  /** The last connection is gone. */
-  public void disconnected(PeerId peer, long nowMs) {
-    PeerEntry entry = shelves.get(peer);
-    if (entry != null && entry.connected) {
-      entry.connected = false;
-      entry.holdUntil(nowMs + config.ttls().met().toMillis());
-      shelves.settle(entry, nowMs);
+      entries.commit(entry, nowMs);
     }
   }
 
   /**
-   * Where the peer may be reached, without the peer at the end, the one learned last at the end.
+   * Records that a peer's first connection has opened. Its addresses do not expire while it is
+   * connected.
    */
-  public List<Multiaddr> addresses(PeerId peer, long nowMs) {
-    PeerEntry entry = shelves.get(peer);
-    return entry == null
-        ? List.of()
-        : entry.live(nowMs).stream().map(KnownAddress::address).toList();
+  public void connected(PeerId peer, long nowMs) {
+    if (!peer.equals(self)) {
+      PeerEntry entry = entries.getOrAdd(peer, nowMs);
+      entry.expire(nowMs);
+      entry.connected = true;
+      entry.met = true;
+      entries.commit(entry, nowMs);
+    }
   }
 
-  /** Those of the addresses that the local user gave, or the configuration. */
+  /** Records that a peer's last connection has closed, and extends the expiry of its addresses. */
+  public void disconnected(PeerId peer, long nowMs) {
+    PeerEntry entry = entries.get(peer);
+    if (entry != null && entry.connected) {
+      entry.connected = false;
+      entry.extendExpiry(nowMs + config.ttls().met().toMillis());
+      entries.commit(entry, nowMs);
+    }
+  }
+
+  /**
+   * Returns a peer's unexpired addresses without a trailing peer ID, most recently learned last.
+   */
+  public List<Multiaddr> addresses(PeerId peer, long nowMs) {
+    PeerEntry entry = entries.get(peer);
+    return entry == null
+        ? List.of()
+        : entry.liveAddresses(nowMs).stream().map(KnownAddress::address).toList();
+  }
+
+  /** Returns those addresses of a peer that came from the local user or from the seed settings. */
   public List<Multiaddr> ownAddresses(PeerId peer, long nowMs) {
     return info(peer, nowMs).stream()
         .flatMap(info -> info.addresses().stream())
@@ -187,53 +196,53 @@ public final class Peerstore {
         .toList();
   }
 
-  /** Everything known of one peer. */
+  /** Returns a snapshot of one peer, or empty if it is unknown. */
   public Optional<PeerInfo> info(PeerId peer, long nowMs) {
-    return Optional.ofNullable(shelves.get(peer)).map(entry -> infoOf(entry, nowMs));
+    return Optional.ofNullable(entries.get(peer)).map(entry -> infoOf(entry, nowMs));
   }
 
-  /** Everything known of every peer, sorted by id; a copy. */
+  /** Returns a snapshot of all peers, sorted by peer ID. */
   public List<PeerInfo> snapshot(long nowMs) {
-    return shelves.all().stream()
+    return entries.all().stream()
         .map(entry -> infoOf(entry, nowMs))
         .sorted((one, other) -> one.peer().compareTo(other.peer()))
         .toList();
   }
 
-  /**
-   * Forgets what has expired, and peers of which nothing is left; to be called about once a minute.
-   */
+  /** Removes expired addresses, and peers that have none left. Call it about once a minute. */
   public void expire(long nowMs) {
-    for (PeerEntry entry : shelves.all()) {
+    for (PeerEntry entry : entries.all()) {
       if (entry.expire(nowMs)) {
-        shelves.remove(entry);
+        entries.remove(entry);
       } else {
-        shelves.weigh(entry);
+        entries.updateSize(entry);
       }
     }
   }
 
-  /** An estimate of the heap that remote peers have filled. */
+  /** Returns the estimated heap size of all entries. */
   long bytes() {
-    return shelves.bytes();
+    return entries.bytes();
   }
 
-  private int put(PeerEntry entry, Collection<Multiaddr> addresses, Provenance how, long nowMs) {
-    if (how == Provenance.PEER_EXCHANGE && entry.recordSeq != null) {
-      return 0; // what the peer signed is worth more than hearsay
+  private int put(
+      PeerEntry entry, Collection<Multiaddr> addresses, Provenance provenance, long nowMs) {
+    if (provenance == Provenance.PEER_EXCHANGE && entry.recordSeq != null) {
+      return 0; // a signed record takes precedence over unsigned third-party addresses
     }
     int kept = 0;
     for (Multiaddr address : addresses) {
       if (DialableAddresses.undialableReason(address, Optional.of(entry.peer)).isEmpty()
-          && entry.put(new KnownAddress(address.withoutPeerId(), how, expiry(how, nowMs)))) {
+          && entry.put(
+              new KnownAddress(address.withoutPeerId(), provenance, expiry(provenance, nowMs)))) {
         kept++;
       }
     }
     return kept;
   }
 
-  private long expiry(Provenance how, long nowMs) {
-    long ttlMs = config.ttls().ofMs(how);
+  private long expiry(Provenance provenance, long nowMs) {
+    long ttlMs = config.ttls().ofMs(provenance);
     return ttlMs == KnownAddress.NEVER ? KnownAddress.NEVER : nowMs + ttlMs;
   }
 
@@ -242,7 +251,7 @@ public final class Peerstore {
         entry.peer,
         entry.labels,
         entry.software,
-        entry.live(nowMs),
+        entry.liveAddresses(nowMs),
         new PeerInfo.Presence(entry.connected, entry.met, entry.lastHeardMs));
   }
 }

@@ -3,13 +3,14 @@ package io.kaiku.swarm.peers;
 import java.time.Duration;
 
 /**
- * Bounds of a {@link Peerstore}. A combination that makes no sense cannot be constructed.
+ * Limits of a {@link Peerstore} ({@code kaiku.swarm.peerstore}). Constructors throw {@link
+ * IllegalArgumentException} for invalid values.
  *
- * @param maxPeers peers kept; beyond it the least recently used give way
- * @param maxBytes an estimate of the heap that all of it takes; at most 1 KiB for each peer that is
- *     connected or configured comes on top
- * @param perPeer bounds of each peer
- * @param ttls how long addresses hold
+ * @param maxPeers maximum peers; beyond it the least recently used are evicted
+ * @param maxBytes maximum estimated heap size; each connected or configured peer may add up to 1
+ *     KiB
+ * @param perPeer limits for each peer
+ * @param ttls how long addresses stay valid
  */
 public record PeerstoreConfig(int maxPeers, long maxBytes, PerPeer perPeer, Ttls ttls) {
 
@@ -19,10 +20,12 @@ public record PeerstoreConfig(int maxPeers, long maxBytes, PerPeer perPeer, Ttls
   }
 
   /**
-   * 10,000 peers in 64 MiB; of each 100 addresses of 512 B, 1,024 protocols (as go-libp2p) of 256
-   * characters, 64 KiB in all. Addresses hold for 10 minutes, 1 hour (go-libp2p's AddressTTL) and
-   * 24 hours. go-libp2p forgets peers it has met after 15 minutes; a data centre that is cut off
-   * for hours must be found again, and the bounds on peers and bytes keep that cheap.
+   * Returns the defaults: 10,000 peers in 64 MiB. Each peer may use 64 KiB, with up to 100
+   * addresses of 512 bytes and 1,024 protocols (as in go-libp2p) of 256 characters.
+   *
+   * <p>The TTLs are 10 minutes, 1 hour (go-libp2p's AddressTTL) and 24 hours. go-libp2p keeps a
+   * disconnected peer for only 15 minutes, but a data centre must be found again after a partition
+   * of several hours. The limits on peers and bytes keep that cheap.
    */
   public static PeerstoreConfig defaults() {
     return new PeerstoreConfig(
@@ -33,13 +36,14 @@ public record PeerstoreConfig(int maxPeers, long maxBytes, PerPeer perPeer, Ttls
   }
 
   /**
-   * Bounds of one peer.
+   * Limits for one peer.
    *
-   * @param maxAddresses addresses; beyond it the least trusted that expires first gives way
-   * @param maxAddressBytes size of one address
-   * @param maxProtocols protocol ids
-   * @param maxTextLength characters of a protocol id or a version
-   * @param maxBytes an estimate of the heap that the peer takes
+   * @param maxAddresses maximum addresses; beyond it the least trusted one that expires first is
+   *     evicted
+   * @param maxAddressBytes maximum size of one address
+   * @param maxProtocols maximum protocol IDs
+   * @param maxTextLength maximum characters in a protocol ID or version string
+   * @param maxBytes maximum estimated heap size of the peer's entry
    */
   public record PerPeer(
       int maxAddresses, int maxAddressBytes, int maxProtocols, int maxTextLength, int maxBytes) {
@@ -54,11 +58,11 @@ public record PeerstoreConfig(int maxPeers, long maxBytes, PerPeer perPeer, Ttls
   }
 
   /**
-   * How long addresses hold once the peer is not connected; while it is, none expires.
+   * How long addresses stay valid while their peer is not connected. They never expire while it is.
    *
-   * @param unsigned what third parties told without a signature
-   * @param claimed what the peer told or signed, if we never met it
-   * @param met every address of a peer after its last connection is gone
+   * @param unsigned for unsigned addresses from third parties
+   * @param claimed for addresses that the peer itself reported or signed
+   * @param met for all addresses of a peer, from when its last connection closes
    */
   public record Ttls(Duration unsigned, Duration claimed, Duration met) {
 
@@ -78,8 +82,8 @@ public record PeerstoreConfig(int maxPeers, long maxBytes, PerPeer perPeer, Ttls
     }
   }
 
-  private static void require(boolean holds, String key, String rule, Object value) {
-    if (!holds) {
+  private static void require(boolean condition, String key, String rule, Object value) {
+    if (!condition) {
       throw new IllegalArgumentException(
           "kaiku.swarm.peerstore." + key + " must be " + rule + ", not " + value);
     }

@@ -1,31 +1,33 @@
 package io.kaiku.swarm.peers;
 
-/** How an address was learned, from the least trusted to the most trusted. */
+/** The source of an address, ordered from least to most trusted. */
 public enum Provenance {
-  /** A third party told us, without the signature of the peer. */
+  /** A third party reported it, without the peer's signature. */
   PEER_EXCHANGE,
-  /** The peer told us over a connection of its own (identify). */
+  /** The peer reported it through identify. */
   IDENTIFY,
-  /** The peer signed it (RFC 0003), whoever handed it on. */
+  /** It is in a peer record that the peer signed (libp2p RFC 0003), whichever peer forwarded it. */
   SIGNED_RECORD,
-  /** We have dialed it and the peer answered. */
+  /** The peer was dialed successfully at this address. */
   CONNECTION,
-  /** It was configured, to join a network at all. Never expires, and its peer is never evicted. */
+  /**
+   * It is a configured seed (bootstrap) address. It never expires, and its peer is never evicted.
+   */
   SEED,
-  /** The local user said so. Never expires, and its peer is never evicted. */
+  /** The local user supplied it. It never expires, and its peer is never evicted. */
   USER;
 
-  /** Whether no remote peer can have made it up, so that it needs no limit. */
+  /** Returns whether the address has a local source, and is therefore exempt from limits. */
   public boolean isLocal() {
     return this == SEED || this == USER;
   }
 
-  /** Whether a newer signed record of the peer takes its place. */
+  /** Returns whether a newer signed record of the peer supersedes an address from this source. */
   boolean isClaim() {
     return compareTo(SIGNED_RECORD) <= 0;
   }
 
-  /** Whether an address that was learned in this way may push out one learned in the other way. */
+  /** Returns whether an address from this source may evict one from the other source. */
   boolean mayReplace(Provenance other) {
     return compareTo(other) >= 0 && !other.isLocal();
   }

@@ -3,13 +3,13 @@ package io.kaiku.swarm.peers;
 import io.kaiku.kernel.id.PeerId;
 
 /**
- * Who handed us a signed record. The difference matters: records of arbitrary peers that nobody
- * asked for let one connection fill a peerstore (GO-2023-2024).
+ * How a signed peer record was obtained. Unsolicited records about third parties are rejected,
+ * because they would let one connection fill the peerstore (GO-2023-2024).
  */
 public sealed interface RecordSource {
-  /** The peer at the other end of a connection, unasked: only a record of itself is taken. */
+  /** Sent unsolicited by a connected peer. Only that peer's own record is accepted. */
   record Volunteered(PeerId connection) implements RecordSource {}
 
-  /** A peer that we asked for records of others, by peer exchange or routing. */
+  /** Received in response to a peer exchange or routing request. It may describe any peer. */
   record Requested(PeerId from) implements RecordSource {}
 }

@@ -3,14 +3,14 @@ package io.kaiku.swarm.peers;
 import java.util.List;
 
 /**
- * What a peer says that it runs (identify).
+ * The software that a peer reports through identify.
  *
- * @param agentVersion such as {@code go-libp2p/0.48.0}; empty: unknown
- * @param protocolVersion such as {@code ipfs/0.1.0}; empty: unknown
- * @param protocols the protocol ids that it answers, without duplicates
+ * @param agentVersion such as {@code go-libp2p/0.48.0}, or empty if unknown
+ * @param protocolVersion such as {@code ipfs/0.1.0}, or empty if unknown
+ * @param protocols the protocol IDs that the peer supports, without duplicates
  */
 public record Software(String agentVersion, String protocolVersion, List<String> protocols) {
-  /** Nothing is known. */
+  /** The value for a peer that has not been identified. */
   public static final Software UNKNOWN = new Software("", "", List.of());
 
   public Software {

@@ -1,6 +1,6 @@
 /**
- * The peerstore: what is known of other peers, in memory and bounded. Addresses with where they
- * came from and how long they hold, protocols, keys, signed records, and names.
+ * The peerstore: a bounded in-memory store of remote peers' addresses (with their source and
+ * expiry), protocols, keys, signed records and labels.
  *
  * <p><b>Partly API:</b> {@code KnownAddress}, {@code PeerInfo}, {@code PeerLabels}, {@code
  * Peerstore}, {@code PeerstoreConfig}, {@code Provenance}, {@code RecordSource}, {@code Software}.

@@ -33,132 +33,134 @@ class DialBackoffTest {
     "19, 300000",
     "500, 300000"
   })
-  void anAddressIsLeftAloneLongerWithEachFailure(int failures, long expectedMs) {
-    DialBackoff book = new DialBackoff(DialConfig.defaults().backOff());
+  void backoffGrowsWithEachFailure(int failures, long expectedMs) {
+    DialBackoff backoff = new DialBackoff(DialConfig.defaults().backOff());
     DialTarget target = new DialTarget.Peer(BOB);
     long nowMs = 0;
     for (int i = 0; i < failures; i++) {
-      nowMs += book.remainingMs(target, ONE, nowMs);
-      book.failed(target, ONE, false, nowMs);
+      nowMs += backoff.remainingMs(target, ONE, nowMs);
+      backoff.recordFailure(target, ONE, false, nowMs);
     }
-    assertThat(book.remainingMs(target, ONE, nowMs)).isEqualTo(expectedMs);
-    assertThat(book.remainingMs(target, TWO, nowMs)).isZero();
-    assertThat(book.remainingMs(new DialTarget.Peer(peer(9)), ONE, nowMs)).isZero();
+    assertThat(backoff.remainingMs(target, ONE, nowMs)).isEqualTo(expectedMs);
+    assertThat(backoff.remainingMs(target, TWO, nowMs)).isZero();
+    assertThat(backoff.remainingMs(new DialTarget.Peer(peer(9)), ONE, nowMs)).isZero();
   }
 
   @Test
-  void failuresLongAgoAreNotInARow() {
-    DialBackoff book = new DialBackoff(DialConfig.defaults().backOff());
+  void oldFailuresAreNotConsecutive() {
+    DialBackoff backoff = new DialBackoff(DialConfig.defaults().backOff());
     DialTarget target = new DialTarget.Peer(BOB);
-    book.failed(target, ONE, false, 0);
-    book.failed(target, ONE, false, 5_000);
-    book.failed(target, ONE, false, 5_000 + 6_000 + 300_001);
-    assertThat(book.remainingMs(target, ONE, 311_001)).isEqualTo(5_000);
+    backoff.recordFailure(target, ONE, false, 0);
+    backoff.recordFailure(target, ONE, false, 5_000);
+    backoff.recordFailure(target, ONE, false, 5_000 + 6_000 + 300_001);
+    assertThat(backoff.remainingMs(target, ONE, 311_001)).isEqualTo(5_000);
   }
 
   @Test
-  void whatIsRememberedIsBounded() {
+  void trackedAddressesAreBounded() {
     DialConfig.BackOff small =
         new DialConfig.BackOff(
             Duration.ofSeconds(5), Duration.ofSeconds(1), Duration.ofMinutes(5), 100);
-    DialBackoff book = new DialBackoff(small);
+    DialBackoff backoff = new DialBackoff(small);
     for (int i = 0; i < 10_000; i++) {
       DialTarget target = new DialTarget.Peer(peer(i));
-      book.failed(target, publicAddress(i % 1_000), i % 3 == 0, i);
-      book.unreachable(target, List.of(ONE, TWO));
-      assertThat(book.size()).isLessThanOrEqualTo(100);
+      backoff.recordFailure(target, publicAddress(i % 1_000), i % 3 == 0, i);
+      backoff.recordUnreachable(target, List.of(ONE, TWO));
+      assertThat(backoff.size()).isLessThanOrEqualTo(100);
     }
-    assertThat(book.remainingMs(new DialTarget.Peer(peer(9_999)), publicAddress(999), 9_999))
-        .as("the newest is remembered")
+    assertThat(backoff.remainingMs(new DialTarget.Peer(peer(9_999)), publicAddress(999), 9_999))
+        .as("the latest failure is tracked")
         .isPositive();
   }
 
   @Test
-  void aDialOfAddressesThatJustFailedFailsWithTheTimeToWait() {
+  void dialDuringBackoffFailsWithTheRemainingTime() {
     DialerDriver driver = failedOnce(ONE);
-    driver.pass(1_000);
-    driver.tell(Dial.peer(2, BOB, List.of(ONE)));
+    driver.advance(1_000);
+    driver.command(Dial.peer(2, BOB, List.of(ONE)));
 
     DialFailure failure = driver.last(Failed.class).failure();
     assertThat(failure.kind()).isEqualTo(Kind.BACKING_OFF);
     assertThat(failure.retryAfterMs()).isEqualTo(4_000);
     assertThat(failure.message()).contains("try again in 4000 ms");
 
-    driver.pass(4_000);
-    driver.tell(Dial.peer(3, BOB, List.of(ONE)));
-    assertThat(driver.seen(StartAttempt.class)).hasSize(2);
+    driver.advance(4_000);
+    driver.command(Dial.peer(3, BOB, List.of(ONE)));
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(2);
   }
 
   @Test
-  void aPersonMayTryAtOnce() {
+  void userRequestIgnoresBackoff() {
     DialerDriver driver = failedOnce(ONE);
-    driver.tell(Dial.address(2, ONE.withPeerId(BOB)));
-    assertThat(driver.seen(StartAttempt.class)).hasSize(2);
+    driver.command(Dial.address(2, ONE.withPeerId(BOB)));
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(2);
   }
 
   @Test
-  void aPersonWhoJoinsADialGetsWhatWasLeftAloneTried() {
+  void userRequestThatJoinsADialTriesSkippedAddresses() {
     DialerDriver driver = failedOnce(ONE, TWO);
-    driver.pass(5_000);
-    driver.tell(Dial.peer(2, BOB, List.of(ONE, TWO)));
+    driver.advance(5_000);
+    driver.command(Dial.peer(2, BOB, List.of(ONE, TWO)));
     driver.failLast(AttemptError.UNREACHABLE, "refused");
     driver.failLast(AttemptError.UNREACHABLE, "refused");
-    assertThat(driver.seen(StartAttempt.class)).hasSize(4);
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(4);
 
-    driver.pass(5_500);
+    driver.advance(5_500);
     Multiaddr name = Multiaddr.of("/dns4/bob.example/tcp/1");
-    driver.tell(Dial.peer(3, BOB, List.of(ONE, TWO)));
+    driver.command(Dial.peer(3, BOB, List.of(ONE, TWO)));
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.BACKING_OFF);
-    driver.tell(new Dial(4, new DialTarget.Peer(BOB), List.of(ONE, name), List.of(), false));
-    assertThat(driver.seen(StartAttempt.class)).as("somewhere new: all are tried").hasSize(5);
-    driver.tell(new Dial(5, new DialTarget.Peer(BOB), List.of(TWO), List.of(), true));
-    driver.pass(250);
+    driver.command(new Dial(4, new DialTarget.Peer(BOB), List.of(ONE, name), List.of(), false));
+    assertThat(driver.eventsOf(StartAttempt.class))
+        .as("a new address clears the back-off")
+        .hasSize(5);
+    driver.command(new Dial(5, new DialTarget.Peer(BOB), List.of(TWO), List.of(), true));
+    driver.advance(250);
     assertThat(driver.tried()).endsWith(ONE.toString(), TWO.toString());
   }
 
   @Test
-  void successClearsIt() {
+  void successClearsBackoff() {
     DialerDriver driver = failedOnce(ONE);
-    driver.tell(Dial.address(2, TWO.withPeerId(BOB)));
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
-    driver.tell(Dial.peer(3, BOB, List.of(ONE)));
+    driver.command(Dial.address(2, TWO.withPeerId(BOB)));
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
+    driver.command(Dial.peer(3, BOB, List.of(ONE)));
     assertThat(driver.tried()).endsWith(ONE.toString());
-    assertThat(driver.seen(Failed.class)).hasSize(1);
+    assertThat(driver.eventsOf(Failed.class)).hasSize(1);
   }
 
-  /** Case PR4: restarted with the same key at another address. */
+  /** The peer has restarted with the same key at another address. */
   @Test
-  void aNewAddressGivesTheOthersAnotherChance() {
+  void newAddressClearsBackoff() {
     DialerDriver driver = failedOnce(ONE);
-    driver.tell(Dial.peer(2, BOB, List.of(ONE, TWO)));
-    driver.pass(250);
+    driver.command(Dial.peer(2, BOB, List.of(ONE, TWO)));
+    driver.advance(250);
     assertThat(driver.tried()).containsExactly(ONE.toString(), ONE.toString(), TWO.toString());
   }
 
   @Test
-  void theShellMayClearItWhenTheNetworkHasChanged() {
+  void backoffCanBeClearedByCommand() {
     DialerDriver driver = failedOnce(ONE);
-    driver.tell(new ClearBackoff(new DialTarget.Peer(BOB)));
-    driver.tell(Dial.peer(2, BOB, List.of(ONE)));
-    assertThat(driver.seen(StartAttempt.class)).hasSize(2);
+    driver.command(new ClearBackoff(new DialTarget.Peer(BOB)));
+    driver.command(Dial.peer(2, BOB, List.of(ONE)));
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(2);
   }
 
   @Test
-  void ourOwnPolicyIsNoReasonToLeaveAnAddressAlone() {
+  void localRefusalCausesNoBackoff() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
     driver.failLast(AttemptError.NOT_ALLOWED, "denied");
-    driver.tell(Dial.peer(2, BOB, List.of(ONE)));
-    assertThat(driver.seen(StartAttempt.class)).hasSize(2);
+    driver.command(Dial.peer(2, BOB, List.of(ONE)));
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(2);
   }
 
   private static DialerDriver failedOnce(Multiaddr... addresses) {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(addresses)));
+    driver.command(Dial.peer(1, BOB, List.of(addresses)));
     for (Multiaddr address : addresses) {
       driver.failLast(AttemptError.UNREACHABLE, address + " refused");
     }
-    assertThat(driver.seen(Failed.class)).hasSize(1);
+    assertThat(driver.eventsOf(Failed.class)).hasSize(1);
     return driver;
   }
 }

@@ -52,7 +52,8 @@ class DialPlanTest {
             "250 /ip4/1.1.1.1/tcp/1",
             "500 /ip6/2600::1/tcp/2",
             "500 /ip4/1.1.1.1/tcp/2"),
-        new Case("private ones follow sooner", "0 /ip4/10.0.0.1/tcp/1", "30 /ip4/10.0.0.1/tcp/2"),
+        new Case(
+            "private addresses follow sooner", "0 /ip4/10.0.0.1/tcp/1", "30 /ip4/10.0.0.1/tcp/2"),
         new Case(
             "loopback, private and public",
             "0 /ip4/127.0.0.1/tcp/1",
@@ -75,12 +76,12 @@ class DialPlanTest {
             "250 /ip4/1.1.1.1/udp/1/quic-v1",
             "500 /ip4/1.1.1.1/tcp/1"),
         new Case(
-            "exotic ones at the end",
+            "other transports at the end",
             "0 /ip4/1.1.1.1/tcp/1",
             "1000 /ip4/1.1.1.1/udp/1/quic-v1/webtransport"),
-        new Case("exotic ones alone", "0 /ip4/1.1.1.1/udp/1/webrtc-direct"),
+        new Case("other transports alone", "0 /ip4/1.1.1.1/udp/1/webrtc-direct"),
         new Case(
-            "relayed ones wait for direct ones",
+            "relayed addresses wait for direct ones",
             "0 /ip4/1.1.1.1/tcp/1",
             "500 /ip4/2.2.2.2/tcp/1" + relayed),
         new Case("relayed ones alone", "0 /ip4/2.2.2.2/tcp/1" + relayed),

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What a policy decides, and what dials teach. */
+/** How the dial policy orders attempts, and what the dialer learns from their results. */
 class DialPolicyTest {
   private static final Multiaddr LAN = Multiaddr.of("/ip4/192.168.1.2/tcp/4001");
   private static final Multiaddr WAN = Multiaddr.of("/ip4/9.9.9.9/udp/4001/quic-v1");
@@ -17,45 +17,45 @@ class DialPolicyTest {
       Multiaddr.of("/ip4/8.8.8.8/tcp/1/p2p/" + peer(2) + "/p2p-circuit");
 
   private DialerDriver driver = new DialerDriver(DialConfig.defaults(), DialPolicy.DEFAULT);
-  private long tickets;
+  private long requestIds;
 
   @Test
-  void theLocalNetworkComesFirstAndIsKeptIfItIsLate() {
+  void localAddressIsTriedFirstAndKeptIfLate() {
     dial(WAN, LAN);
     long local = driver.last(DialEvent.StartAttempt.class).attemptId();
-    driver.pass(100);
+    driver.advance(100);
     assertThat(driver.tried()).containsExactly(LAN.toString(), WAN.toString());
     succeed();
-    driver.tell(new DialCommand.Established(local, peer(1)));
-    assertThat(driver.seen(DialEvent.KeepConnection.class)).hasSize(1);
+    driver.command(new DialCommand.Established(local, peer(1)));
+    assertThat(driver.eventsOf(DialEvent.KeepConnection.class)).hasSize(1);
   }
 
   @Test
   void aRelayWaitsOnlyWhileADirectSuccessIsLikely() {
     dial(WAN, CIRCUIT);
-    driver.pass(499);
+    driver.advance(499);
     assertThat(driver.tried()).containsExactly(WAN.toString());
-    driver.pass(1);
+    driver.advance(1);
     succeed();
-    driver.pass(60_000);
+    driver.advance(60_000);
 
     dial(WAN, CIRCUIT);
     assertThat(driver.tried()).containsExactly(WAN.toString(), CIRCUIT.toString());
   }
 
   @Test
-  void anOutageOfOursTeachesNothing() {
+  void localOutageDoesNotChangeEstimates() {
     for (int i = 0; i < 20; i++) {
       dial(WAN, LAN);
       driver.failLast(AttemptError.NO_ROUTE, "Network is unreachable");
-      driver.pass(600_000);
-      assertThat(driver.seen(DialEvent.Failed.class)).hasSize(1);
+      driver.advance(600_000);
+      assertThat(driver.eventsOf(DialEvent.Failed.class)).hasSize(1);
     }
     assertThat(driver.beliefs.notes()).isEmpty();
   }
 
   @Test
-  void anApplicationThrottlesAndLeavesOut() {
+  void customPolicyCanThrottleAndExcludeAddresses() {
     DialPolicy oneAtATime =
         new DialPolicy() {
           @Override
@@ -74,16 +74,16 @@ class DialPolicyTest {
     driver.failLast(AttemptError.UNREACHABLE, "refused");
     driver.failLast(AttemptError.UNREACHABLE, "refused");
     assertThat(driver.last(DialEvent.Failed.class).failure().message())
-        .contains("the dial policy has left it out");
+        .contains("excluded by the dial policy");
   }
 
   private void dial(Multiaddr... addresses) {
     driver.events.clear();
-    driver.tell(DialCommand.Dial.peer(++tickets, peer(1), List.of(addresses)));
+    driver.command(DialCommand.Dial.peer(++requestIds, peer(1), List.of(addresses)));
   }
 
   private void succeed() {
-    driver.tell(
+    driver.command(
         new DialCommand.Established(
             driver.last(DialEvent.StartAttempt.class).attemptId(), peer(1)));
   }

@@ -21,10 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Names in addresses: case PS3 and its class. */
+/** How the dialer handles DNS names, including recursion limits and private addresses. */
 class DialerDnsTest {
-  /** Where strangers may connect. */
-  private static final DialConfig WARY =
+  /** Settings for a public peer, which does not let remote names resolve to private addresses. */
+  private static final DialConfig NO_PRIVATE =
       DialerDriver.config(
           DialConfig.defaults().concurrency(),
           DialConfig.defaults().backOff(),
@@ -36,92 +36,92 @@ class DialerDnsTest {
   @Test
   void aNameIsResolvedAndItsAddressesAreDialed() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(NAME)));
+    driver.command(Dial.peer(1, BOB, List.of(NAME)));
     Resolve resolve = driver.last(Resolve.class);
     assertThat(resolve.name()).isEqualTo(NAME);
     assertThat(resolve.maxAddresses()).isPositive().isLessThanOrEqualTo(100);
 
-    driver.tell(new Resolved(resolve.lookupId(), List.of(publicAddress(1))));
+    driver.command(new Resolved(resolve.lookupId(), List.of(publicAddress(1))));
     assertThat(driver.tried()).containsExactly(publicAddress(1).toString());
   }
 
   @Test
-  void whatIsKnownIsTriedWhileANameIsResolved() {
+  void ipAddressesAreTriedDuringALookup() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(NAME, publicAddress(1))));
+    driver.command(Dial.peer(1, BOB, List.of(NAME, publicAddress(1))));
     assertThat(driver.tried()).containsExactly(publicAddress(1).toString());
     driver.failLast(AttemptError.UNREACHABLE, "refused");
-    assertThat(driver.seen(Failed.class)).as("the name may help yet").isEmpty();
+    assertThat(driver.eventsOf(Failed.class)).as("the lookup may still succeed").isEmpty();
 
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(publicAddress(2))));
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of(publicAddress(2))));
     assertThat(driver.tried()).endsWith(publicAddress(2).toString());
   }
 
   @Test
-  void aNameThatStandsForNothingIsAReason() {
+  void failedLookupIsReportedAndBackedOff() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(NAME)));
-    driver.tell(new ResolveFailed(driver.last(Resolve.class).lookupId(), "no such host"));
+    driver.command(Dial.peer(1, BOB, List.of(NAME)));
+    driver.command(new ResolveFailed(driver.last(Resolve.class).lookupId(), "no such host"));
     assertThat(driver.last(Failed.class).failure().message()).contains(NAME + ": no such host");
 
-    driver.tell(Dial.peer(2, BOB, List.of(NAME)));
+    driver.command(Dial.peer(2, BOB, List.of(NAME)));
     assertThat(driver.last(Failed.class).failure().kind())
-        .as("names are left alone as well")
+        .as("names are backed off too")
         .isEqualTo(Kind.BACKING_OFF);
   }
 
   @Test
-  void anEmptyAnswerIsAReasonToo() {
+  void emptyResultIsReported() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(NAME)));
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of()));
+    driver.command(Dial.peer(1, BOB, List.of(NAME)));
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of()));
     assertThat(driver.last(Failed.class).failure().message()).contains("has no address");
   }
 
   @Test
-  void namesBehindNamesEndAfterFour() {
+  void recursionStopsAtDepthFour() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(address("/dnsaddr/n0.example"))));
-    for (int depth = 1; driver.seen(Failed.class).isEmpty() && depth < 20; depth++) {
+    driver.command(Dial.peer(1, BOB, List.of(address("/dnsaddr/n0.example"))));
+    for (int depth = 1; driver.eventsOf(Failed.class).isEmpty() && depth < 20; depth++) {
       Multiaddr next = address("/dnsaddr/n" + depth + ".example");
-      driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(next)));
+      driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of(next)));
     }
-    assertThat(driver.seen(Resolve.class)).hasSize(4);
+    assertThat(driver.eventsOf(Resolve.class)).hasSize(4);
     assertThat(driver.last(Failed.class).failure().message()).contains("more than 4 names");
   }
 
   @Test
-  void namesThatStandForOneAnotherEnd() {
+  void cyclicNamesTerminate() {
     DialerDriver driver = new DialerDriver();
     Multiaddr a = address("/dnsaddr/a.example");
     Multiaddr b = address("/dnsaddr/b.example");
-    driver.tell(Dial.peer(1, BOB, List.of(a)));
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(b)));
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(a, b)));
-    assertThat(driver.seen(Resolve.class)).hasSize(2);
-    assertThat(driver.seen(Failed.class)).hasSize(1);
+    driver.command(Dial.peer(1, BOB, List.of(a)));
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of(b)));
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of(a, b)));
+    assertThat(driver.eventsOf(Resolve.class)).hasSize(2);
+    assertThat(driver.eventsOf(Failed.class)).hasSize(1);
   }
 
   @Test
-  void aNameStandsForAtMostAHundredAddresses() {
+  void resolvedAddressesAreLimited() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(address("/dnsaddr/many.example"))));
+    driver.command(Dial.peer(1, BOB, List.of(address("/dnsaddr/many.example"))));
     List<Multiaddr> many = IntStream.range(0, 5_000).mapToObj(i -> publicAddress(i)).toList();
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), many));
-    for (int i = 0; driver.seen(Failed.class).isEmpty(); i++) {
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), many));
+    for (int i = 0; driver.eventsOf(Failed.class).isEmpty(); i++) {
       assertThat(driver.dialer.stats().attempts()).isBetween(1, 8);
-      long attempt = driver.seen(StartAttempt.class).get(i).attemptId();
-      driver.tell(AttemptFailed.of(attempt, AttemptError.UNREACHABLE, "refused"));
+      long attempt = driver.eventsOf(StartAttempt.class).get(i).attemptId();
+      driver.command(AttemptFailed.of(attempt, AttemptError.UNREACHABLE, "refused"));
     }
-    assertThat(driver.seen(StartAttempt.class)).as("the name itself counts").hasSize(99);
+    assertThat(driver.eventsOf(StartAttempt.class)).as("the name itself counts").hasSize(99);
     assertThat(driver.last(Failed.class).failure().message().length()).isLessThan(4_000);
   }
 
   @Test
-  void aDnsaddrOfManyPeersLeadsToTheOneThatIsWanted() {
+  void dnsaddrResultsForOtherPeersAreSkipped() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(address("/dnsaddr/bootstrap.example"))));
-    driver.tell(
+    driver.command(Dial.peer(1, BOB, List.of(address("/dnsaddr/bootstrap.example"))));
+    driver.command(
         new Resolved(
             driver.last(Resolve.class).lookupId(),
             List.of(
@@ -140,55 +140,62 @@ class DialerDnsTest {
         "/ip6/fd00::1/tcp/1",
         "/ip6/::1/tcp/1",
       })
-  void namesOfOthersLeadIntoPrivateNetworksUnlessThatIsSwitchedOff(String hidden) {
-    DialerDriver driver = new DialerDriver(WARY);
-    driver.tell(Dial.peer(1, BOB, List.of(NAME)));
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(address(hidden))));
-    assertThat(driver.seen(StartAttempt.class)).isEmpty();
+  void remoteNamesResolveToPrivateAddressesOnlyIfAllowed(String privateAddress) {
+    DialerDriver driver = new DialerDriver(NO_PRIVATE);
+    driver.command(Dial.peer(1, BOB, List.of(NAME)));
+    driver.command(
+        new Resolved(driver.last(Resolve.class).lookupId(), List.of(address(privateAddress))));
+    assertThat(driver.eventsOf(StartAttempt.class)).isEmpty();
     assertThat(driver.last(Failed.class).failure().message())
         .contains("kaiku.swarm.dial.names.allow-private");
 
     DialerDriver direct = new DialerDriver();
-    direct.tell(Dial.peer(1, BOB, List.of(address(hidden))));
-    assertThat(direct.tried()).as("no name is involved").containsExactly(hidden);
+    direct.command(Dial.peer(1, BOB, List.of(address(privateAddress))));
+    assertThat(direct.tried()).as("no name is involved").containsExactly(privateAddress);
 
     DialerDriver trusting = new DialerDriver();
-    trusting.tell(Dial.peer(1, BOB, List.of(NAME)));
-    trusting.tell(new Resolved(trusting.last(Resolve.class).lookupId(), List.of(address(hidden))));
-    assertThat(trusting.tried()).containsExactly(hidden);
+    trusting.command(Dial.peer(1, BOB, List.of(NAME)));
+    trusting.command(
+        new Resolved(trusting.last(Resolve.class).lookupId(), List.of(address(privateAddress))));
+    assertThat(trusting.tried()).containsExactly(privateAddress);
   }
 
   @Test
-  void namesOfTheUserLeadWhereverTheyStandFor() {
+  void userNamesMayAlwaysResolveToPrivateAddresses() {
     Multiaddr list = address("/dnsaddr/seeds.example");
     Multiaddr ten = address("/ip4/10.0.0.1/tcp/1");
-    DialerDriver driver = new DialerDriver(WARY);
-    driver.tell(Dial.address(1, list));
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(NAME)));
-    driver.tell(new Resolved(driver.last(Resolve.class).lookupId(), List.of(ten)));
+    DialerDriver driver = new DialerDriver(NO_PRIVATE);
+    driver.command(Dial.address(1, list));
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of(NAME)));
+    driver.command(new Resolved(driver.last(Resolve.class).lookupId(), List.of(ten)));
     assertThat(driver.tried()).containsExactly(ten.toString());
 
-    DialerDriver mixed = new DialerDriver(WARY);
-    Multiaddr told = address("/dns/redis/tcp/6379");
-    mixed.tell(
+    DialerDriver mixed = new DialerDriver(NO_PRIVATE);
+    Multiaddr remoteName = address("/dns/redis/tcp/6379");
+    mixed.command(
         new Dial(
-            1, DialTarget.of(NAME.withPeerId(BOB)), List.of(told, NAME), List.of(NAME), false));
-    for (Resolve resolve : mixed.seen(Resolve.class)) {
-      Multiaddr behind = resolve.name().equals(told) ? address("/ip4/10.0.0.9/tcp/6379") : ten;
-      mixed.tell(new Resolved(resolve.lookupId(), List.of(behind)));
+            1,
+            DialTarget.of(NAME.withPeerId(BOB)),
+            List.of(remoteName, NAME),
+            List.of(NAME),
+            false));
+    for (Resolve resolve : mixed.eventsOf(Resolve.class)) {
+      Multiaddr resolved =
+          resolve.name().equals(remoteName) ? address("/ip4/10.0.0.9/tcp/6379") : ten;
+      mixed.command(new Resolved(resolve.lookupId(), List.of(resolved)));
     }
     assertThat(mixed.tried()).containsExactly(ten.toString());
   }
 
   @Test
-  void answersThatComeTooLateAreIgnored() {
+  void lateLookupResultsAreIgnored() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(NAME)));
-    driver.tell(new DialCommand.Cancel(1));
-    long resolution = driver.last(Resolve.class).lookupId();
-    driver.tell(new Resolved(resolution, List.of(publicAddress(1))));
-    driver.tell(new ResolveFailed(resolution, "late"));
-    driver.tell(new Resolved(resolution, List.of()));
-    assertThat(driver.seen(StartAttempt.class)).isEmpty();
+    driver.command(Dial.peer(1, BOB, List.of(NAME)));
+    driver.command(new DialCommand.Cancel(1));
+    long lookupId = driver.last(Resolve.class).lookupId();
+    driver.command(new Resolved(lookupId, List.of(publicAddress(1))));
+    driver.command(new ResolveFailed(lookupId, "late"));
+    driver.command(new Resolved(lookupId, List.of()));
+    assertThat(driver.eventsOf(StartAttempt.class)).isEmpty();
   }
 }

@@ -15,7 +15,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 
-/** A dialer with its own time: what it wants is recorded, its timers fire when time is moved. */
+/** Runs a dialer on a virtual clock, and records its events. */
 final class DialerDriver {
   static final PeerId SELF = peer(0);
 
@@ -30,7 +30,7 @@ final class DialerDriver {
 
   final Beliefs beliefs = new Beliefs();
 
-  /** With fixed delays, which tests can count on. */
+  /** Uses the fixed ranking, whose delays are predictable. */
   DialerDriver(DialConfig config) {
     this(config, DialPolicy.FIXED);
   }
@@ -47,14 +47,14 @@ final class DialerDriver {
     this(config(concurrency, DialConfig.defaults().backOff(), DialConfig.defaults().names()));
   }
 
-  /** The defaults but for these. */
+  /** Returns the default timeouts with these other settings. */
   static DialConfig config(
       DialConfig.Concurrency concurrency, DialConfig.BackOff backOff, DialConfig.Names names) {
     DialConfig base = DialConfig.defaults();
     return new DialConfig(base.timeout(), base.attemptTimeout(), concurrency, backOff, names);
   }
 
-  void tell(DialCommand command) {
+  void command(DialCommand command) {
     handle(new In.Do<>(command));
   }
 
@@ -63,8 +63,8 @@ final class DialerDriver {
     handle(new In.PeerUp<>(peer, new PeerLink(Direction.INBOUND, "", limited, address)));
   }
 
-  /** Moves time, firing what falls due. */
-  void pass(long millis) {
+  /** Advances the clock and fires the timers that become due. */
+  void advance(long millis) {
     long untilMs = nowMs + millis;
     while (!timers.isEmpty() && timers.peek().atMs <= untilMs) {
       Due due = timers.remove();
@@ -74,28 +74,30 @@ final class DialerDriver {
     nowMs = untilMs;
   }
 
-  /** When the next timer is due, or never. */
+  /** Returns when the next timer is due, or {@link Long#MAX_VALUE} if there is none. */
   long nextTimerMs() {
     return timers.isEmpty() ? Long.MAX_VALUE : timers.peek().atMs;
   }
 
-  /** The events of a kind so far. */
-  <E extends DialEvent> List<E> seen(Class<E> kind) {
+  /** Returns all events of a type so far. */
+  <E extends DialEvent> List<E> eventsOf(Class<E> kind) {
     return events.stream().filter(kind::isInstance).map(kind::cast).toList();
   }
 
-  /** The newest event of a kind. */
+  /** Returns the latest event of a type. */
   <E extends DialEvent> E last(Class<E> kind) {
-    return seen(kind).getLast();
+    return eventsOf(kind).getLast();
   }
 
-  /** The addresses tried so far. */
+  /** Returns the addresses attempted so far. */
   List<String> tried() {
-    return seen(DialEvent.StartAttempt.class).stream().map(a -> a.address().toString()).toList();
+    return eventsOf(DialEvent.StartAttempt.class).stream()
+        .map(a -> a.address().toString())
+        .toList();
   }
 
   void failLast(AttemptError error, String detail) {
-    tell(
+    command(
         DialCommand.AttemptFailed.of(
             last(DialEvent.StartAttempt.class).attemptId(), error, detail));
   }

@@ -23,8 +23,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Random callers over a random network: every ticket is answered exactly once, every connection
- * that is established is used, spared or discarded, limits hold, and nothing is left in the end.
+ * Random requests on a random network. Every request gets exactly one result, every established
+ * connection is used, kept or closed, all limits hold, and no state remains at the end.
  */
 class DialerFuzzTest {
   private static final int PEERS = 12;
@@ -35,11 +35,14 @@ class DialerFuzzTest {
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void everyTicketIsAnsweredAndNothingLeaks(int seed) {
+  void everyRequestCompletesAndNothingLeaks(int seed) {
     new World(seed).run();
   }
 
-  /** A shell that keeps the contract of {@link DialEvent} in the most unhelpful ways. */
+  /**
+   * A runtime that honours the contract of {@link DialEvent} but responds in random order and at
+   * random times.
+   */
   private static final class World {
     private final Random random;
     private final DialConfig config;
@@ -50,7 +53,7 @@ class DialerFuzzTest {
     private final TreeSet<Long> stopped = new TreeSet<>();
     private final TreeMap<Long, PeerId> established = new TreeMap<>();
     private int handled;
-    private long ticket;
+    private long requestId;
 
     World(int seed) {
       random = new Random(seed);
@@ -67,7 +70,7 @@ class DialerFuzzTest {
     void run() {
       for (int step = 0; step < 400; step++) {
         act();
-        settle();
+        processEvents();
       }
       finish();
     }
@@ -76,11 +79,11 @@ class DialerFuzzTest {
       switch (random.nextInt(10)) {
         case 0, 1, 2 -> dial();
         case 3 -> pick(waiting).ifPresent(this::cancel);
-        case 4, 5 -> pick(attempts.keySet()).ifPresent(this::answerAttempt);
-        case 6 -> pick(resolutions.keySet()).ifPresent(this::answerResolution);
+        case 4, 5 -> pick(attempts.keySet()).ifPresent(this::completeAttempt);
+        case 6 -> pick(resolutions.keySet()).ifPresent(this::completeLookup);
         case 7 -> driver.connected(peer(random.nextInt(PEERS)), random.nextInt(4) == 0);
-        case 8 -> driver.pass(random.nextInt(400));
-        default -> driver.pass(random.nextInt(5_000));
+        case 8 -> driver.advance(random.nextInt(400));
+        default -> driver.advance(random.nextInt(5_000));
       }
     }
 
@@ -93,8 +96,8 @@ class DialerFuzzTest {
           random.nextInt(5) == 0 && !addresses.isEmpty()
               ? new DialTarget.AnyPeerAt(addresses.getFirst())
               : new DialTarget.Peer(peer(random.nextInt(PEERS)));
-      waiting.add(++ticket);
-      driver.tell(new Dial(ticket, target, addresses, List.of(), random.nextInt(4) == 0));
+      waiting.add(++requestId);
+      driver.command(new Dial(requestId, target, addresses, List.of(), random.nextInt(4) == 0));
     }
 
     private Multiaddr randomAddress() {
@@ -109,39 +112,39 @@ class DialerFuzzTest {
 
     private void cancel(long waiter) {
       waiting.remove(waiter);
-      driver.tell(new DialCommand.Cancel(waiter));
+      driver.command(new DialCommand.Cancel(waiter));
     }
 
-    private void answerAttempt(long id) {
+    private void completeAttempt(long id) {
       DialEvent.StartAttempt attempt = attempts.remove(id);
       if (random.nextInt(3) > 0) {
         AttemptError error = List.of(AttemptError.values()).get(random.nextInt(6));
-        driver.tell(new AttemptFailed(id, error, "no luck", Optional.empty()));
+        driver.command(new AttemptFailed(id, error, "no luck", Optional.empty()));
       } else {
-        PeerId answers =
+        PeerId remote =
             attempt.expected().isPresent() && random.nextInt(8) > 0
                 ? attempt.expected().get()
                 : peer(random.nextInt(PEERS));
-        established.put(id, answers);
-        driver.tell(new Established(id, answers));
+        established.put(id, remote);
+        driver.command(new Established(id, remote));
       }
     }
 
-    private void answerResolution(long id) {
+    private void completeLookup(long id) {
       resolutions.remove(id);
       if (random.nextBoolean()) {
-        driver.tell(new DialCommand.ResolveFailed(id, "no such name"));
+        driver.command(new DialCommand.ResolveFailed(id, "no such name"));
       } else {
         List<Multiaddr> found = new ArrayList<>();
         for (int i = random.nextInt(12); i > 0; i--) {
           found.add(randomAddress());
         }
-        driver.tell(new DialCommand.Resolved(id, found));
+        driver.command(new DialCommand.Resolved(id, found));
       }
     }
 
-    /** Does what the dialer asks for and checks that it may ask. */
-    private void settle() {
+    /** Processes the dialer's new events and checks that each is valid. */
+    private void processEvents() {
       for (; handled < driver.events.size(); handled++) {
         DialEvent event = driver.events.get(handled);
         switch (event) {
@@ -153,23 +156,23 @@ class DialerFuzzTest {
           case DialEvent.KeepConnection(long id, PeerId peer) ->
               assertThat(established.remove(id)).isEqualTo(peer);
           case DialEvent.Succeeded won -> {
-            won.requestIds().forEach(this::answered);
+            won.requestIds().forEach(this::completed);
             won.attemptId()
                 .ifPresent(id -> assertThat(established.remove(id)).isEqualTo(won.peer()));
           }
           case DialEvent.Failed failed -> {
-            failed.requestIds().forEach(this::answered);
+            failed.requestIds().forEach(this::completed);
             assertThat(failed.failure().message()).hasSizeBetween(20, 6_000);
           }
           case DialEvent.WrongPeer wrong -> assertThat(wrong.expected()).isNotNull();
         }
       }
-      assertThat(established).as("every connection has found its use").isEmpty();
+      assertThat(established).as("every connection is used, kept or closed").isEmpty();
       checkLimits();
     }
 
-    private void answered(long answeredTicket) {
-      assertThat(waiting.remove(answeredTicket)).as("ticket %s", answeredTicket).isTrue();
+    private void completed(long requestId) {
+      assertThat(waiting.remove(requestId)).as("request %s", requestId).isTrue();
     }
 
     private void checkLimits() {
@@ -179,19 +182,19 @@ class DialerFuzzTest {
       assertThat(stats.waiters()).isEqualTo(waiting.size());
       assertThat(stats.backingOff()).isLessThanOrEqualTo(config.backOff().maxAddresses());
       long live = attempts.keySet().stream().filter(id -> !stopped.contains(id)).count();
-      assertThat(stats.attempts()).as("attempts under way").isEqualTo((int) live);
+      assertThat(stats.attempts()).as("attempts in flight").isEqualTo((int) live);
     }
 
-    /** Whoever waits is answered in time, though nobody answers the dialer any more. */
+    /** Checks that every request times out even if the dialer gets no more responses. */
     private void finish() {
-      driver.pass(config.timeout().toMillis());
-      settle();
+      driver.advance(config.timeout().toMillis());
+      processEvents();
       assertThat(waiting).isEmpty();
       for (Map.Entry<Long, DialEvent.StartAttempt> late : Map.copyOf(attempts).entrySet()) {
         established.put(late.getKey(), peer(1));
-        driver.tell(new Established(late.getKey(), peer(1)));
+        driver.command(new Established(late.getKey(), peer(1)));
         attempts.remove(late.getKey());
-        settle();
+        processEvents();
       }
       Dialer.Stats stats = driver.dialer.stats();
       assertThat(stats).isEqualTo(new Dialer.Stats(0, 0, 0, 0, stats.backingOff()));

@@ -38,15 +38,15 @@ class DialerTest {
   private static final Multiaddr THREE = publicAddress(3);
 
   @Test
-  void anAddressIsDialedWithoutItsPeerWhichIsExpected() {
+  void peerIdIsStrippedFromTheAddressAndExpected() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(7, BOB, List.of(ONE.withPeerId(BOB))));
+    driver.command(Dial.peer(7, BOB, List.of(ONE.withPeerId(BOB))));
 
     StartAttempt attempt = driver.last(StartAttempt.class);
     assertThat(attempt.address()).isEqualTo(ONE);
     assertThat(attempt.expected()).contains(BOB);
 
-    driver.tell(new Established(attempt.attemptId(), BOB));
+    driver.command(new Established(attempt.attemptId(), BOB));
     assertThat(driver.last(Succeeded.class))
         .isEqualTo(new Succeeded(List.of(7L), BOB, OptionalLong.of(attempt.attemptId())));
     assertThat(driver.dialer.stats()).isEqualTo(new Dialer.Stats(0, 0, 0, 0, 0));
@@ -55,21 +55,21 @@ class DialerTest {
   @Test
   void callersOfTheSamePeerShareOneDial() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.tell(Dial.peer(2, BOB, List.of(ONE)));
-    driver.tell(Dial.address(3, ONE.withPeerId(BOB)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(Dial.peer(2, BOB, List.of(ONE)));
+    driver.command(Dial.address(3, ONE.withPeerId(BOB)));
 
-    assertThat(driver.seen(StartAttempt.class)).hasSize(1);
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(1);
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
     assertThat(driver.last(Succeeded.class).requestIds()).containsExactly(1L, 2L, 3L);
   }
 
   @Test
-  void aSecondCallerBringsItsAddressesAlong() {
+  void secondRequestAddsItsAddresses() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.tell(Dial.peer(2, BOB, List.of(ONE, TWO)));
-    driver.pass(0);
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(Dial.peer(2, BOB, List.of(ONE, TWO)));
+    driver.advance(0);
     driver.failLast(AttemptError.UNREACHABLE, "refused");
 
     assertThat(driver.tried()).containsExactlyInAnyOrder(ONE.toString(), TWO.toString());
@@ -78,18 +78,18 @@ class DialerTest {
   @Test
   void addressesAreTriedOneAfterAnother() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(TWO, ONE)));
+    driver.command(Dial.peer(1, BOB, List.of(TWO, ONE)));
     assertThat(driver.tried()).containsExactly(ONE.toString());
-    driver.pass(249);
-    assertThat(driver.seen(StartAttempt.class)).hasSize(1);
-    driver.pass(1);
+    driver.advance(249);
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(1);
+    driver.advance(1);
     assertThat(driver.tried()).containsExactly(ONE.toString(), TWO.toString());
   }
 
   @Test
   void whenTheOnlyAttemptFailsTheNextStartsAtOnce() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO)));
     driver.failLast(AttemptError.UNREACHABLE, "refused");
     assertThat(driver.tried()).containsExactly(ONE.toString(), TWO.toString());
   }
@@ -97,23 +97,23 @@ class DialerTest {
   @Test
   void losersAreCancelledAndTheirLateConnectionsDiscarded() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
-    driver.pass(250);
-    long loser = driver.seen(StartAttempt.class).get(0).attemptId();
-    long winner = driver.seen(StartAttempt.class).get(1).attemptId();
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO)));
+    driver.advance(250);
+    long loser = driver.eventsOf(StartAttempt.class).get(0).attemptId();
+    long winner = driver.eventsOf(StartAttempt.class).get(1).attemptId();
 
-    driver.tell(new Established(winner, BOB));
+    driver.command(new Established(winner, BOB));
     assertThat(driver.last(Succeeded.class).attemptId()).hasValue(winner);
-    assertThat(driver.seen(StopAttempt.class)).containsExactly(new StopAttempt(loser));
+    assertThat(driver.eventsOf(StopAttempt.class)).containsExactly(new StopAttempt(loser));
 
-    driver.tell(new Established(loser, BOB));
-    assertThat(driver.seen(CloseConnection.class)).containsExactly(new CloseConnection(loser));
+    driver.command(new Established(loser, BOB));
+    assertThat(driver.eventsOf(CloseConnection.class)).containsExactly(new CloseConnection(loser));
   }
 
   @Test
   void aFailureListsEveryAddressWithItsReason() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO, address("/ip4/0.0.0.0/tcp/1"))));
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO, address("/ip4/0.0.0.0/tcp/1"))));
     driver.failLast(AttemptError.UNREACHABLE, "connection refused");
     driver.failLast(AttemptError.HANDSHAKE, "no common security protocol");
 
@@ -126,9 +126,9 @@ class DialerTest {
   }
 
   @Test
-  void anAddressThatKnowsARemedyIsHeard() {
+  void remedyOfAnAddressEndsTheMessage() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO)));
     driver.failLast(AttemptError.UNREACHABLE, "connection refused");
     driver.failLast(AttemptError.NOT_ALLOWED, "it is of another network; correct the seeds");
 
@@ -136,150 +136,153 @@ class DialerTest {
         .endsWith(TWO + ": it is of another network); correct the seeds");
   }
 
-  /** Others may have addresses that we cannot dial beside those that matter. */
+  /**
+   * A peer may have unsupported addresses beside usable ones; the syntax hint is then irrelevant.
+   */
   @Test
-  void howAddressesAreWrittenIsToldIfNoneCanBeDialed() {
+  void addressSyntaxIsExplainedIfAllAreUnsupported() {
     String unsupported = DialFailure.AddressFailure.UNSUPPORTED;
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO)));
     driver.failLast(AttemptError.UNSUPPORTED, unsupported);
     driver.failLast(AttemptError.UNSUPPORTED, unsupported);
     assertThat(driver.last(Failed.class).failure().message()).contains("/udp/4001/quic-v1");
 
-    driver.tell(Dial.peer(2, BOB, List.of(ONE, TWO)));
+    driver.command(Dial.peer(2, BOB, List.of(ONE, TWO)));
     driver.failLast(AttemptError.UNSUPPORTED, unsupported);
     driver.failLast(AttemptError.UNREACHABLE, "connection refused");
     assertThat(driver.last(Failed.class).failure().message()).contains("is the peer running");
   }
 
   @Test
-  void anAddressAtWhichWeListenOurselves() {
+  void ownListenAddressFailsAsSelf() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.address(1, ONE));
+    driver.command(Dial.address(1, ONE));
     driver.failLast(AttemptError.SELF, "this peer itself listens there");
 
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.SELF);
   }
 
   @Test
-  void anAttemptThatAnswersNothingTimesOut() {
+  void silentAttemptTimesOut() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.pass(10_000);
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.advance(10_000);
 
-    assertThat(driver.seen(StopAttempt.class)).hasSize(1);
+    assertThat(driver.eventsOf(StopAttempt.class)).hasSize(1);
     assertThat(driver.last(Failed.class).failure().message())
         .contains("no connection within 10000 ms");
   }
 
   @Test
-  void everyCallerHasItsOwnDeadline() {
+  void everyRequestHasItsOwnTimeout() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
-    driver.pass(9_000);
-    driver.tell(Dial.peer(2, BOB, List.of(ONE, TWO, THREE)));
-    driver.pass(6_000);
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO)));
+    driver.advance(9_000);
+    driver.command(Dial.peer(2, BOB, List.of(ONE, TWO, THREE)));
+    driver.advance(6_000);
 
     Failed first = driver.last(Failed.class);
     assertThat(first.requestIds()).containsExactly(1L);
     assertThat(first.failure().kind()).isEqualTo(Kind.DEADLINE);
     assertThat(first.failure().message())
-        .contains(THREE + ": no answer yet")
+        .contains(THREE + ": no response yet")
         .contains("kaiku.swarm.dial.timeout");
-    assertThat(driver.dialer.stats().attempts()).as("the other caller waits on").isEqualTo(1);
+    assertThat(driver.dialer.stats().attempts())
+        .as("the other request is still waiting")
+        .isEqualTo(1);
 
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
     assertThat(driver.last(Succeeded.class).requestIds()).containsExactly(2L);
   }
 
   @Test
-  void theDeadlineOfTheLastCallerEndsTheDial() {
+  void timeoutOfTheLastRequestStopsTheDial() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(address("/dns4/slow.example/tcp/1"))));
-    driver.pass(15_000);
+    driver.command(Dial.peer(1, BOB, List.of(address("/dns4/slow.example/tcp/1"))));
+    driver.advance(15_000);
     assertThat(driver.last(Failed.class).failure().message()).contains("not resolved yet");
     assertThat(driver.dialer.stats()).isEqualTo(new Dialer.Stats(0, 0, 0, 0, 0));
 
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.pass(9_999);
-    assertThat(driver.seen(Failed.class)).as("a ticket may be used again").hasSize(1);
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.advance(9_999);
+    assertThat(driver.eventsOf(Failed.class)).as("a request ID may be reused").hasSize(1);
   }
 
   @Test
-  void whoeverAnswersAtAnAddressAnswersThoseWhoWaitForThatPeer() {
+  void dialByAddressAlsoCompletesRequestsForThatPeer() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.tell(Dial.address(2, TWO));
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
-    assertThat(driver.seen(Succeeded.class))
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(Dial.address(2, TWO));
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), BOB));
+    assertThat(driver.eventsOf(Succeeded.class))
         .extracting(Succeeded::requestIds)
         .containsExactly(List.of(2L), List.of(1L));
   }
 
   @Test
-  void theLastCallerToLeaveCancelsEverything() {
+  void cancellingTheLastRequestStopsTheDial() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, address("/dns4/bob.example/tcp/1"))));
-    driver.tell(Dial.peer(2, BOB, List.of(ONE)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE, address("/dns4/bob.example/tcp/1"))));
+    driver.command(Dial.peer(2, BOB, List.of(ONE)));
 
-    driver.tell(new Cancel(1));
-    assertThat(driver.seen(StopAttempt.class)).isEmpty();
-    driver.tell(new Cancel(2));
-    assertThat(driver.seen(StopAttempt.class)).hasSize(1);
-    assertThat(driver.seen(DialEvent.StopResolving.class)).hasSize(1);
+    driver.command(new Cancel(1));
+    assertThat(driver.eventsOf(StopAttempt.class)).isEmpty();
+    driver.command(new Cancel(2));
+    assertThat(driver.eventsOf(StopAttempt.class)).hasSize(1);
+    assertThat(driver.eventsOf(DialEvent.StopResolving.class)).hasSize(1);
     assertThat(driver.dialer.stats()).isEqualTo(new Dialer.Stats(0, 0, 0, 0, 0));
 
-    driver.pass(60_000);
-    assertThat(driver.seen(Failed.class)).isEmpty();
+    driver.advance(60_000);
+    assertThat(driver.eventsOf(Failed.class)).isEmpty();
   }
 
-  /** Case NO5: somebody else answers. */
   @Test
   void anAddressWithTheWrongPeerIsWrongForThatPeerOnly() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
     long attempt = driver.last(StartAttempt.class).attemptId();
-    driver.tell(
-        new AttemptFailed(attempt, AttemptError.WRONG_PEER, "eve answered", Optional.of(EVE)));
+    driver.command(
+        new AttemptFailed(attempt, AttemptError.WRONG_PEER, "reached eve", Optional.of(EVE)));
 
     assertThat(driver.last(WrongPeer.class)).isEqualTo(new WrongPeer(BOB, ONE, Optional.of(EVE)));
-    driver.pass(299_999);
-    driver.tell(Dial.peer(2, BOB, List.of(ONE)));
+    driver.advance(299_999);
+    driver.command(Dial.peer(2, BOB, List.of(ONE)));
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.BACKING_OFF);
 
-    driver.tell(Dial.peer(3, EVE, List.of(ONE)));
+    driver.command(Dial.peer(3, EVE, List.of(ONE)));
     assertThat(driver.last(StartAttempt.class).expected()).contains(EVE);
   }
 
   @Test
-  void aConnectionToTheWrongPeerIsDiscardedEvenIfTheShellLetItThrough() {
+  void establishedConnectionToTheWrongPeerIsClosed() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), EVE));
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), EVE));
 
-    assertThat(driver.seen(CloseConnection.class)).hasSize(1);
+    assertThat(driver.eventsOf(CloseConnection.class)).hasSize(1);
     assertThat(driver.last(WrongPeer.class).actual()).contains(EVE);
-    assertThat(driver.seen(Succeeded.class)).isEmpty();
+    assertThat(driver.eventsOf(Succeeded.class)).isEmpty();
   }
 
   @Test
-  void weDoNotDialOurselves() {
+  void dialingSelfFails() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, SELF, List.of(ONE)));
+    driver.command(Dial.peer(1, SELF, List.of(ONE)));
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.SELF);
 
-    driver.tell(Dial.address(2, ONE));
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), SELF));
-    assertThat(driver.seen(CloseConnection.class)).hasSize(1);
-    assertThat(driver.last(Failed.class).failure().message()).contains("we answered ourselves");
+    driver.command(Dial.address(2, ONE));
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), SELF));
+    assertThat(driver.eventsOf(CloseConnection.class)).hasSize(1);
+    assertThat(driver.last(Failed.class).failure().message()).contains("reached this peer itself");
   }
 
   @Test
-  void whoeverAnswersAtAnAddressWithoutPeerIsWelcome() {
+  void addressWithoutPeerIdAcceptsAnyPeer() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.address(1, ONE));
+    driver.command(Dial.address(1, ONE));
     assertThat(driver.last(StartAttempt.class).expected()).isEmpty();
-    driver.tell(new Established(driver.last(StartAttempt.class).attemptId(), EVE));
+    driver.command(new Established(driver.last(StartAttempt.class).attemptId(), EVE));
     assertThat(driver.last(Succeeded.class).peer()).isEqualTo(EVE);
   }
 
@@ -294,10 +297,10 @@ class DialerTest {
         "/ip4/8.8.8.8/udp/0/quic-v1",
         "/ip4/255.255.255.255/tcp/1",
       })
-  void whatNobodyCanBeReachedAtIsNotDialed(String undialable) {
+  void undialableAddressIsSkipped(String undialable) {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(address(undialable))));
-    assertThat(driver.seen(StartAttempt.class)).isEmpty();
+    driver.command(Dial.peer(1, BOB, List.of(address(undialable))));
+    assertThat(driver.eventsOf(StartAttempt.class)).isEmpty();
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.NO_ADDRESS);
     assertThat(driver.last(Failed.class).failure().message()).contains(undialable);
   }
@@ -305,91 +308,97 @@ class DialerTest {
   @Test
   void anAddressOfAnotherPeerIsNotDialed() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE.withPeerId(EVE))));
-    assertThat(driver.seen(StartAttempt.class)).isEmpty();
+    driver.command(Dial.peer(1, BOB, List.of(ONE.withPeerId(EVE))));
+    assertThat(driver.eventsOf(StartAttempt.class)).isEmpty();
     assertThat(driver.last(Failed.class).failure().message()).contains("leads to the peer " + EVE);
   }
 
   @Test
   void atMostEightAddressesOfAPeerAreTriedAtOnce() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, IntStream.range(0, 50).mapToObj(i -> publicAddress(i)).toList()));
-    driver.pass(1_000);
-    assertThat(driver.seen(StartAttempt.class)).hasSize(8);
+    driver.command(
+        Dial.peer(1, BOB, IntStream.range(0, 50).mapToObj(i -> publicAddress(i)).toList()));
+    driver.advance(1_000);
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(8);
     driver.failLast(AttemptError.UNREACHABLE, "refused");
-    assertThat(driver.seen(StartAttempt.class)).hasSize(9);
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(9);
   }
 
   @Test
   void dialsWaitForAFreeAttemptAndGetIt() {
     DialerDriver driver = new DialerDriver(new DialConfig.Concurrency(2, 2, 10, 10));
     for (int i = 0; i < 5; i++) {
-      driver.tell(Dial.peer(i, peer(10 + i), List.of(publicAddress(i))));
+      driver.command(Dial.peer(i, peer(10 + i), List.of(publicAddress(i))));
     }
-    assertThat(driver.seen(StartAttempt.class)).hasSize(2);
+    assertThat(driver.eventsOf(StartAttempt.class)).hasSize(2);
     for (int i = 0; i < 5; i++) {
-      StartAttempt attempt = driver.seen(StartAttempt.class).get(i);
-      driver.tell(new Established(attempt.attemptId(), attempt.expected().orElseThrow()));
+      StartAttempt attempt = driver.eventsOf(StartAttempt.class).get(i);
+      driver.command(new Established(attempt.attemptId(), attempt.expected().orElseThrow()));
     }
-    assertThat(driver.seen(Succeeded.class)).hasSize(5);
+    assertThat(driver.eventsOf(Succeeded.class)).hasSize(5);
   }
 
   @Test
   void tooManyDialsAndTooManyCallersFailClearly() {
     DialerDriver driver = new DialerDriver(new DialConfig.Concurrency(8, 8, 2, 2));
-    driver.tell(Dial.peer(1, peer(11), List.of(ONE)));
-    driver.tell(Dial.peer(2, peer(12), List.of(ONE)));
-    driver.tell(Dial.peer(3, peer(13), List.of(ONE)));
+    driver.command(Dial.peer(1, peer(11), List.of(ONE)));
+    driver.command(Dial.peer(2, peer(12), List.of(ONE)));
+    driver.command(Dial.peer(3, peer(13), List.of(ONE)));
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.TOO_MANY_DIALS);
     assertThat(driver.last(Failed.class).failure().message())
         .contains("kaiku.swarm.dial.max-dials");
 
-    driver.tell(Dial.peer(4, peer(11), List.of(ONE)));
-    driver.tell(Dial.peer(5, peer(11), List.of(ONE)));
+    driver.command(Dial.peer(4, peer(11), List.of(ONE)));
+    driver.command(Dial.peer(5, peer(11), List.of(ONE)));
     assertThat(driver.last(Failed.class).requestIds()).containsExactly(5L);
     assertThat(driver.last(Failed.class).failure().kind()).isEqualTo(Kind.TOO_MANY_WAITERS);
   }
 
   @Test
-  void aTicketIsUsedOnceAtATime() {
+  void duplicateRequestIdIsRejected() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    assertThatThrownBy(() -> driver.tell(Dial.peer(1, EVE, List.of(ONE))))
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    assertThatThrownBy(() -> driver.command(Dial.peer(1, EVE, List.of(ONE))))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void anInboundConnectionAnswersTheCallersAndSparesWhatIsUnderWay() {
+  void inboundConnectionCompletesRequestsWhileAttemptsContinue() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE, TWO)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE, TWO)));
     long attempt = driver.last(StartAttempt.class).attemptId();
 
     driver.connected(BOB, true);
-    assertThat(driver.seen(Succeeded.class)).as("a limited one is no answer").isEmpty();
+    assertThat(driver.eventsOf(Succeeded.class))
+        .as("a limited connection does not count")
+        .isEmpty();
     driver.connected(BOB, false);
     assertThat(driver.last(Succeeded.class))
         .isEqualTo(new Succeeded(List.of(1L), BOB, OptionalLong.empty()));
-    assertThat(driver.seen(StopAttempt.class)).as("its other end may hold on to it").isEmpty();
+    assertThat(driver.eventsOf(StopAttempt.class))
+        .as("the remote peer may already be using it")
+        .isEmpty();
 
-    driver.tell(new Established(attempt, BOB));
-    assertThat(driver.seen(KeepConnection.class)).containsExactly(new KeepConnection(attempt, BOB));
-    driver.pass(60_000);
-    assertThat(driver.seen(StartAttempt.class)).as("TWO is never tried").hasSize(1);
+    driver.command(new Established(attempt, BOB));
+    assertThat(driver.eventsOf(KeepConnection.class))
+        .containsExactly(new KeepConnection(attempt, BOB));
+    driver.advance(60_000);
+    assertThat(driver.eventsOf(StartAttempt.class)).as("TWO is never tried").hasSize(1);
     assertThat(driver.dialer.stats().attempts()).isZero();
   }
 
   @Test
-  void aSpareAttemptThatHangsIsStopped() {
+  void detachedAttemptTimesOut() {
     DialerDriver driver = new DialerDriver();
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
     driver.connected(BOB, false);
-    driver.pass(10_000);
-    assertThat(driver.seen(StopAttempt.class)).hasSize(1);
+    driver.advance(10_000);
+    assertThat(driver.eventsOf(StopAttempt.class)).hasSize(1);
     assertThat(driver.dialer.stats().attempts()).isZero();
   }
 
   @Test
-  void deadlinesAreConfigurable() {
+  void timeoutsAreConfigurable() {
     DialerDriver driver =
         new DialerDriver(
             new DialConfig(
@@ -398,10 +407,10 @@ class DialerTest {
                 DialConfig.defaults().concurrency(),
                 DialConfig.defaults().backOff(),
                 DialConfig.defaults().names()));
-    driver.tell(Dial.peer(1, BOB, List.of(ONE)));
-    driver.pass(29_999);
-    assertThat(driver.seen(Failed.class)).isEmpty();
-    driver.pass(1);
-    assertThat(driver.seen(Failed.class)).hasSize(1);
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.advance(29_999);
+    assertThat(driver.eventsOf(Failed.class)).isEmpty();
+    driver.advance(1);
+    assertThat(driver.eventsOf(Failed.class)).hasSize(1);
   }
 }

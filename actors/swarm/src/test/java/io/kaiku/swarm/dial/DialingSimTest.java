@@ -25,8 +25,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * The production dialer with beliefs, against itself with go-libp2p's ranking and detector of black
- * holes: 40 peers, dialed for two days. An address that fails is silent. Prints docs/beliefs.md.
+ * Compares the dialer's learned ranking with go-libp2p's fixed ranking and black hole detector, on
+ * 40 peers over two simulated days. Failing addresses time out silently. Prints the figures.
  */
 class DialingSimTest {
   private static final int PEERS = 40;
@@ -34,7 +34,8 @@ class DialingSimTest {
   private static final long BETWEEN_MS = 60_000;
 
   /**
-   * How many sites drop UDP, how many old addresses each peer has, and whether our IPv6 is dead.
+   * The share of sites that drop UDP, the stale addresses per peer, and whether local IPv6 is
+   * broken.
    */
   enum Network {
     HEALTHY(0, 0, false),
@@ -56,33 +57,33 @@ class DialingSimTest {
 
   @ParameterizedTest
   @EnumSource
-  void beliefsBeatFixedRules(Network network) {
+  void learnedRankingBeatsFixedRules(Network network) {
     Figures go = new Figures();
-    Figures ours = new Figures();
+    Figures learned = new Figures();
     for (int seed = 1; seed <= 3; seed++) {
       new World(network, seed, true, go).run();
-      new World(network, seed, false, ours).run();
+      new World(network, seed, false, learned).run();
     }
     System.out.printf(
         Locale.ROOT,
         "%-16s connect %3.0f -> %3.0f ms, wasted dials %.2f -> %.2f, Brier %.3f%n",
         network,
         go.connectMs.getAverage(),
-        ours.connectMs.getAverage(),
+        learned.connectMs.getAverage(),
         go.wasted.getAverage(),
-        ours.wasted.getAverage(),
-        ours.errors.getAverage());
+        learned.wasted.getAverage(),
+        learned.errors.getAverage());
 
-    assertThat(ours.connectMs.getAverage()).isLessThan(1.05 * go.connectMs.getAverage());
-    assertThat(ours.errors.getAverage()).isLessThan(0.10);
+    assertThat(learned.connectMs.getAverage()).isLessThan(1.05 * go.connectMs.getAverage());
+    assertThat(learned.errors.getAverage()).isLessThan(0.10);
     if (network.withoutUdp > 0 || network.stale > 0) {
-      assertThat(ours.wasted.getAverage()).isLessThan(0.5 * go.wasted.getAverage());
+      assertThat(learned.wasted.getAverage()).isLessThan(0.5 * go.wasted.getAverage());
     }
   }
 
-  /** Addresses that work now and then, each at a rate of its own, after 1 to 20 dials. */
+  /** Each address has its own random success rate, and is dialed 1 to 20 times. */
   @Test
-  void intervalsCoverTheTruth() {
+  void intervalsCoverTheTrueRate() {
     SplittableRandom random = new SplittableRandom(1);
     DialSuccessEstimator beliefs = new DialSuccessEstimator(new Beliefs());
     int covered = 0;
@@ -94,11 +95,11 @@ class DialingSimTest {
       for (int dials = random.nextInt(1, 21); dials > 0; dials--) {
         nowMs += BETWEEN_MS;
         if (random.nextDouble() < rate) {
-          beliefs.succeeded(target, address, nowMs, nowMs);
+          beliefs.recordSuccess(target, address, nowMs, nowMs);
         } else {
-          beliefs.missed(
+          beliefs.recordFailure(
               target,
-              new DialSuccessEstimator.Miss(address, AttemptError.TIMEOUT, nowMs),
+              new DialSuccessEstimator.FailedAttempt(address, AttemptError.TIMEOUT, nowMs),
               true,
               nowMs);
         }
@@ -114,12 +115,13 @@ class DialingSimTest {
     final DoubleSummaryStatistics connectMs = new DoubleSummaryStatistics();
     final DoubleSummaryStatistics wasted = new DoubleSummaryStatistics();
 
-    /** Squared, of the odds of each address that was dialed. */
+    /** Squared error of the estimate for each dialed address; its mean is the Brier score. */
     final DoubleSummaryStatistics errors = new DoubleSummaryStatistics();
   }
 
   /**
-   * go-libp2p's: with fewer than 5 successes in 100 dials, only each hundredth request may dial.
+   * go-libp2p's black hole detector: below 5 successes in 100 dials, only every 100th request may
+   * dial.
    */
   private static final class BlackHole {
     final Protocol protocol;
@@ -203,31 +205,35 @@ class DialingSimTest {
     }
 
     void run() {
-      for (int ticket = 0; ticket < CONNECTS; ticket++) {
-        connect(ticket, sites.get(random.nextInt(PEERS)), random.split());
-        driver.pass(BETWEEN_MS);
+      for (int requestId = 0; requestId < CONNECTS; requestId++) {
+        connect(requestId, sites.get(random.nextInt(PEERS)), random.split());
+        driver.advance(BETWEEN_MS);
       }
     }
 
-    /** QUIC takes one round trip and TCP two; one in a hundred loses a packet, and a second. */
-    private void connect(int ticket, Site site, SplittableRandom luck) {
-      long beganMs = driver.nowMs;
-      TreeMap<Long, DialEvent.StartAttempt> answers = new TreeMap<>();
+    /**
+     * QUIC takes one round trip and TCP two. One attempt in 100 loses a packet, which adds a
+     * second.
+     */
+    private void connect(int requestId, Site site, SplittableRandom jitter) {
+      long startMs = driver.nowMs;
+      TreeMap<Long, DialEvent.StartAttempt> completions = new TreeMap<>();
       List<Multiaddr> dialed = new ArrayList<>();
       driver.events.clear();
-      driver.tell(DialCommand.Dial.peer(ticket, site.peer, List.copyOf(site.addresses.keySet())));
-      for (; answers.floorKey(driver.nowMs) == null; driver.pass(1)) {
+      driver.command(
+          DialCommand.Dial.peer(requestId, site.peer, List.copyOf(site.addresses.keySet())));
+      for (; completions.floorKey(driver.nowMs) == null; driver.advance(1)) {
         for (DialEvent event : driver.events) {
           assertThat(event).isNotInstanceOf(DialEvent.Failed.class);
           if (event instanceof DialEvent.StartAttempt attempt) {
             boolean works = site.addresses.getOrDefault(attempt.address(), false);
             double takesMs =
                 site.rttMs
-                    * luck.nextDouble(1, 1.2)
+                    * jitter.nextDouble(1, 1.2)
                     * (attempt.address().has(Protocol.TCP) ? 2 : 1);
             if (works) {
-              answers.put(
-                  driver.nowMs + (long) takesMs + (luck.nextInt(100) == 0 ? 1_000 : 0), attempt);
+              completions.put(
+                  driver.nowMs + (long) takesMs + (jitter.nextInt(100) == 0 ? 1_000 : 0), attempt);
             }
             dialed.add(attempt.address());
             figures.errors.accept(
@@ -238,10 +244,10 @@ class DialingSimTest {
         }
         driver.events.clear();
       }
-      DialEvent.StartAttempt winner = answers.firstEntry().getValue();
-      driver.tell(new DialCommand.Established(winner.attemptId(), site.peer));
+      DialEvent.StartAttempt winner = completions.firstEntry().getValue();
+      driver.command(new DialCommand.Established(winner.attemptId(), site.peer));
       holes.forEach(hole -> dialed.forEach(at -> hole.dialed(at, at.equals(winner.address()))));
-      figures.connectMs.accept((double) (driver.nowMs - beganMs));
+      figures.connectMs.accept((double) (driver.nowMs - startMs));
       figures.wasted.accept(dialed.size() - 1);
     }
   }

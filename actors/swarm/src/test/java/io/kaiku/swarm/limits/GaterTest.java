@@ -17,7 +17,7 @@ class GaterTest {
   private final Gater gater = new Gater();
 
   @Test
-  void everybodyMayConnectUnlessDenied() {
+  void emptyGaterAllowsEverything() {
     assertThat(refusal(peer(1))).isEmpty();
     assertThat(refusal(peer(1))).isEmpty();
     assertThat(refusal(address("/ip4/8.8.8.8/tcp/1"))).isEmpty();
@@ -25,7 +25,7 @@ class GaterTest {
   }
 
   @Test
-  void aDeniedPeerIsNeitherDialedNorLetIn() {
+  void deniedPeerIsRefused() {
     gater.deny(peer(1));
     assertThat(refusal(peer(1)).orElseThrow().code()).isEqualTo(ErrorCode.GATED);
     assertThat(refusal(peer(1)).orElseThrow().detail())
@@ -36,18 +36,18 @@ class GaterTest {
   }
 
   @Test
-  void onceSomePeersAreAllowedOthersAreNot() {
+  void peerAllowListExcludesOtherPeers() {
     gater.allow(peer(1));
     assertThat(refusal(peer(1))).isEmpty();
     assertThat(refusal(peer(2)).orElseThrow().detail()).contains("kaiku.swarm.gater.allow-peers");
     gater.deny(peer(1));
-    assertThat(refusal(peer(1))).as("denial is stronger").isPresent();
+    assertThat(refusal(peer(1))).as("the deny list wins").isPresent();
     gater.unallow(peer(1));
     assertThat(refusal(peer(2))).isEmpty();
   }
 
   @Test
-  void aDeniedNetworkIsNeitherDialedNorLetIn() throws MalformedException {
+  void deniedNetworkIsRefused() throws MalformedException {
     gater.deny(IpPrefix.parse("10.0.0.0/8"));
     gater.allow(IpPrefix.parse("10.1.2.3"));
     gater.allow(IpPrefix.parse("0.0.0.0/0"));
@@ -55,14 +55,14 @@ class GaterTest {
     assertThat(refusal(address("/ip4/10.9.9.9/tcp/1")).orElseThrow().detail())
         .contains("10.9.9.9", "kaiku.swarm.gater.deny-networks");
     assertThat(refusal(address("/ip4/10.9.9.9/tcp/1"))).isPresent();
-    assertThat(refusal(address("/ip6/::ffff:10.9.9.9/tcp/1"))).as("IPv4 in IPv6 dress").isPresent();
+    assertThat(refusal(address("/ip6/::ffff:10.9.9.9/tcp/1"))).as("IPv4-mapped").isPresent();
     assertThat(refusal(address("/ip6/2001:470::1/udp/1/quic-v1"))).isPresent();
-    assertThat(refusal(address("/ip4/10.1.2.3/tcp/1"))).as("the longest counts").isEmpty();
+    assertThat(refusal(address("/ip4/10.1.2.3/tcp/1"))).as("the longest prefix wins").isEmpty();
     assertThat(refusal(address("/ip4/8.8.8.8/tcp/1"))).isEmpty();
   }
 
   @Test
-  void onceSomeNetworksAreAllowedOthersAreNot() throws MalformedException {
+  void networkAllowListExcludesOtherNetworks() throws MalformedException {
     IpPrefix home = IpPrefix.parse("192.168.0.0/16");
     gater.allow(home);
     assertThat(refusal(address("/ip4/192.168.7.7/tcp/1"))).isEmpty();
@@ -74,7 +74,7 @@ class GaterTest {
   }
 
   @Test
-  void theLastWordOnANetworkCounts() throws MalformedException {
+  void latestRuleForANetworkWins() throws MalformedException {
     IpPrefix net = IpPrefix.parse("9.0.0.0/8");
     gater.allow(net);
     gater.deny(net);
@@ -82,16 +82,16 @@ class GaterTest {
     assertThat(refusal(address("/ip4/8.8.8.8/tcp/1"))).isEmpty();
   }
 
-  private Optional<Reason> refusal(Object who) {
+  private Optional<Reason> refusal(Object peerOrAddress) {
     try {
-      if (who instanceof PeerId peer) {
+      if (peerOrAddress instanceof PeerId peer) {
         gater.check(peer);
       } else {
-        gater.check((Multiaddr) who);
+        gater.check((Multiaddr) peerOrAddress);
       }
       return Optional.empty();
-    } catch (RefusedException why) {
-      return Optional.of(why.reason());
+    } catch (RefusedException e) {
+      return Optional.of(e.reason());
     }
   }
 }

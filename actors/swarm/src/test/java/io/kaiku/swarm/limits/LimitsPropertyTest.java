@@ -21,8 +21,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Any sequence of reservations and releases: what is held is exactly what a naive model adds up, no
- * cap is ever exceeded, nothing is refused that would fit, and closing everything leaves nothing.
+ * For any sequence of reservations and releases, the counts match a naive model, no limit is
+ * exceeded, nothing that fits is refused, and closing everything releases everything.
  */
 class LimitsPropertyTest {
   private static final List<String> PROTOCOLS = List.of("/a", "/b", "/c");
@@ -35,17 +35,17 @@ class LimitsPropertyTest {
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void whatIsHeldIsWhatWasGranted(int seed) {
+  void countsMatchTheModel(int seed) {
     new Model(seed).run();
   }
 
-  private record Stream(Direction direction, String protocol, Runnable leave) {}
+  private record Stream(Direction direction, String protocol, Runnable release) {}
 
   private static final class Link {
     final Direction direction;
     final InetAddress ip;
     final List<Stream> streams = new ArrayList<>();
-    Limits.ConnectionScope place;
+    Limits.ConnectionScope scope;
     PeerId peer;
 
     Link(Direction direction, InetAddress ip) {
@@ -81,7 +81,7 @@ class LimitsPropertyTest {
         act();
         check();
       }
-      links.forEach(link -> link.place.close());
+      links.forEach(link -> link.scope.close());
       assertNothingHeld(limits);
     }
 
@@ -93,12 +93,12 @@ class LimitsPropertyTest {
       } else if (choice == 3 && link.peer == null) {
         attach(link);
       } else if (choice == 4) {
-        link.place.close();
+        link.scope.close();
         links.remove(link);
       } else if (link.peer != null && (choice < 8 || link.streams.isEmpty())) {
         open(link);
       } else if (!link.streams.isEmpty()) {
-        link.streams.remove(random.nextInt(link.streams.size())).leave().run();
+        link.streams.remove(random.nextInt(link.streams.size())).release().run();
       }
     }
 
@@ -106,18 +106,18 @@ class LimitsPropertyTest {
       Direction direction = random.nextBoolean() ? Direction.INBOUND : Direction.OUTBOUND;
       Link link = new Link(direction, Multiaddr.of("/ip4/8.8.8." + random.nextInt(6)).ip().get());
       try {
-        link.place =
+        link.scope =
             direction == Direction.OUTBOUND
                 ? limits.openOutbound()
-                : limits.openInbound(Optional.of(link.ip), () -> gaveWay(link), nowMs);
+                : limits.openInbound(Optional.of(link.ip), () -> onEvicted(link), nowMs);
         links.add(link);
       } catch (RefusedException full) {
         assertThat(full).hasMessageContaining("kaiku.swarm.limits.");
       }
     }
 
-    private void gaveWay(Link link) {
-      assertThat(link.peer).as("only half-open connections give way").isNull();
+    private void onEvicted(Link link) {
+      assertThat(link.peer).as("only half-open connections are evicted").isNull();
       assertThat(links.remove(link)).isTrue();
     }
 
@@ -127,7 +127,7 @@ class LimitsPropertyTest {
           fits(ScopeKind.PEER, true, link.direction, held(peer::equals))
               && fits(ScopeKind.SYSTEM, true, link.direction, held(known -> true));
       try {
-        link.place.setPeer(peer, nowMs);
+        link.scope.setPeer(peer, nowMs);
         assertThat(fits).isTrue();
         link.peer = peer;
       } catch (RefusedException full) {
@@ -146,7 +146,7 @@ class LimitsPropertyTest {
               && fits(ScopeKind.PROTOCOL_PEER, false, direction, streams(of(link.peer), protocol));
       try {
         link.streams.add(
-            new Stream(direction, protocol, link.place.openStream(direction, protocol)));
+            new Stream(direction, protocol, link.scope.openStream(direction, protocol)));
         assertThat(fits).isTrue();
       } catch (RefusedException full) {
         assertThat(fits).isFalse();
@@ -154,12 +154,12 @@ class LimitsPropertyTest {
     }
 
     private void check() {
-      assertThat(limits.system()).isEqualTo(held(known -> true));
+      assertThat(limits.systemScope()).isEqualTo(held(known -> true));
       for (int i = 0; i < PEERS; i++) {
-        assertThat(limits.heldBy(peer(i))).isEqualTo(held(peer(i)::equals));
+        assertThat(limits.countsOf(peer(i))).isEqualTo(held(peer(i)::equals));
       }
       for (String protocol : PROTOCOLS) {
-        assertThat(limits.heldBy(protocol)).isEqualTo(streams(links, protocol));
+        assertThat(limits.countsOf(protocol)).isEqualTo(streams(links, protocol));
       }
       for (Link one : links) {
         long same =
@@ -175,10 +175,13 @@ class LimitsPropertyTest {
       return links.stream().filter(link -> peer.equals(link.peer)).toList();
     }
 
-    /** Connections in and out, substreams in and out, of known peers. */
-    private int[] held(Predicate<PeerId> who) {
+    /**
+     * Counts connections in and out, then substreams in and out, of the matching authenticated
+     * peers.
+     */
+    private int[] held(Predicate<PeerId> filter) {
       List<Link> all =
-          links.stream().filter(link -> link.peer != null && who.test(link.peer)).toList();
+          links.stream().filter(link -> link.peer != null && filter.test(link.peer)).toList();
       int[] held = streams(all, "");
       all.forEach(link -> held[link.direction == Direction.INBOUND ? 0 : 1]++);
       return held;
@@ -196,14 +199,15 @@ class LimitsPropertyTest {
       return held;
     }
 
-    /** Whether one more fits beside what is held. */
+    /** Returns whether one more connection or substream fits the limit. */
     private boolean fits(ScopeKind kind, boolean connection, Direction direction, int[] held) {
       ScopeLimit limit = config.of(kind);
-      Counts most = connection ? limit.connections() : limit.streams();
+      Counts max = connection ? limit.connections() : limit.streams();
       int in = held[connection ? 0 : 2];
       int out = held[connection ? 1 : 3];
-      boolean oneWay = direction == Direction.INBOUND ? in < most.inbound() : out < most.outbound();
-      return oneWay && in + out < most.total();
+      boolean directionFits =
+          direction == Direction.INBOUND ? in < max.inbound() : out < max.outbound();
+      return directionFits && in + out < max.total();
     }
   }
 }

@@ -28,36 +28,36 @@ class LimitsTest {
   void aConnectionIsHalfOpenUntilItsPeerIsKnown() throws RefusedException {
     Limits limits = new Limits(unlimited());
     Limits.ConnectionScope connection = inbound(limits);
-    assertThat(limits.halfOpen()).containsExactly(1, 0, 0, 0);
-    assertThat(limits.system()).containsOnly(0);
+    assertThat(limits.transientScope()).containsExactly(1, 0, 0, 0);
+    assertThat(limits.systemScope()).containsOnly(0);
 
     connection.setPeer(BOB, 0);
-    assertThat(limits.halfOpen()).containsOnly(0);
-    assertThat(limits.system()).containsExactly(1, 0, 0, 0);
-    assertThat(limits.heldBy(BOB)).containsExactly(1, 0, 0, 0);
+    assertThat(limits.transientScope()).containsOnly(0);
+    assertThat(limits.systemScope()).containsExactly(1, 0, 0, 0);
+    assertThat(limits.countsOf(BOB)).containsExactly(1, 0, 0, 0);
 
     connection.close();
     assertNothingHeld(limits);
   }
 
   @Test
-  void aSubstreamCountsForAllItBelongsTo() throws RefusedException {
+  void substreamCountsInAllItsScopes() throws RefusedException {
     Limits limits = new Limits(unlimited());
     Limits.ConnectionScope connection = attached(limits, BOB);
-    Runnable leave = connection.openStream(Direction.OUTBOUND, ECHO);
-    assertThat(limits.heldBy(ECHO)).containsExactly(0, 0, 0, 1);
-    assertThat(limits.heldBy(BOB)).containsExactly(1, 0, 0, 1);
-    assertThat(limits.system()).containsExactly(1, 0, 0, 1);
+    Runnable release = connection.openStream(Direction.OUTBOUND, ECHO);
+    assertThat(limits.countsOf(ECHO)).containsExactly(0, 0, 0, 1);
+    assertThat(limits.countsOf(BOB)).containsExactly(1, 0, 0, 1);
+    assertThat(limits.systemScope()).containsExactly(1, 0, 0, 1);
 
-    leave.run();
-    leave.run();
-    assertThat(limits.system()).containsExactly(1, 0, 0, 0);
+    release.run();
+    release.run();
+    assertThat(limits.systemScope()).containsExactly(1, 0, 0, 0);
     connection.close();
     assertNothingHeld(limits);
   }
 
   @Test
-  void tellsHowFullTheFullestScopeOfEachKindIs() throws RefusedException {
+  void reportsTheHighestUsageOfEachScopeKind() throws RefusedException {
     Limits limits =
         new Limits(
             unlimited().with(ScopeKind.PEER, new ScopeLimit(new Counts(8), new Counts(100))));
@@ -72,19 +72,21 @@ class LimitsTest {
   }
 
   @Test
-  void closingIsIdempotentAndWhatIsClosedHoldsNothing() throws RefusedException {
+  void closeIsIdempotentAndFinal() throws RefusedException {
     Limits limits = new Limits(unlimited());
     Limits.ConnectionScope connection = attached(limits, BOB);
-    Runnable leave = connection.openStream(Direction.INBOUND, ECHO);
+    Runnable release = connection.openStream(Direction.INBOUND, ECHO);
     connection.close();
-    leave.run();
+    release.run();
     connection.close();
     connection.openStream(Direction.INBOUND, "/another/1.0.0").run();
     connection.setPeer(peer(9), 0);
     assertNothingHeld(limits);
   }
 
-  /** Each scope refuses one substream too many and names its key; what fits is granted. */
+  /**
+   * Each scope grants substreams up to its limit, and names its settings key when it refuses one.
+   */
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "TRANSIENT")
   void everyLimitNamesItsKey(ScopeKind kind) throws RefusedException {
@@ -98,36 +100,38 @@ class LimitsTest {
     assertThat(refusal.rule()).isEqualTo(key);
     assertThat(refusal).hasMessageContaining(key).hasMessageContaining("1 inbound substreams");
     assertThat(refusal.reason().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
-    assertThat(limits.system()).containsExactly(1, 0, 1, 0);
+    assertThat(limits.systemScope()).containsExactly(1, 0, 1, 0);
     connection.close();
     assertNothingHeld(limits);
   }
 
-  /** The oldest half-open connection of the address that has most, and nobody else. */
+  /** Only the oldest half-open connection of the busiest address is evicted. */
   @Test
-  void whoFloodsGivesWay() throws RefusedException {
+  void floodingAddressIsEvictedFirst() throws RefusedException {
     Limits limits =
         new Limits(
             unlimited().with(ScopeKind.TRANSIENT, new ScopeLimit(new Counts(4), Counts.UNLIMITED)));
-    List<String> gone = new ArrayList<>();
-    halfOpen(limits, "/ip4/8.8.8.8", () -> gone.add("honest"));
-    halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("first"));
-    Limits.ConnectionScope proved = halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("proved"));
-    proved.setPeer(BOB, 0);
-    halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("second"));
-    halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("third"));
-    assertThat(gone).isEmpty();
+    List<String> evicted = new ArrayList<>();
+    halfOpen(limits, "/ip4/8.8.8.8", () -> evicted.add("honest"));
+    halfOpen(limits, "/ip4/9.9.9.9", () -> evicted.add("first"));
+    Limits.ConnectionScope authenticated =
+        halfOpen(limits, "/ip4/9.9.9.9", () -> evicted.add("proved"));
+    authenticated.setPeer(BOB, 0);
+    halfOpen(limits, "/ip4/9.9.9.9", () -> evicted.add("second"));
+    halfOpen(limits, "/ip4/9.9.9.9", () -> evicted.add("third"));
+    assertThat(evicted).isEmpty();
 
-    Limits.ConnectionScope newcomer = halfOpen(limits, "/ip4/7.7.7.7", () -> gone.add("newcomer"));
-    halfOpen(limits, "/ip4/9.9.9.9", () -> gone.add("fourth"));
+    Limits.ConnectionScope newcomer =
+        halfOpen(limits, "/ip4/7.7.7.7", () -> evicted.add("newcomer"));
+    halfOpen(limits, "/ip4/9.9.9.9", () -> evicted.add("fourth"));
 
-    assertThat(gone).containsExactly("first", "second");
+    assertThat(evicted).containsExactly("first", "second");
     newcomer.setPeer(peer(2), 0);
-    assertThat(limits.halfOpen()).containsExactly(3, 0, 0, 0);
+    assertThat(limits.transientScope()).containsExactly(3, 0, 0, 0);
   }
 
   @Test
-  void whereNothingMayBeHalfOpenNobodyComesIn() {
+  void zeroTransientLimitRefusesAllConnections() {
     Limits limits =
         new Limits(
             unlimited().with(ScopeKind.TRANSIENT, new ScopeLimit(new Counts(0), Counts.UNLIMITED)));
@@ -136,7 +140,7 @@ class LimitsTest {
   }
 
   @Test
-  void theTotalBindsBothDirections() throws RefusedException {
+  void totalLimitCoversBothDirections() throws RefusedException {
     Limits limits =
         new Limits(
             unlimited()
@@ -153,7 +157,7 @@ class LimitsTest {
   }
 
   @Test
-  void aPeerHasSoManyConnectionsAndARefusedOneStaysHalfOpenUntilClosed() throws RefusedException {
+  void connectionOverThePeerLimitStaysHalfOpenUntilClosed() throws RefusedException {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
     List<Limits.ConnectionScope> eight = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
@@ -163,7 +167,7 @@ class LimitsTest {
     assertThat(refused(() -> ninth.setPeer(BOB, 0)))
         .hasMessageContaining("the peer " + BOB)
         .hasMessageContaining("8 inbound connections");
-    assertThat(limits.halfOpen()).containsExactly(1, 0, 0, 0);
+    assertThat(limits.transientScope()).containsExactly(1, 0, 0, 0);
     ninth.close();
     eight.forEach(Limits.ConnectionScope::close);
     assertNothingHeld(limits);
@@ -245,9 +249,9 @@ class LimitsTest {
     return limits.openInbound(Optional.empty(), () -> {}, 0);
   }
 
-  private static Limits.ConnectionScope halfOpen(Limits limits, String from, Runnable giveWay)
+  private static Limits.ConnectionScope halfOpen(Limits limits, String from, Runnable onEvicted)
       throws RefusedException {
-    return limits.openInbound(Multiaddr.of(from).ip(), giveWay, 0);
+    return limits.openInbound(Multiaddr.of(from).ip(), onEvicted, 0);
   }
 
   private static Limits.ConnectionScope attached(Limits limits, PeerId peer)
@@ -257,15 +261,15 @@ class LimitsTest {
     return connection;
   }
 
-  static RefusedException refused(ThrowingCallable asking) {
-    RefusedException refusal = catchThrowableOfType(RefusedException.class, asking);
+  static RefusedException refused(ThrowingCallable reservation) {
+    RefusedException refusal = catchThrowableOfType(RefusedException.class, reservation);
     assertThat(refusal).isNotNull();
     return refusal;
   }
 
   static void assertNothingHeld(Limits limits) {
-    assertThat(limits.system()).containsOnly(0);
-    assertThat(limits.halfOpen()).containsOnly(0);
+    assertThat(limits.systemScope()).containsOnly(0);
+    assertThat(limits.transientScope()).containsOnly(0);
     assertThat(limits.trackedScopes()).isZero();
   }
 }

@@ -21,15 +21,15 @@ class PrefixLimitsTest {
 
   private int peers;
 
-  /** Its services start together, and start again together: nobody is turned away. */
+  /** Services behind one NAT start and restart together, and none may be refused. */
   @ParameterizedTest
   @ValueSource(strings = {"/ip4/8.8.8.8", "/ip6/2600::1", "/ip4/10.0.0.1"})
-  void hundredsOfServicesJoinFromOneAddressAndAgain(String ip) throws RefusedException {
+  void servicesBehindOneAddressCanRestartTogether(String ip) throws RefusedException {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
-    int most = LimitsConfig.scaled(512L << 20, 16_384).prefixes().connections();
+    int max = LimitsConfig.scaled(512L << 20, 16_384).prefixes().connections();
     for (int start = 0; start < 3; start++) {
       List<Limits.ConnectionScope> open = new ArrayList<>();
-      for (int i = 0; i < most; i++) {
+      for (int i = 0; i < max; i++) {
         open.add(connected(limits, ip, start));
       }
       open.forEach(Limits.ConnectionScope::close);
@@ -39,15 +39,15 @@ class PrefixLimitsTest {
   @Test
   void oneAddressNeverTakesMoreThanHalf() throws RefusedException {
     Limits limits = new Limits(LimitsConfig.scaled(512L << 20, 16_384));
-    int most =
+    int max =
         LimitsConfig.scaled(512L << 20, 16_384).of(ScopeKind.SYSTEM).connections().inbound() / 2;
     List<Limits.ConnectionScope> open = new ArrayList<>();
-    for (int i = 0; i < most; i++) {
+    for (int i = 0; i < max; i++) {
       open.add(connected(limits, "/ip4/8.8.8.8", 0));
     }
     RefusedException refusal = refused(() -> inbound(limits, "/ip4/8.8.8.8", HOUR));
     assertThat(refusal.rule()).isEqualTo("kaiku.swarm.limits.prefix.connections");
-    assertThat(refusal.getMessage()).contains("8.8.8.8", most + " inbound connections");
+    assertThat(refusal.getMessage()).contains("8.8.8.8", max + " inbound connections");
     assertThat(refusal.reason().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     connected(limits, "/ip4/8.8.8.9", HOUR);
 
@@ -56,7 +56,7 @@ class PrefixLimitsTest {
   }
 
   @Test
-  void threeHundredAtOnceAndThenTwentyASecond() throws RefusedException {
+  void rateLimitAppliesAfterTheBurst() throws RefusedException {
     Limits limits = new Limits(unlimited());
     for (int i = 0; i < 300; i++) {
       connected(limits, "/ip4/8.8.8.8", 0).close();
@@ -70,9 +70,9 @@ class PrefixLimitsTest {
     connected(limits, "/ip4/8.8.8.9", 52);
   }
 
-  /** What says nothing costs its neighbours behind the same address nothing. */
+  /** Stalled handshakes must not lock out other peers behind the same address. */
   @Test
-  void halfOpenConnectionsTakeNothingFromTheirAddress() throws RefusedException {
+  void halfOpenConnectionsDoNotCountForTheirPrefix() throws RefusedException {
     Limits limits = new Limits(unlimited());
     for (int i = 0; i < 10_000; i++) {
       inbound(limits, "/ip4/8.8.8.8", 0);
@@ -84,7 +84,7 @@ class PrefixLimitsTest {
   }
 
   @Test
-  void anIp6SiteCountsAsOneWhateverItsAddresses() throws RefusedException {
+  void ip6AddressesAreGroupedBySlash48() throws RefusedException {
     Limits limits = new Limits(unlimited());
     for (int i = 0; i < 100; i++) {
       connected(limits, "/ip6/2600:1:2:" + i + "::1", 0);
@@ -95,7 +95,7 @@ class PrefixLimitsTest {
   }
 
   @Test
-  void anIp4AddressInIp6DressIsTheSameAddress() throws RefusedException {
+  void ip4MappedAddressCountsAsIp4() throws RefusedException {
     Limits limits = new Limits(unlimited());
     for (int i = 0; i < 100; i++) {
       connected(limits, i % 2 == 0 ? "/ip4/8.8.8.8" : "/ip6/::ffff:8.8.8.8", 0);
@@ -105,16 +105,16 @@ class PrefixLimitsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/ip4/127.0.0.1", "/ip4/127.9.9.9", "/ip6/::1"})
-  void loopbackIsFree(String ip) throws RefusedException {
+  void loopbackIsExempt(String ip) throws RefusedException {
     Limits limits = new Limits(unlimited());
     for (int i = 0; i < 1_000; i++) {
       connected(limits, ip, 0);
     }
   }
 
-  /** 250,000 addresses try once each: what is remembered of them is bounded. */
+  /** 250,000 addresses connect once each. */
   @Test
-  void ratesAreRememberedForABoundedNumberOfPlaces() throws RefusedException {
+  void rateLimitersAreBounded() throws RefusedException {
     Limits limits = new Limits(unlimited());
     for (int i = 0; i < 250_000; i++) {
       String ip = "/ip4/9." + (i >> 16) + "." + (i >> 8 & 255) + "." + (i & 255);
@@ -125,7 +125,7 @@ class PrefixLimitsTest {
   }
 
   @Test
-  void limitsThatMakeNoSenseCannotBeConstructed() throws RefusedException {
+  void invalidLimitsAreRejected() throws RefusedException {
     assertThatThrownBy(() -> PrefixLimitsConfig.of(0))
         .hasMessageContaining("kaiku.swarm.limits.prefix.connections");
     assertThatThrownBy(() -> new PrefixLimitsConfig(1, 0, List.of()))
@@ -139,9 +139,9 @@ class PrefixLimitsTest {
 
   private Limits.ConnectionScope connected(Limits limits, String ip, long nowMs)
       throws RefusedException {
-    Limits.ConnectionScope place = inbound(limits, ip, nowMs);
-    place.setPeer(peer(peers++), nowMs);
-    return place;
+    Limits.ConnectionScope scope = inbound(limits, ip, nowMs);
+    scope.setPeer(peer(peers++), nowMs);
+    return scope;
   }
 
   private static Optional<InetAddress> ip(String text) {

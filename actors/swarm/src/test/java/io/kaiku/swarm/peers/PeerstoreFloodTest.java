@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What remote peers tell stays within the bounds: cases PS1 and ID2. */
+/** The peerstore stays within its limits whatever remote peers send. */
 class PeerstoreFloodTest {
   private static final PeerId SELF = peer(0);
   private static final PeerstoreConfig DEFAULTS = PeerstoreConfig.defaults();
@@ -25,9 +25,7 @@ class PeerstoreFloodTest {
   private static final List<Multiaddr> HUNDRED =
       IntStream.range(0, 100).mapToObj(i -> publicAddress(i)).toList();
 
-  /**
-   * Every twentieth of the peers has a hundred addresses, which is as much as the store can hold.
-   */
+  /** Every twentieth peer has 100 addresses, the maximum per peer. */
   @Test
   @Tag("long")
   void aMillionPeersWithUpToAHundredAddresses() {
@@ -52,7 +50,7 @@ class PeerstoreFloodTest {
   }
 
   @Test
-  void aFloodOfStrangersLeavesMostOfThoseWeMet() {
+  void floodKeepsMostPreviouslyConnectedPeers() {
     Peerstore store = new Peerstore(SELF, config(1_000, 64 << 20, DEFAULTS.perPeer()));
     for (int i = 1; i <= 1_000; i++) {
       store.connected(peer(i), 0);
@@ -64,12 +62,12 @@ class PeerstoreFloodTest {
     }
     long met = store.snapshot(0).stream().filter(info -> info.presence().met()).count();
     assertThat(met).isEqualTo(750);
-    assertThat(store.info(peer(1_000), 0)).as("the latest we met").isPresent();
-    assertThat(store.info(peer(1), 0)).as("the first we met").isEmpty();
+    assertThat(store.info(peer(1_000), 0)).as("the most recently connected").isPresent();
+    assertThat(store.info(peer(1), 0)).as("the least recently connected").isEmpty();
   }
 
   @Test
-  void moreAddressesThanAPeerMayHave() {
+  void addressesPerPeerAreLimited() {
     Peerstore store = new Peerstore(SELF, DEFAULTS);
     List<Multiaddr> many = new ArrayList<>();
     for (int i = 0; i < 100_000; i++) {
@@ -80,12 +78,12 @@ class PeerstoreFloodTest {
     store.add(peer(1), many, Provenance.PEER_EXCHANGE, 0);
     assertThat(store.addresses(peer(1), 0)).hasSize(100);
     assertThat(store.addresses(peer(1), 0))
-        .as("hearsay does not push out what the peer signed")
+        .as("unsigned addresses do not evict signed ones")
         .containsAll(HUNDRED.subList(0, 3));
   }
 
   @Test
-  void hearsayDoesNotPushOutWhatIsWorthMore() {
+  void lessTrustedAddressDoesNotEvictAMoreTrustedOne() {
     Peerstore store = new Peerstore(SELF, DEFAULTS);
     store.add(peer(1), HUNDRED, Provenance.IDENTIFY, 0);
     assertThat(store.add(peer(1), List.of(publicAddress(200)), Provenance.PEER_EXCHANGE, 0))
@@ -96,7 +94,7 @@ class PeerstoreFloodTest {
   }
 
   @Test
-  void anAddressThatIsTooLongIsLeftOut() {
+  void oversizedAddressIsIgnored() {
     PeerstoreConfig.PerPeer small = new PeerstoreConfig.PerPeer(100, 16, 10, 10, 16 << 10);
     Peerstore store = new Peerstore(SELF, config(10_000, 64 << 20, small));
     Multiaddr fits = publicAddress(1);
@@ -117,11 +115,10 @@ class PeerstoreFloodTest {
     assertThat(store.snapshot(0)).hasSize(500).allMatch(info -> info.presence().connected());
     assertThat(store.bytes()).isLessThanOrEqualTo(config.maxBytes() + 500 * KEPT_BYTES);
     assertThat(store.add(peer(501), HUNDRED, Provenance.PEER_EXCHANGE, 0))
-        .as("no room for strangers")
+        .as("no room for unconnected peers")
         .isZero();
   }
 
-  /** Random operations; the books always balance, bounds always hold. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
   void anySequenceOfOperationsKeepsTheBounds(int seed) {
@@ -149,12 +146,12 @@ class PeerstoreFloodTest {
         case 5 -> store.remove(peer, publicAddress(random.nextInt(10)));
         case 6 -> store.label(peer, l -> l.withDataCentre("eu" + random.nextInt(3)), nowMs);
         default -> {
-          Provenance how =
+          Provenance provenance =
               List.of(Provenance.PEER_EXCHANGE, Provenance.IDENTIFY, Provenance.CONNECTION)
                   .get(random.nextInt(3));
           int from = random.nextInt(90);
           List<Multiaddr> some = HUNDRED.subList(from, from + random.nextInt(10));
-          store.add(peer, some, how, nowMs);
+          store.add(peer, some, provenance, nowMs);
         }
       }
       connected.remove(SELF);

@@ -24,7 +24,7 @@ class PeerstoreTest {
   private static final PeerId BOB = peer(1);
   private static final Multiaddr ONE = publicAddress(1);
   private static final Multiaddr TWO = publicAddress(2);
-  private static final long NOW = -5_000; // time has no origin
+  private static final long NOW = -5_000; // the clock's origin is arbitrary
   private static final long MINUTE = Duration.ofMinutes(1).toMillis();
 
   private final Peerstore store = new Peerstore(SELF, PeerstoreConfig.defaults());
@@ -54,16 +54,16 @@ class PeerstoreTest {
     "SIGNED_RECORD, 60",
     "CONNECTION, 1440",
   })
-  void addressesHoldAsLongAsTheirProvenanceIsWorth(Provenance how, long minutes) {
-    store.add(BOB, List.of(ONE), how, NOW);
+  void ttlDependsOnProvenance(Provenance provenance, long minutes) {
+    store.add(BOB, List.of(ONE), provenance, NOW);
     assertThat(store.addresses(BOB, NOW + minutes * MINUTE - 1)).containsExactly(ONE);
     assertThat(store.addresses(BOB, NOW + minutes * MINUTE)).isEmpty();
   }
 
   @ParameterizedTest
   @CsvSource({"SEED", "USER"})
-  void whatTheUserSaysHoldsForEver(Provenance how) {
-    store.add(BOB, List.of(ONE), how, NOW);
+  void localAddressesNeverExpire(Provenance provenance) {
+    store.add(BOB, List.of(ONE), provenance, NOW);
     store.expire(NOW + Long.MAX_VALUE / 2);
     assertThat(store.addresses(BOB, NOW + Long.MAX_VALUE / 2)).containsExactly(ONE);
   }
@@ -78,7 +78,7 @@ class PeerstoreTest {
   }
 
   @Test
-  void nothingExpiresWhileConnectedAndAPeerWeMetIsRememberedForADay() {
+  void addressesExpireOneDayAfterDisconnect() {
     store.add(BOB, List.of(ONE), Provenance.IDENTIFY, NOW);
     store.connected(BOB, NOW);
     long later = NOW + 600 * MINUTE;
@@ -105,13 +105,13 @@ class PeerstoreTest {
     "/ip4/0.0.0.0/tcp/1/p2p/QmPtkzYMkurcSDhCwH2gkUgxCS2EuoESnH9oKDcLZKKZZH/p2p-circuit",
     "/p2p-circuit",
   })
-  void whatNobodyCanBeReachedAtIsLeftOut(String useless) {
+  void undialableAddressIsIgnored(String useless) {
     assertThat(store.add(BOB, List.of(address(useless)), Provenance.USER, NOW)).isZero();
     assertThat(store.addresses(BOB, NOW)).isEmpty();
   }
 
   @Test
-  void anAddressOfAnotherPeerIsLeftOut() {
+  void addressOfAnotherPeerIsIgnored() {
     assertThat(store.add(BOB, List.of(ONE.withPeerId(peer(2))), Provenance.IDENTIFY, NOW)).isZero();
   }
 
@@ -132,18 +132,18 @@ class PeerstoreTest {
 
     store.add(BOB, List.of(ONE), Provenance.SEED, NOW);
     store.remove(BOB, ONE);
-    assertThat(store.addresses(BOB, NOW)).as("what is configured stays").containsExactly(TWO, ONE);
+    assertThat(store.addresses(BOB, NOW)).as("a seed address stays").containsExactly(TWO, ONE);
   }
 
   @Test
-  void aConnectionDoesNotBringBackWhatHasExpired() {
+  void connectingDoesNotReviveExpiredAddresses() {
     store.add(BOB, List.of(ONE), Provenance.PEER_EXCHANGE, NOW);
     store.connected(BOB, NOW + 10 * MINUTE);
     assertThat(store.addresses(BOB, NOW + 10 * MINUTE)).isEmpty();
   }
 
   @Test
-  void nothingIsStoredOfOurselves() {
+  void localPeerIsNeverStored() {
     store.add(SELF, List.of(ONE), Provenance.USER, NOW);
     store.connected(SELF, NOW);
     store.protocols(SELF, List.of("/x"), NOW);
@@ -153,7 +153,7 @@ class PeerstoreTest {
   }
 
   @Test
-  void keysAreKeptWhereTheIdDoesNotHoldThem() {
+  void keyIsStoredOnlyIfThePeerIdDoesNotEmbedIt() {
     Identity ecdsa = Identity.generate(KeyType.ECDSA, new Random(1));
     assertThat(store.key(ecdsa.peerId())).isEmpty();
     store.key(ecdsa.peerId(), ecdsa.publicKey(), NOW);
@@ -162,7 +162,7 @@ class PeerstoreTest {
     Identity ed25519 = Identity.ed25519(Bytes.wrap(new byte[32]));
     assertThat(store.key(ed25519.peerId())).contains(ed25519.publicKey());
     store.key(ed25519.peerId(), ed25519.publicKey(), NOW);
-    assertThat(store.info(ed25519.peerId(), NOW)).as("its id holds the key").isEmpty();
+    assertThat(store.info(ed25519.peerId(), NOW)).as("the peer ID embeds the key").isEmpty();
 
     assertThatThrownBy(() -> store.key(BOB, ecdsa.publicKey(), NOW))
         .isInstanceOf(IllegalArgumentException.class);
@@ -189,8 +189,8 @@ class PeerstoreTest {
 
   @Test
   void protocolsAndVersionsAreBounded() {
-    List<String> told = IntStream.range(0, 3_000).mapToObj(i -> "/p/" + i).toList();
-    store.protocols(BOB, told, NOW);
+    List<String> reported = IntStream.range(0, 3_000).mapToObj(i -> "/p/" + i).toList();
+    store.protocols(BOB, reported, NOW);
     store.protocols(peer(2), List.of("/ok", "/" + "x".repeat(256), "/ok"), NOW);
     store.versions(BOB, "agent\n" + "a".repeat(1_000_000), "ipfs/0.1.0", NOW);
 
@@ -198,7 +198,7 @@ class PeerstoreTest {
     assertThat(info(BOB).software().protocols())
         .hasSizeLessThanOrEqualTo(bounds.maxProtocols())
         .hasSizeGreaterThan(500)
-        .isEqualTo(told.subList(0, info(BOB).software().protocols().size()));
+        .isEqualTo(reported.subList(0, info(BOB).software().protocols().size()));
     assertThat(info(peer(2)).software().protocols()).containsExactly("/ok");
     assertThat(info(BOB).software().agentVersion()).startsWith("agenta").hasSize(256);
     assertThat(store.bytes()).isLessThan(2L * bounds.maxBytes());
@@ -230,7 +230,7 @@ class PeerstoreTest {
   }
 
   @Test
-  void boundsThatMakeNoSenseCannotBeConstructed() {
+  void invalidLimitsAreRejected() {
     PeerstoreConfig.PerPeer bounds = PeerstoreConfig.defaults().perPeer();
     PeerstoreConfig.Ttls ttls = PeerstoreConfig.defaults().ttls();
     assertThatThrownBy(() -> new PeerstoreConfig(1, 1 << 20, bounds, ttls))

@@ -17,7 +17,7 @@ import io.kaiku.swarm.peers.RecordSource.Volunteered;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Signed records in the peerstore: cases ID3 and GO-2023-2024. */
+/** Signed peer records in the peerstore, including the unsolicited records of GO-2023-2024. */
 class SignedRecordTest {
   private static final Identity BOB = Identity.ed25519(Bytes.fromHex("01".repeat(32)));
   private static final Identity EVE = Identity.ed25519(Bytes.fromHex("02".repeat(32)));
@@ -26,7 +26,7 @@ class SignedRecordTest {
   private final Peerstore store = new Peerstore(SELF, PeerstoreConfig.defaults());
 
   @Test
-  void aNewerRecordReplacesWhatWasClaimedBefore() throws MalformedException {
+  void newerRecordReplacesReportedAddresses() throws MalformedException {
     PeerId bob = BOB.peerId();
     store.add(bob, List.of(publicAddress(1)), Provenance.IDENTIFY, 0);
     store.add(bob, List.of(publicAddress(2)), Provenance.PEER_EXCHANGE, 0);
@@ -49,7 +49,7 @@ class SignedRecordTest {
   }
 
   @Test
-  void numbersAreUnsigned() throws MalformedException {
+  void sequenceNumbersAreUnsigned() throws MalformedException {
     accept(record(BOB, Long.MAX_VALUE, 1), BOB.peerId());
     assertThat(store.accept(record(BOB, -1, 2), new Requested(EVE.peerId()), 0)).isTrue();
     assertThat(store.accept(record(BOB, 0, 3), new Requested(EVE.peerId()), 0)).isFalse();
@@ -63,7 +63,7 @@ class SignedRecordTest {
   }
 
   @Test
-  void aRecordOfAnotherPeerIsNotTakenUnasked() throws MalformedException {
+  void unsolicitedThirdPartyRecordIsRejected() throws MalformedException {
     assertThat(accept(record(EVE, 1, 1), BOB.peerId())).isFalse();
     assertThat(store.snapshot(0)).isEmpty();
 
@@ -71,25 +71,25 @@ class SignedRecordTest {
   }
 
   @Test
-  void ourOwnRecordIsNotTakenFromOthers() throws MalformedException {
-    Peerstore ours = new Peerstore(BOB.peerId(), PeerstoreConfig.defaults());
-    assertThat(ours.accept(record(BOB, 9, 1), new Requested(EVE.peerId()), 0)).isFalse();
+  void recordOfTheLocalPeerIsRejected() throws MalformedException {
+    Peerstore bobsStore = new Peerstore(BOB.peerId(), PeerstoreConfig.defaults());
+    assertThat(bobsStore.accept(record(BOB, 9, 1), new Requested(EVE.peerId()), 0)).isFalse();
   }
 
   @Test
-  void hearsayAboutAPeerThatSignedARecordIsNotTaken() throws MalformedException {
+  void unsignedAddressesAreIgnoredOnceARecordIsStored() throws MalformedException {
     accept(record(BOB, 1, 1), BOB.peerId());
     store.add(BOB.peerId(), List.of(publicAddress(2)), Provenance.PEER_EXCHANGE, 0);
     assertThat(store.addresses(BOB.peerId(), 0)).containsExactly(addresses(1));
   }
 
   @Test
-  void anEnvelopeThatIsBentIsNoRecord() throws MalformedException {
+  void tamperedEnvelopeIsRejected() throws MalformedException {
     byte[] envelope = envelope(BOB, 1, 1).toArray();
     for (int i = 0; i < envelope.length; i++) {
-      byte[] bent = envelope.clone();
-      bent[i] ^= 1;
-      assertThatThrownBy(() -> SignedRecord.open(Bytes.wrap(bent)))
+      byte[] tampered = envelope.clone();
+      tampered[i] ^= 1;
+      assertThatThrownBy(() -> SignedRecord.open(Bytes.wrap(tampered)))
           .as("byte " + i)
           .isInstanceOf(MalformedException.class);
     }
@@ -99,7 +99,7 @@ class SignedRecordTest {
     return store.accept(record, new Volunteered(connection), 0);
   }
 
-  /** A record that went over the wire. */
+  /** Returns a record that has been encoded and decoded again. */
   private static SignedRecord record(Identity signer, long seq, int... addresses)
       throws MalformedException {
     return SignedRecord.open(envelope(signer, seq, addresses));
