@@ -8,12 +8,12 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.HostPair;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.Wait;
 import org.junit.jupiter.api.AfterEach;
@@ -33,19 +33,9 @@ class BufferedBytesTest {
   }
 
   private void start(TimeoutConfig timeouts) {
-    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
-            new NettyConfig(
-                defaults.security(),
-                defaults.threads(),
-                defaults.sockets(),
-                timeouts,
-                defaults.substreams(),
-                defaults.yamux(),
-                defaults.webSocket()),
-            DnsConfig.defaults(),
-            TransportObserver.NONE);
+            NettyConfigs.with(timeouts), DnsConfig.defaults(), TransportObserver.NONE);
     pair = HostPair.of(identity -> netty.memory(identity, ""), Multiaddr.of("/memory/0"));
   }
 

@@ -22,10 +22,10 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.RawYamuxPeer;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.Wait;
@@ -375,17 +375,9 @@ class HostilePeerTest {
   }
 
   private void use(TimeoutConfig timeouts) {
-    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
-            new NettyConfig(
-                defaults.security(),
-                defaults.threads(),
-                defaults.sockets(),
-                timeouts,
-                defaults.substreams(),
-                defaults.yamux(),
-                defaults.webSocket()),
+            NettyConfigs.with(timeouts),
             DnsConfig.defaults(),
             (name, remote, detail) -> incidents.add(name));
     host = new TransportHost(1, identity -> netty.tcp(identity, "", List::of));

@@ -18,6 +18,7 @@ import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.QuicFrameForger;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
@@ -105,16 +106,8 @@ class QuicHostileTest {
   /** The codec retransmits nothing after a close, so closing must wait for acknowledgements. */
   @Test
   void closingFlushesOverALossyPath() {
-    NettyConfig normal = NettyConfig.defaults();
     var patient =
-        new NettyConfig(
-            normal.security(),
-            normal.threads(),
-            normal.sockets(),
-            new NettyConfig.TimeoutConfig(5_000, 10_000, 10_000, 60_000, 15_000),
-            normal.substreams(),
-            normal.yamux(),
-            normal.webSocket());
+        NettyConfigs.with(new NettyConfig.TimeoutConfig(5_000, 10_000, 10_000, 60_000, 15_000));
     NettyTransports lingering =
         NettyTransports.start(patient, DnsConfig.defaults(), TransportObserver.NONE);
     try (UdpProxy proxy = new UdpProxy(listener.listen(ANY_ADDRESS));

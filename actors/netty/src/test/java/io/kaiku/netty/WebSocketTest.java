@@ -12,11 +12,11 @@ import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.RawYamuxPeer;
 import io.kaiku.netty.testing.TestCertificate;
 import io.kaiku.netty.testing.TransportHost;
@@ -296,17 +296,9 @@ class WebSocketTest {
   }
 
   private void use(TimeoutConfig timeouts, WebSocketConfig files) {
-    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
-            new NettyConfig(
-                defaults.security(),
-                defaults.threads(),
-                defaults.sockets(),
-                timeouts,
-                defaults.substreams(),
-                defaults.yamux(),
-                files),
+            NettyConfigs.with(timeouts, files),
             DnsConfig.defaults(),
             (name, remote, detail) -> incidents.add(name));
     host = new TransportHost(1, identity -> netty.tcp(identity, "", () -> keys));

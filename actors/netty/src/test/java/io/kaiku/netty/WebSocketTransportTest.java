@@ -10,6 +10,7 @@ import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.Wait;
 import java.nio.file.Path;
 import java.util.List;
@@ -26,17 +27,9 @@ class WebSocketTransportTest implements TransportContract, SubstreamContract {
 
   @BeforeAll
   void start(@TempDir Path directory) throws Exception {
-    NettyConfig defaults = NettyConfig.defaults();
     netty =
         NettyTransports.start(
-            new NettyConfig(
-                defaults.security(),
-                defaults.threads(),
-                defaults.sockets(),
-                defaults.timeouts(),
-                defaults.substreams(),
-                defaults.yamux(),
-                certificates(directory)),
+            NettyConfigs.with(NettyConfig.TimeoutConfig.defaults(), certificates(directory)),
             DnsConfig.defaults(),
             TransportObserver.NONE);
   }

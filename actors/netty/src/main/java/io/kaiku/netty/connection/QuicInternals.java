@@ -41,9 +41,11 @@ public final class QuicInternals {
       find("recvComplete", MethodType.methodType(void.class));
 
   private static final @Nullable MethodHandle PROCESS_RECEIVED = findProcessReceived();
-  private static final @Nullable MethodHandle NEXT_TIMEOUT = findTimeout();
+  private static final @Nullable MethodHandle NEXT_TIMEOUT =
+      findQuicheFunction("quiche_conn_timeout_as_nanos", long.class);
   private static final @Nullable MethodHandle SEND_DATAGRAM = findSendDatagram();
-  private static final @Nullable MethodHandle IDS_LEFT = findIdsLeft();
+  private static final @Nullable MethodHandle IDS_LEFT =
+      findQuicheFunction("quiche_conn_scids_left", int.class);
   private static final @Nullable MethodHandle RECEIVE = findReceive(codecVersion());
 
   /** QUICHE_ERR_DONE: quiche had nothing to do for a packet, which is not an error. */
@@ -291,27 +293,16 @@ public final class QuicInternals {
     }
   }
 
-  private static @Nullable MethodHandle findIdsLeft() {
+  /** Finds a native quiche function whose only argument is the connection. */
+  private static @Nullable MethodHandle findQuicheFunction(String name, Class<?> result) {
     return findOnConnection(
         (channel, connection) ->
             MethodHandles.filterReturnValue(
                 channel.findVirtual(connection, "address", MethodType.methodType(long.class)),
                 channel.findStatic(
                     Class.forName(CODEC + "Quiche"),
-                    "quiche_conn_scids_left",
-                    MethodType.methodType(int.class, long.class))));
-  }
-
-  /** Finds the method that returns the nanoseconds until quiche's next timer. */
-  private static @Nullable MethodHandle findTimeout() {
-    return findOnConnection(
-        (channel, connection) ->
-            MethodHandles.filterReturnValue(
-                channel.findVirtual(connection, "address", MethodType.methodType(long.class)),
-                channel.findStatic(
-                    Class.forName(CODEC + "Quiche"),
-                    "quiche_conn_timeout_as_nanos",
-                    MethodType.methodType(long.class, long.class))));
+                    name,
+                    MethodType.methodType(result, long.class))));
   }
 
   private static @Nullable MethodHandle findProcessReceived() {

@@ -1,15 +1,11 @@
 package io.kaiku.netty.socket;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
-import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Role;
-import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.connection.RawConnection;
-import io.kaiku.netty.connection.UpgradeHandler;
 import io.kaiku.netty.engine.Channels;
 import io.kaiku.netty.websocket.Encapsulation;
 import io.netty.buffer.ByteBuf;
@@ -106,7 +102,8 @@ final class ListeningSocket {
     accepted.pipeline().fireExceptionCaught(new IOException("evicted to admit a newer connection"));
   }
 
-  private void upgrade(ChannelHandlerContext ctx, Encapsulation encapsulation, HalfOpen callback) {
+  private void upgrade(
+      ChannelHandlerContext ctx, Encapsulation encapsulation, InboundUpgrade callback) {
     Multiaddr remote = transport.channelType().addressOf(ctx.channel().remoteAddress());
     RawConnection raw =
         transport.rawConnection(
@@ -182,8 +179,8 @@ final class ListeningSocket {
       }
       transport.channels().add(accepted, () -> Channels.close(accepted));
       halfOpen.add(accepted);
-      HalfOpen callback =
-          new HalfOpen(
+      InboundUpgrade callback =
+          new InboundUpgrade(
               transport.channels(),
               accepted,
               inbound,
@@ -232,10 +229,10 @@ final class ListeningSocket {
     private static final int CLIENT_HELLO = 1;
 
     private final Set<Encapsulation> kinds;
-    private final HalfOpen callback;
+    private final InboundUpgrade callback;
     private @Nullable Future<?> timeout;
 
-    EncapsulationDetector(Set<Encapsulation> kinds, HalfOpen callback) {
+    EncapsulationDetector(Set<Encapsulation> kinds, InboundUpgrade callback) {
       this.kinds = kinds;
       this.callback = callback;
     }
@@ -300,54 +297,6 @@ final class ListeningSocket {
       Channel listening = ctx.channel();
       reportIncident(
           "listener.accept_failed", listening, listening.localAddress(), cause.toString());
-    }
-  }
-
-  /**
-   * Holds the admission permit of an inbound connection during its upgrade. Hands the connection
-   * and the permit to {@link Inbound} on success, and releases the permit on failure.
-   */
-  static final class HalfOpen implements UpgradeHandler.Callback {
-    private final ChannelRegistry sockets;
-    private final Channel accepted;
-    private final Inbound inbound;
-    private final Inbound.Permit permit;
-    private final Runnable onFinished;
-
-    HalfOpen(
-        ChannelRegistry sockets,
-        Channel accepted,
-        Inbound inbound,
-        Inbound.Permit permit,
-        Runnable onFinished) {
-      this.sockets = sockets;
-      this.accepted = accepted;
-      this.inbound = inbound;
-      this.permit = permit;
-      this.onFinished = onFinished;
-    }
-
-    @Override
-    public void onUpgraded(Connection connection) {
-      sockets.onUpgraded(accepted, connection);
-      onFinished.run();
-      try {
-        inbound.connected(connection, permit);
-      } catch (RuntimeException thrown) {
-        connection.close(ErrorCode.NO_ERROR, "the connection handler threw " + thrown);
-        permit.release();
-      }
-    }
-
-    @Override
-    public void onFailure(TransportException failure) {
-      abort();
-    }
-
-    /** Releases the permit once the channel, which is closed or closing, has closed. */
-    void abort() {
-      onFinished.run();
-      accepted.closeFuture().addListener(closed -> permit.release());
     }
   }
 }

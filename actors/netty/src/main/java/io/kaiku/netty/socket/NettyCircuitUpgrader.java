@@ -69,7 +69,7 @@ public final class NettyCircuitUpgrader implements Circuits {
       return;
     }
     RawConnection raw = raw(channel, circuit, Direction.INBOUND, remote.withoutPeerId(), limited);
-    var halfOpen = new ListeningSocket.HalfOpen(channels, channel, inbound, permit.get(), () -> {});
+    var halfOpen = new InboundUpgrade(channels, channel, inbound, permit.get(), () -> {});
     channel.start(new UpgradeHandler(raw, raw.context().offer(), Optional.empty(), halfOpen));
   }
 

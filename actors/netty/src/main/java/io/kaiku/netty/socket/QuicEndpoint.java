@@ -654,7 +654,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         channel,
         QuicTransport.addressOf(route.peer),
         transport.deadlines().upgradeMs(),
-        new ListeningSocket.HalfOpen(
+        new InboundUpgrade(
             transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel)));
   }
 

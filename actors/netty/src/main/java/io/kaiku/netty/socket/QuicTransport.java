@@ -121,7 +121,7 @@ public final class QuicTransport extends AbstractTransport {
 
   @Override
   public boolean listens(Multiaddr address) {
-    return TcpChannelType.isSocket(withoutQuic(address), Protocol.UDP);
+    return SocketAddresses.isHostAndPort(withoutQuic(address), Protocol.UDP);
   }
 
   @Override
@@ -136,12 +136,12 @@ public final class QuicTransport extends AbstractTransport {
 
   @Override
   Optional<SocketAddress> connectAddress(Multiaddr address) {
-    return TcpChannelType.socketAddress(withoutQuic(address), Protocol.UDP);
+    return SocketAddresses.of(withoutQuic(address), Protocol.UDP);
   }
 
   @Override
   CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-    return TcpChannelType.resolved(address, resolver, this::connectAddress);
+    return SocketAddresses.resolve(address, resolver, this::connectAddress);
   }
 
   @Override
@@ -175,7 +175,8 @@ public final class QuicTransport extends AbstractTransport {
   }
 
   List<Multiaddr> listenAddresses(InetSocketAddress bound) {
-    return TcpChannelType.reachable(bound.getAddress(), engine.ip6OnlyOption().isPresent()).stream()
+    return SocketAddresses.reachableIps(bound.getAddress(), engine.ip6OnlyOption().isPresent())
+        .stream()
         .map(ip -> addressOf(new InetSocketAddress(ip, bound.getPort())))
         .toList();
   }

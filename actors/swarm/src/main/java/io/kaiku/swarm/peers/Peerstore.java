@@ -8,6 +8,7 @@ import io.kaiku.kernel.record.SignedRecord;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -113,10 +114,8 @@ public final class Peerstore {
     if (!peer.matches(key)) {
       throw new IllegalArgumentException("the key belongs to " + PeerId.of(key) + ", not " + peer);
     }
-    if (peer.publicKey().isEmpty() && !peer.equals(self)) {
-      PeerEntry entry = entries.getOrAdd(peer, nowMs);
-      entry.key = key;
-      entries.commit(entry, nowMs);
+    if (peer.publicKey().isEmpty()) {
+      update(peer, nowMs, entry -> entry.key = key);
     }
   }
 
@@ -128,29 +127,17 @@ public final class Peerstore {
 
   /** Replaces a peer's protocols. Those beyond the per-peer limits are dropped. */
   public void protocols(PeerId peer, Collection<String> protocols, long nowMs) {
-    if (!peer.equals(self)) {
-      PeerEntry entry = entries.getOrAdd(peer, nowMs);
-      entry.protocols(protocols);
-      entries.commit(entry, nowMs);
-    }
+    update(peer, nowMs, entry -> entry.protocols(protocols));
   }
 
   /** Replaces a peer's version strings, removing control characters and truncating long values. */
   public void versions(PeerId peer, String agentVersion, String protocolVersion, long nowMs) {
-    if (!peer.equals(self)) {
-      PeerEntry entry = entries.getOrAdd(peer, nowMs);
-      entry.versions(agentVersion, protocolVersion);
-      entries.commit(entry, nowMs);
-    }
+    update(peer, nowMs, entry -> entry.versions(agentVersion, protocolVersion));
   }
 
   /** Updates a peer's labels. A peer with a name is never evicted. */
   public void label(PeerId peer, UnaryOperator<PeerLabels> change, long nowMs) {
-    if (!peer.equals(self)) {
-      PeerEntry entry = entries.getOrAdd(peer, nowMs);
-      entry.labels = change.apply(entry.labels);
-      entries.commit(entry, nowMs);
-    }
+    update(peer, nowMs, entry -> entry.labels = change.apply(entry.labels));
   }
 
   /**
@@ -158,13 +145,14 @@ public final class Peerstore {
    * connected.
    */
   public void connected(PeerId peer, long nowMs) {
-    if (!peer.equals(self)) {
-      PeerEntry entry = entries.getOrAdd(peer, nowMs);
-      entry.expire(nowMs);
-      entry.connected = true;
-      entry.met = true;
-      entries.commit(entry, nowMs);
-    }
+    update(
+        peer,
+        nowMs,
+        entry -> {
+          entry.expire(nowMs);
+          entry.connected = true;
+          entry.met = true;
+        });
   }
 
   /** Records that a peer's last connection has closed, and extends the expiry of its addresses. */
@@ -223,6 +211,15 @@ public final class Peerstore {
   /** Returns the estimated heap size of all entries. */
   long bytes() {
     return entries.bytes();
+  }
+
+  /** Changes a remote peer's entry, creating it if needed, and then enforces the limits. */
+  private void update(PeerId peer, long nowMs, Consumer<PeerEntry> change) {
+    if (!peer.equals(self)) {
+      PeerEntry entry = entries.getOrAdd(peer, nowMs);
+      change.accept(entry);
+      entries.commit(entry, nowMs);
+    }
   }
 
   private int put(
