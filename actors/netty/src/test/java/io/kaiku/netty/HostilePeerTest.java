@@ -184,12 +184,24 @@ class HostilePeerTest {
   @ParameterizedTest
   @MethodSource("violations")
   void invalidFrameClosesTheConnection(Bytes frames) {
+    Connection connection;
     try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
-      Connection connection = host.nextInbound();
+      connection = host.nextInbound();
       peer.send(frames);
       assertThat(peer.readFrame(GO_AWAY).length()).isEqualTo(1);
+      peer.awaitClose();
+    }
+    assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+    assertThat(incidents).containsExactly("connection.muxer_violation");
+  }
+
+  @Test
+  void violatorThatKeepsItsSocketOpenIsDroppedAfterTheLingerTime() {
+    restart(new TimeoutConfig(5_000, 10_000, 10_000, 50, 15_000));
+    try (RawYamuxPeer peer = RawYamuxPeer.upgraded(listen(new CountingGate()))) {
+      Connection connection = host.nextInbound();
+      peer.send(frame(0, PING, SYN, 1, 7));
       assertThat(Wait.value(connection.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
-      assertThat(incidents).containsExactly("connection.muxer_violation");
     }
   }
 

@@ -40,7 +40,7 @@ class InboundPublisherTckTest {
      * interval.
      */
     public Rules() {
-      super(new TestEnvironment(5_000, 50));
+      super(new TestEnvironment(5_000, 50, 20));
     }
 
     @Override

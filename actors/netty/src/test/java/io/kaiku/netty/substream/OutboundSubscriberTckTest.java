@@ -37,7 +37,7 @@ class OutboundSubscriberTckTest {
      * interval.
      */
     public Rules() {
-      super(new TestEnvironment(5_000, 50));
+      super(new TestEnvironment(5_000, 50, 20));
     }
 
     @Override
