@@ -94,7 +94,7 @@ final class DeliveryPipeline {
    *     takes the time that it takes
    */
   void judge(Validate asked, Credit credit) {
-    Check check = new Check(asked, credit, asked.validate() ? judgeOf(asked) : null);
+    Check check = new Check(asked, credit, asked.runValidator() ? judgeOf(asked) : null);
     if (asked.verifySignature()) {
       credit.hold();
       int author = Objects.hashCode(asked.message().from());
@@ -108,7 +108,7 @@ final class DeliveryPipeline {
     return judges
         .child(
             asked.message().topic(),
-            () -> ValidatorActor.create(settings.maxConcurrentVerdicts(), tools, locals.executor))
+            () -> ValidatorActor.create(settings.maxConcurrentValidations(), tools, locals.executor))
         .orElse(null);
   }
 
@@ -126,7 +126,7 @@ final class DeliveryPipeline {
     Validate asked = check.asked();
     long ticket = asked.ticket();
     PubSub.TopicValidator validator = locals.topics.validator(asked.message().topic());
-    if (!asked.validate() || validator == null) {
+    if (!asked.runValidator() || validator == null) {
       answers.accept(ValidationResult.ACCEPT, ticket);
       return;
     }
@@ -137,7 +137,7 @@ final class DeliveryPipeline {
     check
         .judge()
         .tell(
-            new ValidatorActor.Judge(asked, validator, verdict -> answers.accept(verdict, ticket)));
+            new ValidatorActor.ValidateMessage(asked, validator, verdict -> answers.accept(verdict, ticket)));
   }
 
   private record Check(

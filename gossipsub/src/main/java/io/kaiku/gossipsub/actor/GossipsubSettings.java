@@ -5,9 +5,9 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubConfig;
 import io.kaiku.gossipsub.core.GossipsubConfig.GossipParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
+import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
+import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
@@ -30,9 +30,9 @@ import java.util.Locale;
  * @param maxWaitingBytes what their payload may take, in bytes
  * @param minAckTimeoutMs the least time that a publisher waits for an acknowledgement
  * @param verifiers how many signatures are verified at a time
- * @param maxConcurrentVerdicts how many messages of one topic its validator judges at a time
+ * @param maxConcurrentValidations how many messages of one topic its validator judges at a time
  * @param direct the addresses of direct peers
- * @param closed whether only members can connect
+ * @param privateNetwork whether only members can connect
  * @param topic what {@link #applyOverrides} falls back on
  */
 public record GossipsubSettings(
@@ -43,12 +43,12 @@ public record GossipsubSettings(
     long maxWaitingBytes,
     long minAckTimeoutMs,
     int verifiers,
-    int maxConcurrentVerdicts,
+    int maxConcurrentValidations,
     List<Multiaddr> direct,
-    boolean closed,
+    boolean privateNetwork,
     Config topic) {
   /** What the fields of a message beside its payload may take, in bytes. */
-  static final int ROOM_BYTES = 4_096;
+  static final int ENVELOPE_BYTES = 4_096;
 
   /** The default RPC size limit, here and in other implementations. */
   private static final int STANDARD_RPC_BYTES = 1 << 20;
@@ -61,15 +61,15 @@ public record GossipsubSettings(
 
   /** Refuses values that cannot work. */
   public GossipsubSettings {
-    requireFit(router.topicDefaults(), closed);
+    requireSafePolicy(router.topicDefaults(), privateNetwork);
     int maxDataBytes = router.topicDefaults().maxDataBytes();
     require(
-        maxDataBytes <= rpcCeilingBytes - ROOM_BYTES,
+        maxDataBytes <= rpcCeilingBytes - ENVELOPE_BYTES,
         "topic.max-data-bytes is "
             + maxDataBytes
             + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes (at its default,"
             + " max-pending-bytes), to leave "
-            + ROOM_BYTES
+            + ENVELOPE_BYTES
             + " bytes for other fields");
     require(
         maxWaiting >= 1 && maxWaitingBytes >= 65_536,
@@ -84,8 +84,8 @@ public record GossipsubSettings(
         verifiers >= 1 && verifiers <= 64,
         "validation.verifiers is 1 to 64, or auto, not " + verifiers);
     require(
-        maxConcurrentVerdicts >= 1 && maxConcurrentVerdicts <= 4_096,
-        "validation.max-concurrent is 1 to 4096, not " + maxConcurrentVerdicts);
+        maxConcurrentValidations >= 1 && maxConcurrentValidations <= 4_096,
+        "validation.max-concurrent is 1 to 4096, not " + maxConcurrentValidations);
   }
 
   /**
@@ -138,14 +138,14 @@ public record GossipsubSettings(
             config.getDuration("timing.prune-backoff").toMillis(),
             config.getDuration("timing.unsubscribe-backoff").toMillis());
     var peer =
-        new PerPeer(
+        new PeerLimits(
             config.getInt("limits.peer.max-topics"),
             config.getInt("limits.peer.max-topic-bytes"),
             config.getInt("limits.peer.max-ihave-rpcs"),
             config.getInt("limits.peer.max-ids"),
             config.getInt("limits.peer.max-retransmissions"));
     var limits =
-        new Limits(
+        new RouterLimits(
             peer,
             config.getInt("limits.max-pending"),
             share(config.getBytes("limits.max-pending-bytes")),
@@ -162,7 +162,7 @@ public record GossipsubSettings(
     boolean rpcGrows = configuredRpcBytes == STANDARD_RPC_BYTES;
     int maxRpcBytes =
         rpcGrows
-            ? Math.max(STANDARD_RPC_BYTES, defaults.maxDataBytes() + ROOM_BYTES)
+            ? Math.max(STANDARD_RPC_BYTES, defaults.maxDataBytes() + ENVELOPE_BYTES)
             : configuredRpcBytes;
     return new GossipsubSettings(
         new GossipsubConfig(
@@ -209,7 +209,7 @@ public record GossipsubSettings(
           "topic has no " + setting.getKey() + ": see reference.conf");
     }
     TopicConfig changed = applyOverrides(rules, said, topic);
-    requireFit(changed, closed);
+    requireSafePolicy(changed, privateNetwork);
     return changed;
   }
 
@@ -247,7 +247,7 @@ public record GossipsubSettings(
         : rules;
   }
 
-  static void requireFit(TopicConfig rules, boolean closed) {
+  static void requireSafePolicy(TopicConfig rules, boolean closed) {
     require(
         closed || rules.policy() != SignaturePolicy.HOP_BY_HOP,
         "topic.signature-policy hop-by-hop believes whoever can connect, and anybody can: set"

@@ -278,15 +278,15 @@ final class GossipsubShell
         }
       }
       case GossipsubEvent.IDontWantReceived(PeerId by, Bytes id) -> carrier.cancel(by, id);
-      case GossipsubEvent.PartReceived(PeerId from, var part) -> locals.partReceived(from, part);
+      case GossipsubEvent.PartialReceived(PeerId from, var part) -> locals.partReceived(from, part);
       case GossipsubEvent.PublishRejected(long token, var topic, String remedy) ->
           locals.publications.refused(token, remedy);
       case GossipsubEvent.TopicChanged(String topic, int peers, int meshPeers) -> {
         show(topic);
-        worth.mesh(topic, router.meshOf(topic));
+        worth.update(topic, router.meshOf(topic));
       }
       case GossipsubEvent.PeersExchanged(PeerId from, var topic, var peers) ->
-          exchanged.named(from, peers);
+          exchanged.dial(from, peers);
       case GossipsubEvent.Dropped refused -> metrics.refused(refused);
     }
   }
@@ -379,7 +379,7 @@ final class GossipsubShell
 
   @Override
   public void rerouted(PeerId peer) {
-    driver.command(new GossipsubCommand.Greet(peer));
+    driver.command(new GossipsubCommand.ResendSubscriptions(peer));
   }
 
   @Override
@@ -404,7 +404,7 @@ final class GossipsubShell
 
   private void begin() {
     begun = true;
-    locals.rated.forEach((peer, score) -> driver.command(new GossipsubCommand.Rate(peer, score)));
+    locals.rated.forEach((peer, score) -> driver.command(new GossipsubCommand.SetAppScore(peer, score)));
     locals.publications.begin();
     locals.topics.takeChanged();
     locals.topics.names().forEach(this::tell);
@@ -506,8 +506,8 @@ final class GossipsubShell
   private void tell(String topic, Wanted wanted) {
     Wanted known = told.getOrDefault(topic, Wanted.NOTHING);
     TopicConfig config = Objects.requireNonNullElse(wanted.config(), defaults);
-    if (config.maxDataBytes() > maxRpcBytes - GossipsubSettings.ROOM_BYTES) {
-      maxRpcBytes = config.maxDataBytes() + GossipsubSettings.ROOM_BYTES;
+    if (config.maxDataBytes() > maxRpcBytes - GossipsubSettings.ENVELOPE_BYTES) {
+      maxRpcBytes = config.maxDataBytes() + GossipsubSettings.ENVELOPE_BYTES;
       carrier.resize(LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes));
     }
     if (wanted.joined()) {
@@ -572,7 +572,7 @@ final class GossipsubShell
           .filter(locals.topics::hasSubscribers)
           .forEach(topic -> droppedAtClose.put(topic, 0L));
       moving.clear();
-      driver.command(new GossipsubCommand.Retire());
+      driver.command(new GossipsubCommand.UnsubscribeAll());
       told.replaceAll((topic, known) -> new Wanted(known.config(), false));
       locals.complete();
     }

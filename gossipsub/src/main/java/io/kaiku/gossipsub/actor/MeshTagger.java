@@ -27,7 +27,7 @@ final class MeshTagger {
   }
 
   /** These are in the mesh of the topic now. */
-  void mesh(String topic, Collection<PeerId> now) {
+  void update(String topic, Collection<PeerId> now) {
     Set<PeerId> after = new HashSet<>(now);
     Set<PeerId> before = after.isEmpty() ? meshes.remove(topic) : meshes.put(topic, after);
     if (before != null) {

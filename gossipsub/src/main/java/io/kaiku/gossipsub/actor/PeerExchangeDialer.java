@@ -26,7 +26,7 @@ final class PeerExchangeDialer {
     this.budget = new PeerExchangeBudget(context.tools().clock().nowMs());
   }
 
-  void named(PeerId from, List<PeerInfo> peers) {
+  void dial(PeerId from, List<PeerInfo> peers) {
     for (PeerInfo info : peers) {
       if (isStranger(info) && counted(budget.tryVerify(context.tools().clock().nowMs()))) {
         cpu.execute(() -> verify(from, info));

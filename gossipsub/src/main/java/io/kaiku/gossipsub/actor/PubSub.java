@@ -2,7 +2,7 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
-import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
+import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.Score;
@@ -178,14 +178,14 @@ public final class PubSub {
    * @throws IllegalArgumentException if messages may be larger than what the peer reads
    */
   public void configure(String topic, TopicConfig config) {
-    if (config.maxDataBytes() > settings.rpcCeilingBytes() - GossipsubSettings.ROOM_BYTES) {
+    if (config.maxDataBytes() > settings.rpcCeilingBytes() - GossipsubSettings.ENVELOPE_BYTES) {
       throw new IllegalArgumentException(
           "messages of "
               + config.maxDataBytes()
               + " bytes do not fit: lower maxDataBytes, or raise"
               + " kaiku.gossipsub.limits.max-rpc-bytes (at its default, max-pending-bytes)");
     }
-    GossipsubSettings.requireFit(config, settings.closed());
+    GossipsubSettings.requireSafePolicy(config, settings.privateNetwork());
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {
       LOG.info(
           "events of {} are not signed: any member can publish in the name of any other", topic);
@@ -226,7 +226,7 @@ public final class PubSub {
     rated.compute(peer, (same, before) -> score == 0 ? null : score);
     var now = router;
     if (now != null) {
-      now.tell(new GossipsubModule.Pass(new GossipsubCommand.Rate(peer, score), () -> {}));
+      now.tell(new GossipsubModule.Pass(new GossipsubCommand.SetAppScore(peer, score), () -> {}));
     }
   }
 
@@ -261,7 +261,7 @@ public final class PubSub {
     if (now == null || !room.tryAcquire()) {
       return false;
     }
-    now.tell(new GossipsubModule.Pass(new GossipsubCommand.SendPart(to, part), room::release));
+    now.tell(new GossipsubModule.Pass(new GossipsubCommand.SendPartial(to, part), room::release));
     return true;
   }
 
@@ -484,7 +484,7 @@ public final class PubSub {
    * @throws IllegalArgumentException if it is not
    */
   public String checkName(String topic) {
-    PerPeer limits = settings.router().limits().peer();
+    PeerLimits limits = settings.router().limits().peer();
     if (!limits.isTopicName(topic)) {
       throw new IllegalArgumentException(
           "a topic is named by 1 to "

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Request> {
   /** What a router waits for a verdict. */
-  static final long DEADLINE_MS = 30_000;
+  static final long TIMEOUT_MS = 30_000;
 
   /** What the judge is told. */
   sealed interface Request {}
@@ -37,7 +37,7 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
    *
    * @param answer takes the verdict; called in the actor
    */
-  record Judge(Validate message, PubSub.TopicValidator validator, Consumer<ValidationResult> answer)
+  record ValidateMessage(Validate message, PubSub.TopicValidator validator, Consumer<ValidationResult> answer)
       implements Request {}
 
   /** The topic has no validator any more: end when all is judged. */
@@ -50,7 +50,7 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
   /** Look for those that are late. */
   private record Look() implements Request {}
 
-  private record Case(Judge asked, long sinceMs) {}
+  private record Case(ValidateMessage asked, long sinceMs) {}
 
   private final TimerScheduler<Request> timers;
   private final int maxConcurrent;
@@ -95,9 +95,9 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
           return Behaviors.stopped();
         }
         retired = true;
-        timers.startSingleTimer(Retire.class, request, Duration.ofMillis(DEADLINE_MS));
+        timers.startSingleTimer(Retire.class, request, Duration.ofMillis(TIMEOUT_MS));
       }
-      case Judge asked -> waiting.add(new Case(asked, tools.clock().nowMs()));
+      case ValidateMessage asked -> waiting.add(new Case(asked, tools.clock().nowMs()));
       case Judged(long number, var verdict, var failure) -> judged(number, verdict, failure);
       case Look() -> {
         forgetLate(running.values().iterator());
@@ -109,7 +109,7 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
     }
     if (!running.isEmpty() && !timers.isTimerActive(Look.class)) {
       long oldestMs = running.values().iterator().next().sinceMs();
-      long dueMs = Math.max(1, oldestMs + DEADLINE_MS - tools.clock().nowMs());
+      long dueMs = Math.max(1, oldestMs + TIMEOUT_MS - tools.clock().nowMs());
       timers.startSingleTimer(Look.class, new Look(), Duration.ofMillis(dueMs));
     }
     return this;
@@ -119,7 +119,7 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
     long number = ++begun;
     running.put(number, next);
     ActorRef<Request> self = getContext().getSelf();
-    Judge asked = next.asked();
+    ValidateMessage asked = next.asked();
     users.execute(
         () -> {
           try {
@@ -158,7 +158,7 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
   }
 
   private void forgetLate(Iterator<Case> oldestFirst) {
-    long lateMs = tools.clock().nowMs() - DEADLINE_MS;
+    long lateMs = tools.clock().nowMs() - TIMEOUT_MS;
     while (oldestFirst.hasNext() && oldestFirst.next().sinceMs() - lateMs <= 0) {
       oldestFirst.remove();
       tools.counters().count("validator.late");

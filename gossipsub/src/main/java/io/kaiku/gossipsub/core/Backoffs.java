@@ -20,8 +20,8 @@ final class Backoffs {
 
   /** One back-off: when it was last begun, and how often the peer has broken it. */
   static final class Backoff {
-    long beganMs;
-    int broken;
+    long startedMs;
+    int violations;
     private long untilMs;
   }
 
@@ -44,7 +44,7 @@ final class Backoffs {
   }
 
   /** Begins or extends a back-off, for at most {@link #MAX_MS}; it never becomes shorter. */
-  void begin(String topic, PeerId peer, long durationMs, long nowMs) {
+  void add(String topic, PeerId peer, long durationMs, long nowMs) {
     var key = new Key(topic, peer);
     long wanted = nowMs + Math.clamp(durationMs, 0, MAX_MS);
     Backoff known = all.get(key);
@@ -56,26 +56,26 @@ final class Backoffs {
       known.untilMs = wanted;
       all.put(key, known);
     }
-    known.beganMs = nowMs;
+    known.startedMs = nowMs;
     if (wanted - known.untilMs > 0) {
       known.untilMs = wanted;
     }
   }
 
   /** Turns seconds from the wire, an unsigned 64-bit number, into milliseconds without overflow. */
-  static long msOf(long unsignedSeconds) {
+  static long toMillis(long unsignedSeconds) {
     return Long.compareUnsigned(unsignedSeconds, MAX_MS / 1000) > 0
         ? MAX_MS
         : unsignedSeconds * 1000;
   }
 
   /** The back-off that a GRAFT from the peer would break now. */
-  @Nullable Backoff running(String topic, PeerId peer, long nowMs) {
+  @Nullable Backoff active(String topic, PeerId peer, long nowMs) {
     return remainingMs(topic, peer, nowMs) > 0 ? all.get(new Key(topic, peer)) : null;
   }
 
   /** Whether a GRAFT of ours would come too early. */
-  boolean forbidsOurGraft(String topic, PeerId peer, long nowMs) {
+  boolean blocksGraft(String topic, PeerId peer, long nowMs) {
     return remainingMs(topic, peer, nowMs) > -slackMs;
   }
 

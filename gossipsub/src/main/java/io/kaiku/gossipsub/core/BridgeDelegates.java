@@ -17,15 +17,15 @@ final class BridgeDelegates {
   private final long patienceMs;
 
   /** By the mark of the data centre. */
-  private final Map<Integer, Deputy> all = new LinkedHashMap<>();
+  private final Map<Integer, Delegate> all = new LinkedHashMap<>();
 
-  private static final class Deputy {
+  private static final class Delegate {
     final Neighbour peer;
 
     /** When its next report is due. */
     long dueMs = Long.MAX_VALUE;
 
-    Deputy(Neighbour peer) {
+    Delegate(Neighbour peer) {
       this.peer = peer;
     }
   }
@@ -35,21 +35,21 @@ final class BridgeDelegates {
   }
 
   /** A neighbour reports that a message of ours has entered a data centre. */
-  void reached(int dataCentre, Neighbour by) {
-    Deputy present = all.get(dataCentre);
+  void onReached(int dataCentre, Neighbour by) {
+    Delegate present = all.get(dataCentre);
     if (present == null ? all.size() < MessageForwarder.MAX_BRIDGES : present.peer == by) {
-      all.put(dataCentre, new Deputy(by));
+      all.put(dataCentre, new Delegate(by));
     }
   }
 
   /** The first hop of a message, grouped by what is written beside their copies. */
-  Map<Served, List<Neighbour>> share(Served byUs, List<Neighbour> firstHop, long nowMs) {
-    all.keySet().removeIf(byUs::has);
+  Map<Served, List<Neighbour>> groupByServed(Served byUs, List<Neighbour> firstHop, long nowMs) {
+    all.keySet().removeIf(byUs::contains);
     all.values()
         .removeIf(one -> nowMs > one.dueMs || one.peer.slow || !firstHop.contains(one.peer));
     Map<Served, List<Neighbour>> shares = new LinkedHashMap<>();
     List<Neighbour> others = new ArrayList<>(firstHop);
-    for (Deputy deputy : all.values()) {
+    for (Delegate deputy : all.values()) {
       deputy.dueMs = Math.min(deputy.dueMs, nowMs + patienceMs);
       if (others.remove(deputy.peer)) {
         List<Integer> notItsOwn =
@@ -57,10 +57,10 @@ final class BridgeDelegates {
                 .filter(one -> one.getValue().peer != deputy.peer)
                 .map(Map.Entry::getKey)
                 .toList();
-        shares.computeIfAbsent(byUs.and(notItsOwn), first -> new ArrayList<>()).add(deputy.peer);
+        shares.computeIfAbsent(byUs.plus(notItsOwn), first -> new ArrayList<>()).add(deputy.peer);
       }
     }
-    shares.computeIfAbsent(byUs.and(all.keySet()), first -> new ArrayList<>()).addAll(others);
+    shares.computeIfAbsent(byUs.plus(all.keySet()), first -> new ArrayList<>()).addAll(others);
     return shares;
   }
 }

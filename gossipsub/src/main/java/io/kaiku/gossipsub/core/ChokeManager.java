@@ -4,7 +4,7 @@ import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.Mesh.Member;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension;
-import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -22,7 +22,7 @@ final class ChokeManager {
   private final Mesh mesh;
 
   /** What has come in a topic. */
-  static final class Traffic {
+  static final class TopicStats {
     /** The moving mean of payloads. */
     int meanBytes;
 
@@ -41,19 +41,19 @@ final class ChokeManager {
   }
 
   /** A peer was the first to bring a valid message. */
-  void brought(LocalTopic topic, Neighbour from, int bytes, boolean pulled) {
-    Traffic traffic = topic.traffic;
+  void onFirstDelivery(LocalTopic topic, Neighbour from, int bytes, boolean pulled) {
+    TopicStats traffic = topic.stats;
     if (traffic == null) {
-      traffic = new Traffic();
+      traffic = new TopicStats();
       traffic.meanBytes = bytes;
-      topic.traffic = traffic;
-      context.topics.touch(topic);
+      topic.stats = traffic;
+      context.topics.markChanged(topic);
     }
     traffic.meanBytes += Math.ceilDiv(bytes - traffic.meanBytes, 8);
-    int largeBytes = context.config.gossip().largeBytes();
+    int largeBytes = context.config.gossip().largeMessageBytes();
     if (traffic.large ? traffic.meanBytes < largeBytes / 2 : traffic.meanBytes >= largeBytes) {
       traffic.large = !traffic.large;
-      context.topics.touch(topic);
+      context.topics.markChanged(topic);
     }
     if (!pulled) {
       traffic.pushed++;
@@ -65,37 +65,37 @@ final class ChokeManager {
     }
     Member member = topic.member(from);
     if (member != null) {
-      member.firsts++;
+      member.firstDeliveries++;
     }
   }
 
   void heartbeat(LocalTopic topic) {
-    Traffic traffic = topic.traffic;
+    TopicStats traffic = topic.stats;
     if (traffic == null) {
       return;
     }
     if (traffic.pushed + traffic.pulled > 0) {
       for (Member member : topic.mesh) {
-        member.firsts = member.firsts < 0.1 ? 0 : 0.8 * member.firsts;
+        member.firstDeliveries = member.firstDeliveries < 0.1 ? 0 : 0.8 * member.firstDeliveries;
         member.lease = Math.max(0, member.lease - 1);
       }
     }
     traffic.pushed /= 2;
     traffic.pulled /= 2;
     traffic.promoted = false;
-    review(topic);
+    updateFeeds(topic);
   }
 
   /** Tells the peers of a mesh what has changed for them. */
-  void review(LocalTopic topic) {
-    if (context.scores.weightsOf(topic).expectsDeliveries()) {
+  void updateFeeds(LocalTopic topic) {
+    if (context.scorer.paramsOf(topic).expectsDeliveries()) {
       // P3 counts copies: an announcement proves nothing.
       topic.mesh.stream()
           .filter(member -> member.peer.kaiku)
-          .forEach(member -> ask(topic, member, Push.COPIES));
+          .forEach(member -> ask(topic, member, PushMode.COPIES));
       return;
     }
-    Traffic traffic = topic.traffic;
+    TopicStats traffic = topic.stats;
     if (traffic == null) {
       return;
     }
@@ -112,30 +112,30 @@ final class ChokeManager {
     int helpers = alone ? wanted : 0;
     for (Member member : topic.mesh) {
       if (member.peer.remote) {
-        ask(topic, member, member.lease > 0 || helpers-- > 0 ? Push.ALL : Push.USUAL);
+        ask(topic, member, member.lease > 0 || helpers-- > 0 ? PushMode.ALL : PushMode.USUAL);
       }
     }
     if (traffic.large && near.size() > wanted) {
       // By lot, not by speed: the fastest are close, and would feed one another in a circle.
-      context.draw(near, near.size()).sort(Comparator.comparingInt(ChokeManager::claim).reversed());
+      context.shufflePrefix(near, near.size()).sort(Comparator.comparingInt(ChokeManager::claim).reversed());
     }
     for (int i = 0; i < near.size(); i++) {
       Member member = near.get(i);
-      member.chosen = traffic.large && i < wanted;
-      ask(topic, member, member.chosen || !traffic.large ? Push.USUAL : Push.NONE);
+      member.eager = traffic.large && i < wanted;
+      ask(topic, member, member.eager || !traffic.large ? PushMode.USUAL : PushMode.NONE);
     }
   }
 
   /** Who was chosen stays; then come those that we have dialed, whom no attacker has picked. */
   private static int claim(Member member) {
-    return member.peer.slow ? -1 : member.chosen ? 2 : member.peer.outbound ? 1 : 0;
+    return member.peer.slow ? -1 : member.eager ? 2 : member.peer.outbound ? 1 : 0;
   }
 
   /** Another data centre is asked for a short while, and for longer each time. */
   private void promote(LocalTopic topic, Neighbour peer) {
-    mesh.invite(topic, peer);
+    mesh.tryGraft(topic, peer);
     Member member = topic.member(peer);
-    if (member == null || member.chosen || member.lease > 0) {
+    if (member == null || member.eager || member.lease > 0) {
       return;
     }
     if (peer.remote) {
@@ -143,22 +143,22 @@ final class ChokeManager {
       member.lease = member.lastLease;
     } else {
       topic.mesh.stream()
-          .filter(other -> other.chosen)
-          .min(Comparator.comparingDouble(other -> other.firsts))
+          .filter(other -> other.eager)
+          .min(Comparator.comparingDouble(other -> other.firstDeliveries))
           .ifPresent(
               least -> {
-                least.chosen = false;
-                mesh.makeRoom(topic, least);
+                least.eager = false;
+                mesh.pruneIfFull(topic, least);
               });
-      member.chosen = true;
+      member.eager = true;
     }
-    context.topics.touch(topic);
+    context.topics.markChanged(topic);
   }
 
-  private void ask(LocalTopic topic, Member member, Push push) {
-    if (member.gives != push) {
-      member.gives = push;
-      context.outflow.feed(member.peer.id, new Extension.Feed(topic.name, push));
+  private void ask(LocalTopic topic, Member member, PushMode push) {
+    if (member.inboundPush != push) {
+      member.inboundPush = push;
+      context.out.feed(member.peer.id, new Extension.Feed(topic.name, push));
     }
   }
 }

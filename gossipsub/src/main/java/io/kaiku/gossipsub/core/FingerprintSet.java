@@ -14,7 +14,7 @@ final class FingerprintSet {
   private int size;
 
   /** The hash of an id, never 0. The salt is a secret, so that no peer knows which ids collide. */
-  static long of(Bytes id, long salt) {
+  static long fingerprint(Bytes id, long salt) {
     long factor = Long.rotateLeft(salt * 0x9e3779b97f4a7c15L + 0xbf58476d1ce4e5b9L, 32) | 1;
     long hash = fold(salt ^ id.size(), factor);
     int at = 0;

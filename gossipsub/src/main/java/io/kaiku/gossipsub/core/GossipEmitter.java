@@ -30,7 +30,7 @@ final class GossipEmitter {
   private final RouterContext context;
   private final PartialMessages partials;
   private final GossipsubConfig.GossipParams params;
-  private final GossipsubConfig.PerPeer limits;
+  private final GossipsubConfig.PeerLimits limits;
   private List<Notice> notices = new ArrayList<>();
   private final List<Newcomer> newcomers = new ArrayList<>(0);
 
@@ -49,19 +49,19 @@ final class GossipEmitter {
   }
 
   /** IWANT: hands out what we have; nothing is said of what we have not. */
-  void onIWant(Neighbour from, List<Bytes> wanted) {
-    if (wanted.isEmpty() || !from.reaches(context.thresholds.gossip())) {
+  void handleIWant(Neighbour from, List<Bytes> wanted) {
+    if (wanted.isEmpty() || !from.meetsThreshold(context.thresholds.gossip())) {
       return;
     }
-    int heard = Math.min(wanted.size(), limits.maxIds() - from.idsWanted);
-    from.idsWanted += heard;
+    int heard = Math.min(wanted.size(), limits.maxIds() - from.iwantIdsReceived);
+    from.iwantIdsReceived += heard;
     List<GossipMessage> found = new ArrayList<>();
     for (Bytes id : wanted.subList(0, heard)) {
-      for (Entry entry = context.cache.get(id); entry != null; entry = entry.twin) {
+      for (Entry entry = context.cache.get(id); entry != null; entry = entry.nextWithSameId) {
         if (context.topics.configOf(entry.message.topic()).access().maySubscribe(from.id)
-            && entry.count(from.id) <= limits.maxRetransmissions()) {
+            && entry.increment(from.id) <= limits.maxRetransmissions()) {
           if (from.kaiku) {
-            context.outflow.send(
+            context.out.send(
                 from.id, Rpc.ofMessage(entry.message, entry.id, Priority.FORWARD, entry.served));
           } else {
             found.add(entry.message);
@@ -69,15 +69,15 @@ final class GossipEmitter {
         }
       }
     }
-    context.refuse(from.id, DropReason.IWANT_FLOOD, wanted.size() - heard, "");
-    context.outflow.split(from.id, Rpc.ofMessages(found));
+    context.reportDrop(from.id, DropReason.IWANT_FLOOD, wanted.size() - heard, "");
+    context.out.sendSplit(from.id, Rpc.ofMessages(found));
   }
 
   /** Tells peers of a message soon, together with others. */
   void announce(LocalTopic topic, Bytes id, List<Neighbour> to) {
     if (!to.isEmpty()) {
       notices.add(new Notice(topic, id, to));
-      context.repairSoon();
+      context.scheduleRepair();
     }
   }
 
@@ -95,26 +95,26 @@ final class GossipEmitter {
     news.forEach(
         (peer, topics) -> {
           if (context.peers.get(peer.id) == peer) {
-            topics.forEach((topic, ids) -> context.outflow.ihave(peer, topic.name, ids));
+            topics.forEach((topic, ids) -> context.out.ihave(peer, topic.name, ids));
           }
         });
   }
 
   /** A peer has entered our mesh. */
-  void catchUp(LocalTopic topic, Neighbour peer) {
+  void onGrafted(LocalTopic topic, Neighbour peer) {
     if (context.cache.size() > 0 && listens(topic, peer)) {
       newcomers.add(new Newcomer(topic, peer));
     }
   }
 
   /** Tells those that have entered meshes in this step what they may have missed. */
-  void welcome() {
+  void gossipToGrafted() {
     if (!newcomers.isEmpty()) {
       Map<String, MessageCache.Recent> byTopic = context.cache.recent(params.historyGossip());
       for (Newcomer one : newcomers) {
         MessageCache.Recent recent = byTopic.get(one.topic.name);
         if (recent != null) {
-          context.outflow.ihave(one.peer, one.topic.name, selection(recent.ids));
+          context.out.ihave(one.peer, one.topic.name, selection(recent.ids));
         }
       }
       newcomers.clear();
@@ -146,20 +146,20 @@ final class GossipEmitter {
                 && !topic.fanout.contains(peer)
                 && listens(topic, peer);
     List<Neighbour> near =
-        context.peers.of(topic.peers, peer -> !peer.remote && outside.test(peer));
+        context.peers.select(topic.peers, peer -> !peer.remote && outside.test(peer));
     List<Neighbour> told =
         new ArrayList<>(
-            context.draw(near, Math.max(params.dLazy(), (int) (params.factor() * near.size()))));
+            context.shufflePrefix(near, Math.max(params.dLazy(), (int) (params.factor() * near.size()))));
     if (!topic.bridges.isEmpty()) {
       int here =
-          context.peers.of(topic.peers, peer -> !peer.remote && !peer.dataCentre.isEmpty()).size();
+          context.peers.select(topic.peers, peer -> !peer.remote && !peer.dataCentre.isEmpty()).size();
       if (context.random.nextInt(1 + here) == 0) {
         told.addAll(
-            context.choose(topic, topic.bridges.size(), peer -> peer.remote && outside.test(peer)));
+            context.randomPeers(topic, topic.bridges.size(), peer -> peer.remote && outside.test(peer)));
       }
     }
     for (Neighbour peer : told) {
-      context.outflow.ihave(peer, topic.name, selection(recent.newest(untold(topic, peer))));
+      context.out.ihave(peer, topic.name, selection(recent.newest(untold(topic, peer))));
     }
     return told;
   }
@@ -175,7 +175,7 @@ final class GossipEmitter {
   }
 
   private boolean listens(LocalTopic topic, Neighbour peer) {
-    return peer.reaches(context.thresholds.gossip()) && !partials.wantsParts(topic, peer);
+    return peer.meetsThreshold(context.thresholds.gossip()) && !partials.requestsPartial(topic, peer);
   }
 
   /** Peers who cannot be told all are told different stretches, each in its order. */

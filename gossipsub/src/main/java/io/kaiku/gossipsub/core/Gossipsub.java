@@ -5,7 +5,7 @@ import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.Mesh.Member;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension;
-import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -49,7 +49,7 @@ public final class Gossipsub
 
   final RouterContext context;
   final Mesh mesh;
-  final IWantScheduler repair;
+  final IWantScheduler iwants;
   private final PartialMessages partials;
   private final GossipEmitter gossip;
   private final ChokeManager feeds;
@@ -79,26 +79,26 @@ public final class Gossipsub
     this.context = new RouterContext(self, config, links, random, seen);
     this.partials = new PartialMessages(context);
     this.gossip = new GossipEmitter(context, partials);
-    this.repair = new IWantScheduler(context);
+    this.iwants = new IWantScheduler(context);
     this.mesh = new Mesh(context, gossip);
     this.feeds = new ChokeManager(context, mesh);
     this.routes = new MessageForwarder(context, gossip, partials);
     this.subscriptions = new SubscriptionHandler(context, mesh, partials);
     this.publisher = new Publisher(context, routes);
-    this.intake = new MessageHandler(context, repair, routes, feeds);
+    this.intake = new MessageHandler(context, iwants, routes, feeds);
   }
 
   /** What must be the first RPC on each substream of a protocol (v1.3), so its carrier sends it. */
   public static Optional<Rpc> hello(String protocol, String dataCentre) {
     boolean ours = protocol.equals(PROTOCOLS.getFirst());
     var hello = new Extension.Hello(true, !ours, ours ? dataCentre : null);
-    return versionOf(protocol) < 3
+    return minorVersionOf(protocol) < 3
         ? Optional.empty()
         : Optional.of(Rpc.ofExtensions(Priority.CONTROL, List.of(hello)));
   }
 
   /** The x of a protocol id that ends in 1.x.0. */
-  static int versionOf(String protocol) {
+  static int minorVersionOf(String protocol) {
     return protocol.charAt(protocol.length() - 3) - '0';
   }
 
@@ -108,7 +108,7 @@ public final class Gossipsub
       long nowMs,
       Outbox<Rpc, GossipsubTimer, GossipsubEvent> out) {
     context.nowMs = nowMs;
-    context.outflow.begin(out);
+    context.out.begin(out);
     beginToBeat();
     switch (in) {
       case In.Received(var from, var rpc) -> received(from, rpc);
@@ -121,12 +121,12 @@ public final class Gossipsub
     if (!context.topics.changed().isEmpty()) {
       for (LocalTopic topic : context.topics.changed()) {
         publisher.changed(topic);
-        feeds.review(topic);
+        feeds.updateFeeds(topic);
       }
-      gossip.welcome();
-      context.topics.tellChanges(context.outflow);
+      gossip.gossipToGrafted();
+      context.topics.reportChanges(context.out);
     }
-    context.outflow.flush();
+    context.out.flush();
   }
 
   /** Returns whether the router has joined a topic. */
@@ -145,10 +145,10 @@ public final class Gossipsub
     LocalTopic local = context.topics.get(topic);
     BitSet numbers =
         local == null
-            ? context.otherTopics.of(
+            ? context.remoteTopics.subscribers(
                 topic, context.peers.all(context.topics.configOf(topic).access()::maySubscribe))
             : local.peers;
-    return NeighbourTable.ids(context.peers.of(numbers, peer -> true));
+    return NeighbourTable.ids(context.peers.select(numbers, peer -> true));
   }
 
   /** Those of them to whom a message of ours would be pushed now. */
@@ -163,7 +163,7 @@ public final class Gossipsub
     return local == null || !local.config.partial()
         ? List.of()
         : NeighbourTable.ids(
-            context.peers.of(local.peers, peer -> partials.exchangesParts(local, peer)));
+            context.peers.select(local.peers, peer -> partials.supportsPartial(local, peer)));
   }
 
   /**
@@ -181,10 +181,10 @@ public final class Gossipsub
       return List.of();
     }
     if (from.remote) {
-      return NeighbourTable.ids(context.peers.of(topic.peers, peer -> !peer.remote));
+      return NeighbourTable.ids(context.peers.select(topic.peers, peer -> !peer.remote));
     }
-    return rpc.served().beginsWith(from.mark)
-        ? NeighbourTable.ids(routes.onward(topic, rpc.served()))
+    return rpc.served().startsWith(from.mark)
+        ? NeighbourTable.ids(routes.unservedBridges(topic, rpc.served()))
         : List.of();
   }
 
@@ -199,7 +199,7 @@ public final class Gossipsub
     Map<PeerId, Score> scores = new LinkedHashMap<>();
     for (Neighbour peer : context.peers.all()) {
       if (peer.score() != 0 || peer.slow) {
-        scores.put(peer.id, context.scores.explain(peer));
+        scores.put(peer.id, context.scorer.scoreOf(peer));
       }
     }
     return scores;
@@ -218,26 +218,26 @@ public final class Gossipsub
   private void asked(GossipsubCommand command) {
     switch (command) {
       case GossipsubCommand.CompleteValidation(var ticket, var verdict) ->
-          intake.judged(ticket, verdict);
+          intake.completeValidation(ticket, verdict);
       case GossipsubCommand.Publish publish -> publisher.publish(publish, context.nowMs);
       case GossipsubCommand.Resend resend -> publisher.resend(resend, context.nowMs);
       case GossipsubCommand.Expect(var company) -> publisher.expect(company, context.nowMs);
-      case GossipsubCommand.SendPart(var to, var part) -> partials.send(to, part);
+      case GossipsubCommand.SendPartial(var to, var part) -> partials.send(to, part);
       case GossipsubCommand.Configure(var topic, var config) ->
           subscriptions.configure(topic, config);
       case GossipsubCommand.Release(var topic) -> context.topics.release(topic);
       case GossipsubCommand.Subscribe(var topics) -> subscriptions.subscribe(topics);
       case GossipsubCommand.Unsubscribe(var topics) -> subscriptions.unsubscribe(topics);
-      case GossipsubCommand.Greet(var peer) -> subscriptions.greetAgain(peer);
-      case GossipsubCommand.Retire() -> {
-        intake.retire();
-        subscriptions.retire();
+      case GossipsubCommand.ResendSubscriptions(var peer) -> subscriptions.resendSubscriptions(peer);
+      case GossipsubCommand.UnsubscribeAll() -> {
+        intake.shutDown();
+        subscriptions.unsubscribeAll();
       }
-      case GossipsubCommand.Rate(var peer, double score) -> {
-        context.scores.rate(peer, score);
+      case GossipsubCommand.SetAppScore(var peer, double score) -> {
+        context.scorer.setAppScore(peer, score);
         Neighbour neighbour = context.peers.get(peer);
         if (neighbour != null) {
-          context.scores.addUp(neighbour);
+          context.scorer.recompute(neighbour);
         }
       }
     }
@@ -247,7 +247,7 @@ public final class Gossipsub
   private void received(PeerId sender, Rpc rpc) {
     Neighbour from = context.peers.get(sender);
     if (from == null) {
-      context.refuse(sender, DropReason.UNKNOWN_PEER, 1, "");
+      context.reportDrop(sender, DropReason.UNKNOWN_PEER, 1, "");
       return;
     }
     for (Extension extension : rpc.extensions()) {
@@ -257,20 +257,20 @@ public final class Gossipsub
     }
     Rpc.Control control = rpc.control();
     if (!rpc.subscriptions().isEmpty() || !control.graft().isEmpty()) {
-      subscriptions.changes(from, rpc);
+      subscriptions.handleSubscriptions(from, rpc);
     }
-    if (!from.reaches(context.thresholds.graylist())) {
-      context.refuse(sender, DropReason.GRAYLISTED, 1, "");
+    if (!from.meetsThreshold(context.thresholds.graylist())) {
+      context.reportDrop(sender, DropReason.GRAYLISTED, 1, "");
       return;
     }
     for (GossipMessage message : rpc.messages()) {
-      intake.received(from, message, from.kaiku ? rpc.served() : Served.NOBODY);
+      intake.handleMessage(from, message, from.kaiku ? rpc.served() : Served.EMPTY);
     }
     if (!control.isEmpty()) {
-      control.prune().forEach(prune -> mesh.onPrune(from, prune));
-      routes.onDeclined(from, control.idontwant());
-      repair.onIHave(from, control.ihave());
-      gossip.onIWant(from, control.iwant());
+      control.prune().forEach(prune -> mesh.handlePrune(from, prune));
+      routes.handleIDontWant(from, control.idontwant());
+      iwants.handleIHave(from, control.ihave());
+      gossip.handleIWant(from, control.iwant());
     }
     for (Extension extension : rpc.extensions()) {
       extended(from, extension);
@@ -288,8 +288,8 @@ public final class Gossipsub
       peer.remote = !ours.isEmpty() && !theirs.isEmpty() && !ours.equals(theirs);
     }
     if (hello.test()) {
-      context.outflow.send(
-          peer.id, Rpc.ofExtensions(Priority.CONTROL, List.of(new Extension.Probe())));
+      context.out.send(
+          peer.id, Rpc.ofExtensions(Priority.CONTROL, List.of(new Extension.TestExtension())));
     }
   }
 
@@ -297,14 +297,14 @@ public final class Gossipsub
     switch (extension) {
       case Served served -> {}
       case Extension.Hello hello -> {}
-      case Extension.Probe probe -> {}
-      case Extension.Partial part -> partials.received(from, part);
-      case Extension.Reached reached -> routes.onReached(from, reached);
-      case Extension.Feed(String name, Push push) -> {
+      case Extension.TestExtension probe -> {}
+      case Extension.Partial part -> partials.handlePartial(from, part);
+      case Extension.Reached reached -> routes.handleReached(from, reached);
+      case Extension.Feed(String name, PushMode push) -> {
         LocalTopic topic = context.topics.joined(name);
         Member member = topic == null ? null : topic.member(from);
         if (member != null) {
-          member.wants = push;
+          member.outboundPush = push;
         }
       }
     }
@@ -312,29 +312,29 @@ public final class Gossipsub
 
   private void up(PeerId peer, PeerLink link) {
     down(peer);
-    PeerScorer.Account account = context.scores.open(peer, link.address(), context.nowMs);
-    subscriptions.up(
-        context.peers.up(peer, link, context.config.direct().contains(peer), account),
+    PeerScorer.PeerStats account = context.scorer.addPeer(peer, link.address(), context.nowMs);
+    subscriptions.addPeer(
+        context.peers.add(peer, link, context.config.direct().contains(peer), account),
         link.protocol());
   }
 
   private void down(PeerId peer) {
-    Neighbour gone = context.peers.down(peer);
+    Neighbour gone = context.peers.remove(peer);
     if (gone != null) {
-      subscriptions.down(gone);
-      repair.forget(gone);
-      context.scores.close(gone);
+      subscriptions.removePeer(gone);
+      iwants.removePeer(gone);
+      context.scorer.removePeer(gone);
     }
   }
 
   private void fired(GossipsubTimer timer) {
     switch (timer) {
       case HEARTBEAT -> heartbeat(context.nowMs);
-      case GREETING -> context.peers.all().forEach(subscriptions::greet);
+      case SEND_SUBSCRIPTIONS -> context.peers.all().forEach(subscriptions::sendSubscriptions);
       case REPAIR -> {
-        context.repairing = false;
+        context.repairScheduled = false;
         gossip.flush();
-        repair.askForOverdue();
+        iwants.requestOverdue();
       }
     }
   }
@@ -342,8 +342,8 @@ public final class Gossipsub
   private void heartbeat(long nowMs) {
     GossipsubConfig.Timing timing = context.config.timing();
     context.peers.heartbeat(context.links, nowMs);
-    repair.heartbeat();
-    context.scores.heartbeat(context.peers.all(), nowMs);
+    iwants.heartbeat();
+    context.scorer.heartbeat(context.peers.all(), nowMs);
     mesh.backoffs.expire(nowMs);
     intake.heartbeat();
     boolean opportunistic = nowMs - improvedMs >= context.config.score().opportunisticMs();
@@ -360,7 +360,7 @@ public final class Gossipsub
     publisher.heartbeat(nowMs);
     gossip.heartbeat();
     context.topics.expire(nowMs);
-    context.outflow.after(timing.heartbeatMs(), GossipsubTimer.HEARTBEAT);
+    context.out.after(timing.heartbeatMs(), GossipsubTimer.HEARTBEAT);
   }
 
   /**
@@ -370,7 +370,7 @@ public final class Gossipsub
     if (!beating) {
       beating = true;
       improvedMs = context.nowMs;
-      context.outflow.after(
+      context.out.after(
           1 + context.random.nextLong(context.config.timing().heartbeatMs()),
           GossipsubTimer.HEARTBEAT);
     }

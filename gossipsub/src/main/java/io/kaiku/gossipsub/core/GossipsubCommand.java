@@ -30,7 +30,7 @@ public sealed interface GossipsubCommand {
    * Leaves all topics because the peer is about to stop: others are told, and not pruned, so that
    * they take it into their meshes again as soon as it is back.
    */
-  record Retire() implements GossipsubCommand {}
+  record UnsubscribeAll() implements GossipsubCommand {}
 
   /**
    * Publishes to a topic, joined or not: it is delivered here if we joined, and sent to the peers
@@ -69,13 +69,13 @@ public sealed interface GossipsubCommand {
   record CompleteValidation(long ticket, ValidationResult verdict) implements GossipsubCommand {}
 
   /** What the application thinks of a peer, P5; it holds until it is set to zero. */
-  record Rate(PeerId peer, double score) implements GossipsubCommand {}
+  record SetAppScore(PeerId peer, double score) implements GossipsubCommand {}
 
   /** Sends a partial message to a peer that takes such. */
-  record SendPart(PeerId to, Extension.Partial part) implements GossipsubCommand {}
+  record SendPartial(PeerId to, Extension.Partial part) implements GossipsubCommand {}
 
   /** Tell a peer once more which topics we have joined. */
-  record Greet(PeerId peer) implements GossipsubCommand {}
+  record ResendSubscriptions(PeerId peer) implements GossipsubCommand {}
 
   /** What becomes of a message (gossipsub v1.1, "Extended Validators"). */
   enum ValidationResult {

@@ -18,7 +18,7 @@ public record GossipsubConfig(
     MeshParams mesh,
     GossipParams gossip,
     Timing timing,
-    Limits limits,
+    RouterLimits limits,
     TopicConfig topicDefaults,
     ScoreParams score,
     String dataCentre,
@@ -60,7 +60,7 @@ public record GossipsubConfig(
    * @param factor to which share of those peers we gossip, if that is more
    * @param historyLength for how many heartbeats messages are kept to be asked for
    * @param historyGossip for how many heartbeats we gossip about a message
-   * @param largeBytes from which size of payload copies are avoided, by IDONTWANT and by choking
+   * @param largeMessageBytes from which size of payload copies are avoided, by IDONTWANT and by choking
    * @param dEager how many Kaiku peers of the mesh push large messages to us
    * @param peerExchange whether a peer that finds our mesh full is told of others
    */
@@ -70,7 +70,7 @@ public record GossipsubConfig(
       double factor,
       int historyLength,
       int historyGossip,
-      int largeBytes,
+      int largeMessageBytes,
       int dEager,
       boolean peerExchange) {
     public GossipParams {
@@ -122,23 +122,23 @@ public record GossipsubConfig(
    * @param maxPendingBytes the same in bytes
    * @param maxCacheBytes messages that are kept to be asked for, in bytes
    * @param maxSeen ids of messages that are recognised as seen, in each topic
-   * @param maxOtherTopicsBytes what is remembered of topics that we do not use, in bytes
+   * @param maxRemoteTopicsBytes what is remembered of topics that we do not use, in bytes
    */
-  public record Limits(
-      PerPeer peer,
+  public record RouterLimits(
+      PeerLimits peer,
       int maxPending,
       long maxPendingBytes,
       long maxCacheBytes,
       int maxSeen,
-      long maxOtherTopicsBytes) {
+      long maxRemoteTopicsBytes) {
     static final int MAX_ID_BYTES = 256;
 
-    public Limits {
+    public RouterLimits {
       require(maxPending >= 1, "1 <= maxPending", maxPending);
       require(maxPendingBytes >= 65_536, "64 KiB <= maxPendingBytes", maxPendingBytes);
       require(maxCacheBytes >= 65_536, "64 KiB <= maxCacheBytes", maxCacheBytes);
       require(maxSeen >= 100, "100 <= maxSeen", maxSeen);
-      require(maxOtherTopicsBytes >= 0, "0 <= maxOtherTopicsBytes", maxOtherTopicsBytes);
+      require(maxRemoteTopicsBytes >= 0, "0 <= maxOtherTopicsBytes", maxRemoteTopicsBytes);
     }
   }
 
@@ -151,9 +151,9 @@ public record GossipsubConfig(
    * @param maxIds ids that we ask it for, and ids that it may ask us for
    * @param maxRetransmissions how often it is given the same message, in all
    */
-  public record PerPeer(
+  public record PeerLimits(
       int maxTopics, int maxTopicBytes, int maxIhaveRpcs, int maxIds, int maxRetransmissions) {
-    public PerPeer {
+    public PeerLimits {
       require(maxTopics >= 1, "1 <= maxTopics", maxTopics);
       require(
           1 <= maxTopicBytes && maxTopicBytes <= 4_096,

@@ -18,7 +18,7 @@ public sealed interface GossipsubEvent {
    * @param from the peer that sent it first, not its author
    * @param verifySignature whether signature and author are still to be checked, which is done by
    *     {@link io.kaiku.gossipsub.core.rpc.MessageVerifier}
-   * @param validate whether the application is to judge it
+   * @param runValidator whether the application is to judge it
    */
   record Validate(
       long ticket,
@@ -26,7 +26,7 @@ public sealed interface GossipsubEvent {
       GossipMessage message,
       PeerId from,
       boolean verifySignature,
-      boolean validate)
+      boolean runValidator)
       implements GossipsubEvent {}
 
   /**
@@ -75,13 +75,13 @@ public sealed interface GossipsubEvent {
       implements GossipsubEvent {}
 
   /** A peer has a message: what is queued of it for that peer need not be written. */
-  record IDontWantReceived(PeerId by, Bytes id) implements GossipsubEvent {}
+  record IDontWantReceived(PeerId from, Bytes id) implements GossipsubEvent {}
 
   /** A message of ours has entered a data centre through others. */
   record Reached(String topic, Bytes id, String dataCentre) implements GossipsubEvent {}
 
   /** A partial message, of a topic that takes such. */
-  record PartReceived(PeerId from, Extension.Partial part) implements GossipsubEvent {}
+  record PartialReceived(PeerId from, Extension.Partial part) implements GossipsubEvent {}
 
   /** Something of a peer was not taken; {@code topic} is empty unless it is one of ours. */
   record Dropped(PeerId from, DropReason reason, int count, String topic)

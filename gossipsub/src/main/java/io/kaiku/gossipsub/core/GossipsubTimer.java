@@ -8,5 +8,5 @@ public enum GossipsubTimer {
   REPAIR,
 
   /** New peers that have said nothing of their topics are told of ours. */
-  GREETING
+  SEND_SUBSCRIPTIONS
 }

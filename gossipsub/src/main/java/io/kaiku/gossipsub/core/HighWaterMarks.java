@@ -113,7 +113,7 @@ public final class HighWaterMarks {
   }
 
   /** Returns whether the number of the message is at or below the mark of its run. */
-  boolean knows(GossipMessage message, long nowMs) {
+  boolean covers(GossipMessage message, long nowMs) {
     Bytes author = message.from();
     Bytes seqno = message.seqno();
     if (author == null || seqno == null) {
@@ -124,11 +124,11 @@ public final class HighWaterMarks {
   }
 
   /**
-   * Records an authenticated message that {@link #knows} has just let pass.
+   * Records an authenticated message that {@link #covers} has just let pass.
    *
    * @param slice the slice that holds its id
    */
-  void took(String topic, GossipMessage message, Slice slice) {
+  void record(String topic, GossipMessage message, Slice slice) {
     Bytes author = message.from();
     Bytes seqno = message.seqno();
     if (author == null || seqno == null) {

@@ -38,7 +38,7 @@ final class IWantScheduler {
   private static final int BYTES_PER_MS = 1_000;
 
   private final RouterContext context;
-  private final GossipsubConfig.PerPeer limits;
+  private final GossipsubConfig.PeerLimits limits;
   private final LinkedHashMap<Bytes, Asked> asked = new LinkedHashMap<>();
   private final Map<Neighbour, List<Offer>> offers = new LinkedHashMap<>();
 
@@ -59,22 +59,22 @@ final class IWantScheduler {
   }
 
   /** IHAVE. */
-  void onIHave(Neighbour from, List<IHave> announced) {
-    if (announced.isEmpty() || !from.reaches(context.thresholds.gossip())) {
+  void handleIHave(Neighbour from, List<IHave> announced) {
+    if (announced.isEmpty() || !from.meetsThreshold(context.thresholds.gossip())) {
       return;
     }
     boolean listens =
-        ++from.ihaveRpcs <= limits.maxIhaveRpcs() * (from.kaiku ? RpcBatcher.KAIKU_FACTOR : 1);
+        ++from.ihaveRpcs <= limits.maxIhaveRpcs() * (from.kaiku ? RpcBatcher.KAIKU_IHAVE_RPCS : 1);
     int refused = 0;
     for (IHave ihave : announced) {
       LocalTopic topic = context.topics.joined(ihave.topic());
       if (!listens) {
         refused += ihave.ids().size();
-      } else if (topic != null && topic.config.access().mayKnow(from.id)) {
+      } else if (topic != null && topic.config.access().isMember(from.id)) {
         refused += hear(from, topic, ihave.ids());
       }
     }
-    context.refuse(from.id, DropReason.IHAVE_FLOOD, refused, "");
+    context.reportDrop(from.id, DropReason.IHAVE_FLOOD, refused, "");
   }
 
   /** Returns how many ids were too many. */
@@ -85,7 +85,7 @@ final class IWantScheduler {
       if (!misses(topic, id)) {
         continue;
       }
-      if (from.idsAsked >= limits.maxIds()) {
+      if (from.iwantIdsSent >= limits.maxIds()) {
         refused++;
         continue;
       }
@@ -98,13 +98,13 @@ final class IWantScheduler {
   }
 
   /** A message has come; whether its sender was asked for it. */
-  boolean came(Bytes id, Neighbour from) {
+  boolean onMessage(Bytes id, Neighbour from) {
     Asked request = asked.isEmpty() ? null : asked.remove(id);
     return request != null && request.peers.contains(from.id);
   }
 
   /** Asks for what is overdue: those first that we have dialed, then the best. */
-  void askForOverdue() {
+  void requestOverdue() {
     long keptMs = context.config.timing().heartbeatMs() * context.config.gossip().historyLength();
     List<Neighbour> peers = new ArrayList<>(offers.keySet());
     peers.sort(
@@ -127,7 +127,7 @@ final class IWantScheduler {
       offers.compute(peer, (same, before) -> left.isEmpty() ? null : left);
     }
     if (!offers.isEmpty()) {
-      context.repairSoon();
+      context.scheduleRepair();
     }
   }
 
@@ -139,14 +139,14 @@ final class IWantScheduler {
     }
     while (!promises.isEmpty() && promises.element().dueMs - context.nowMs <= 0) {
       Promise promise = promises.remove();
-      if (promise.news == promise.peer.news && misses(promise.offer.topic, promise.offer.id)) {
-        context.refuse(promise.peer.id, DropReason.BROKEN_PROMISE, 1, promise.offer.topic.name);
-        context.scores.misbehaved(promise.peer, 1);
+      if (promise.news == promise.peer.newMessages && misses(promise.offer.topic, promise.offer.id)) {
+        context.reportDrop(promise.peer.id, DropReason.BROKEN_PROMISE, 1, promise.offer.topic.name);
+        context.scorer.addPenalty(promise.peer, 1);
       }
     }
   }
 
-  void forget(Neighbour gone) {
+  void removePeer(Neighbour gone) {
     List<Offer> waiting = offers.remove(gone);
     offered -= waiting == null ? 0 : waiting.size();
   }
@@ -158,10 +158,10 @@ final class IWantScheduler {
 
   /** Across data centres by lot, so that one of us asks and serves the others. */
   private long patienceMs(Neighbour from, LocalTopic topic) {
-    int bytes = topic.traffic == null ? 0 : topic.traffic.meanBytes;
-    boolean busy = topic.traffic != null && topic.traffic.pushed > BUSY;
+    int bytes = topic.stats == null ? 0 : topic.stats.meanBytes;
+    boolean busy = topic.stats != null && topic.stats.pushed > BUSY;
     return (busy ? context.config.timing().heartbeatMs() : 0)
-        + context.repairMs() * (from.remote ? 1 + context.random.nextInt(4) : 1)
+        + context.repairIntervalMs() * (from.remote ? 1 + context.random.nextInt(4) : 1)
         + bytes / BYTES_PER_MS;
   }
 
@@ -172,7 +172,7 @@ final class IWantScheduler {
     }
     waiting.add(offer);
     offered++;
-    context.repairSoon();
+    context.scheduleRepair();
     return true;
   }
 
@@ -182,7 +182,7 @@ final class IWantScheduler {
     if (request != null && request.peers.contains(peer.id)) {
       return true;
     }
-    if (peer.idsAsked >= limits.maxIds()) {
+    if (peer.iwantIdsSent >= limits.maxIds()) {
       return false;
     }
     if (request == null) {
@@ -197,18 +197,18 @@ final class IWantScheduler {
       return false;
     }
     request.peers.add(peer.id);
-    if (peer.idsAsked++ == 0) {
-      promises.add(new Promise(peer, peer.news, offer, context.nowMs + PROMISE_MS));
+    if (peer.iwantIdsSent++ == 0) {
+      promises.add(new Promise(peer, peer.newMessages, offer, context.nowMs + PROMISE_MS));
     }
-    context.outflow.iwant(peer.id, offer.id);
+    context.out.iwant(peer.id, offer.id);
     return true;
   }
 
   private boolean misses(LocalTopic topic, Bytes id) {
     return topic.joined
         && !id.isEmpty()
-        && id.size() <= GossipsubConfig.Limits.MAX_ID_BYTES
+        && id.size() <= GossipsubConfig.RouterLimits.MAX_ID_BYTES
         && !topic.seen.contains(id)
-        && !context.validation.waitsFor(id);
+        && !context.validationQueue.contains(id);
   }
 }

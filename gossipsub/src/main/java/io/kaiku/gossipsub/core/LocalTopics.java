@@ -44,28 +44,28 @@ final class LocalTopics {
     boolean bridgesStale = true;
 
     /** Null until a message of ours has reached a data centre through others. */
-    @Nullable BridgeDelegates deputies;
+    @Nullable BridgeDelegates delegates;
 
     /** Null until a message has come. */
-    ChokeManager.@Nullable Traffic traffic;
+    ChokeManager.@Nullable TopicStats stats;
 
     /** Messages of ours that nobody was there for, the oldest first; kept by {@link Publisher}. */
     final Deque<Publisher.Unheard> unheard = new ArrayDeque<>(0);
 
-    final long sinceMs;
+    final long createdMs;
     TopicConfig config;
     boolean joined;
 
     /** Whether its rules end with its next use or its expiry. */
     boolean released;
 
-    long usedMs;
+    long lastUsedMs;
     private int toldPeers;
     private List<Mesh.Member> toldMesh = List.of();
 
-    LocalTopic(String name, long sinceMs, TopicConfig config, SeenCache seen, BitSet peers) {
+    LocalTopic(String name, long createdMs, TopicConfig config, SeenCache seen, BitSet peers) {
       this.name = name;
-      this.sinceMs = sinceMs;
+      this.createdMs = createdMs;
       this.config = config;
       this.seen = seen;
       this.peers = peers;
@@ -127,12 +127,12 @@ final class LocalTopics {
               nowMs,
               configOf(name),
               seen.of(name),
-              others.take(name, peers.all(configOf(name).access()::maySubscribe)));
+              others.takeSubscribers(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
     } else if (topic.released) {
       configure(name, config.topicDefaults());
     }
-    topic.usedMs = nowMs;
+    topic.lastUsedMs = nowMs;
     return topic;
   }
 
@@ -156,13 +156,13 @@ final class LocalTopics {
     long ttlMs = config.timing().fanoutTtlMs();
     for (Iterator<LocalTopic> all = topics.values().iterator(); all.hasNext(); ) {
       LocalTopic topic = all.next();
-      if (!topic.joined && topic.unheard.isEmpty() && nowMs - topic.usedMs > ttlMs) {
+      if (!topic.joined && topic.unheard.isEmpty() && nowMs - topic.lastUsedMs > ttlMs) {
         all.remove();
         if (topic.released) {
           configured.remove(topic.name);
         }
         for (Neighbour peer : peers.all()) {
-          if (topic.peers.get(peer.number)) {
+          if (topic.peers.get(peer.index)) {
             others.add(peer, topic.name);
           }
         }
@@ -171,24 +171,24 @@ final class LocalTopics {
   }
 
   /** Notes that the peers of the topic, or those in its mesh, may have changed. */
-  void touch(LocalTopic topic) {
+  void markChanged(LocalTopic topic) {
     topic.bridgesStale = true;
     changed.add(topic);
   }
 
-  /** The topics that were touched since {@link #tellChanges}. */
+  /** The topics that were touched since {@link #reportChanges}. */
   Collection<LocalTopic> changed() {
     return changed;
   }
 
   /** The same for a change that numbers do not show. */
-  void retell(LocalTopic topic) {
+  void forceReport(LocalTopic topic) {
     topic.toldPeers = -1;
-    touch(topic);
+    markChanged(topic);
   }
 
   /** Tells of the topics of which not the same is true as was told last. */
-  void tellChanges(RpcBatcher outflow) {
+  void reportChanges(RpcBatcher outflow) {
     for (LocalTopic topic : changed) {
       int count = topic.peers.cardinality();
       boolean meshChanged = !topic.mesh.equals(topic.toldMesh);

@@ -3,7 +3,7 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
-import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
@@ -47,27 +47,27 @@ final class Mesh {
     final Neighbour peer;
 
     /** Whether we have grafted it, not it us. */
-    final boolean invited;
+    final boolean graftedLocally;
 
     /** What it wants pushed, and what we do; the rest belongs to {@link ChokeManager}. */
-    Push wants = Push.USUAL;
+    PushMode outboundPush = PushMode.USUAL;
 
-    Push gives = Push.USUAL;
+    PushMode inboundPush = PushMode.USUAL;
 
     /** Messages that it was the first to bring; decays. */
-    double firsts;
+    double firstDeliveries;
 
     /** Whether it is one of the few that push large messages. */
-    boolean chosen;
+    boolean eager;
 
     /** For how many more heartbeats it is to push all, and for how many it was last asked to. */
     int lease;
 
     int lastLease;
 
-    Member(Neighbour peer, boolean invited) {
+    Member(Neighbour peer, boolean graftedLocally) {
       this.peer = peer;
-      this.invited = invited;
+      this.graftedLocally = graftedLocally;
     }
   }
 
@@ -83,7 +83,7 @@ final class Mesh {
     graftSome(topic, Math.min(params.d(), topic.fanout.size()), topic.fanout::contains);
     topic.fanout.clear();
     fill(topic);
-    context.topics.touch(topic);
+    context.topics.markChanged(topic);
   }
 
   /** LEAVE. */
@@ -91,50 +91,50 @@ final class Mesh {
     for (Member member : List.copyOf(topic.mesh)) {
       prune(topic, member.peer, context.config.timing().unsubscribeBackoffMs(), false);
     }
-    context.topics.touch(topic);
+    context.topics.markChanged(topic);
   }
 
   /** A peer of the topic appeared. */
-  void appeared(LocalTopic topic, Neighbour peer) {
+  void onSubscribed(LocalTopic topic, Neighbour peer) {
     if (count(topic, other -> peer.remote || !other.remote) < params.dLow()) {
-      invite(topic, peer);
+      tryGraft(topic, peer);
     }
   }
 
   /** A peer of the topic left it, or is gone. */
-  void disappeared(LocalTopic topic, Neighbour peer) {
+  void removePeer(LocalTopic topic, Neighbour peer) {
     topic.fanout.remove(peer);
     if (topic.mesh.remove(topic.member(peer))) {
-      context.topics.touch(topic);
-      context.scores.pruned(peer, topic, context.nowMs);
+      context.topics.markChanged(topic);
+      context.scorer.onPrune(peer, topic, context.nowMs);
     }
   }
 
   /** Grafts a peer, if nothing forbids it. */
-  void invite(LocalTopic topic, Neighbour peer) {
-    if (params.d() > 0 && topic.peers.get(peer.number) && mayGraft(topic, peer)) {
-      context.outflow.graft(peer.id, topic.name);
+  void tryGraft(LocalTopic topic, Neighbour peer) {
+    if (params.d() > 0 && topic.peers.get(peer.index) && mayGraft(topic, peer)) {
+      context.out.graft(peer.id, topic.name);
       add(topic, peer, true);
     }
   }
 
   /** A full mesh turns honest peers away, so one that should push and brings nothing goes. */
-  void makeRoom(LocalTopic topic, Member failed) {
-    if (topic.mesh.size() >= params.dHigh() && failed.firsts < 1) {
+  void pruneIfFull(LocalTopic topic, Member failed) {
+    if (topic.mesh.size() >= params.dHigh() && failed.firstDeliveries < 1) {
       expel(topic, failed.peer, false);
     }
   }
 
   /** GRAFT of a topic that we have joined. */
-  void onGraft(Neighbour from, LocalTopic topic) {
+  void handleGraft(Neighbour from, LocalTopic topic) {
     if (topic.member(from) != null) {
       return;
     }
-    topic.peers.set(from.number);
-    context.topics.touch(topic);
-    Backoffs.Backoff running = backoffs.running(topic.name, from.id, context.nowMs);
+    topic.peers.set(from.index);
+    context.topics.markChanged(topic);
+    Backoffs.Backoff running = backoffs.active(topic.name, from.id, context.nowMs);
     if (running != null) {
-      context.refuse(from.id, DropReason.EARLY_GRAFT, 1, topic.name);
+      context.reportDrop(from.id, DropReason.EARLY_GRAFT, 1, topic.name);
       blame(from, running);
     }
     if (running != null || from.direct || from.score() < 0) {
@@ -153,29 +153,29 @@ final class Mesh {
    * count once a heartbeat. One of v1.0 knows none, and tries again each heartbeat.
    */
   private void blame(Neighbour peer, Backoffs.Backoff broken) {
-    long afterMs = context.nowMs - broken.beganMs;
+    long afterMs = context.nowMs - broken.startedMs;
     boolean excused =
-        (broken.broken++ == 0 && peer.early)
-            || (peer.version == 0 && afterMs > context.config.timing().heartbeatMs() / 2);
-    peer.early = true;
+        (broken.violations++ == 0 && peer.graftedEarly)
+            || (peer.minorVersion == 0 && afterMs > context.config.timing().heartbeatMs() / 2);
+    peer.graftedEarly = true;
     if (!excused) {
-      context.scores.misbehaved(peer, afterMs < GRAFT_FLOOD_MS ? 2 : 1);
+      context.scorer.addPenalty(peer, afterMs < GRAFT_FLOOD_MS ? 2 : 1);
     }
   }
 
   /** PRUNE; peers that it names are passed on only with a signed record, and if we lack some. */
-  void onPrune(Neighbour from, Prune prune) {
+  void handlePrune(Neighbour from, Prune prune) {
     LocalTopic topic = context.topics.joined(prune.topic());
     if (topic == null) {
       return;
     }
-    disappeared(topic, from);
+    removePeer(topic, from);
     long backoffMs =
         prune.backoffSeconds() == 0
             ? context.config.timing().pruneBackoffMs()
-            : Backoffs.msOf(prune.backoffSeconds());
-    backoffs.begin(topic.name, from.id, backoffMs, context.nowMs);
-    if (topic.mesh.size() >= params.dLow() || !from.reaches(context.thresholds.acceptPx())) {
+            : Backoffs.toMillis(prune.backoffSeconds());
+    backoffs.add(topic.name, from.id, backoffMs, context.nowMs);
+    if (topic.mesh.size() >= params.dLow() || !from.meetsThreshold(context.thresholds.acceptPx())) {
       return;
     }
     List<PeerInfo> named =
@@ -185,7 +185,7 @@ final class Mesh {
             .map(info -> new PeerInfo(info.peerId().compact(), info.signedRecord().compact()))
             .toList();
     if (!named.isEmpty()) {
-      context.outflow.emit(new GossipsubEvent.PeersExchanged(from.id, topic.name, named));
+      context.out.emit(new GossipsubEvent.PeersExchanged(from.id, topic.name, named));
     }
   }
 
@@ -198,8 +198,8 @@ final class Mesh {
         expel(topic, member.peer, false);
       } else if (dense
           && member.peer.remote
-          && member.invited
-          && member.firsts == 0
+          && member.graftedLocally
+          && member.firstDeliveries == 0
           && member.lease == 0) {
         prune(topic, member.peer, SHORT_BACKOFF_MS, false);
       }
@@ -238,10 +238,10 @@ final class Mesh {
     List<Neighbour> ranked = new ArrayList<>();
     topic.mesh.forEach(member -> ranked.add(member.peer));
     context
-        .draw(ranked, ranked.size())
+        .shufflePrefix(ranked, ranked.size())
         .sort(Comparator.comparingDouble(Neighbour::score).reversed());
     context
-        .draw(ranked.subList(params.dScore(), ranked.size()), ranked.size())
+        .shufflePrefix(ranked.subList(params.dScore(), ranked.size()), ranked.size())
         .sort(Comparator.comparing(peer -> peer.slow));
     long outbound = ranked.stream().limit(params.d()).filter(peer -> peer.outbound).count();
     int replaced = params.d() - 1;
@@ -273,8 +273,8 @@ final class Mesh {
 
   private void graftSome(LocalTopic topic, int count, Predicate<Neighbour> which) {
     context
-        .choose(topic, count, peer -> which.test(peer) && mayGraft(topic, peer))
-        .forEach(peer -> invite(topic, peer));
+        .randomPeers(topic, count, peer -> which.test(peer) && mayGraft(topic, peer))
+        .forEach(peer -> tryGraft(topic, peer));
   }
 
   private boolean mayGraft(LocalTopic topic, Neighbour peer) {
@@ -282,14 +282,14 @@ final class Mesh {
         && !peer.slow
         && peer.score() >= 0
         && topic.member(peer) == null
-        && !backoffs.forbidsOurGraft(topic.name, peer.id, context.nowMs);
+        && !backoffs.blocksGraft(topic.name, peer.id, context.nowMs);
   }
 
   private void add(LocalTopic topic, Neighbour peer, boolean invited) {
     topic.mesh.add(new Member(peer, invited));
-    context.topics.touch(topic);
-    context.scores.grafted(peer, topic, context.nowMs);
-    gossip.catchUp(topic, peer);
+    context.topics.markChanged(topic);
+    context.scorer.onGraft(peer, topic, context.nowMs);
+    gossip.onGrafted(topic, peer);
   }
 
   private void expel(LocalTopic topic, Neighbour peer, boolean full) {
@@ -297,23 +297,23 @@ final class Mesh {
   }
 
   private void prune(LocalTopic topic, Neighbour peer, long backoffMs, boolean full) {
-    disappeared(topic, peer);
-    backoffs.begin(topic.name, peer.id, backoffMs, context.nowMs);
-    context.outflow.prune(
+    removePeer(topic, peer);
+    backoffs.add(topic.name, peer.id, backoffMs, context.nowMs);
+    context.out.prune(
         peer.id,
-        peer.version == 0
+        peer.minorVersion == 0
             ? new Prune(topic.name, 0, List.of())
             : new Prune(topic.name, backoffMs / 1_000, full ? others(topic, peer) : List.of()));
   }
 
   /** Once a heartbeat for each peer: the answer is a hundred times the size of a GRAFT. */
   private List<PeerInfo> others(LocalTopic topic, Neighbour pruned) {
-    if (pruned.exchanged || !context.config.gossip().peerExchange()) {
+    if (pruned.peerExchangeSent || !context.config.gossip().peerExchange()) {
       return List.of();
     }
-    pruned.exchanged = true;
+    pruned.peerExchangeSent = true;
     return context
-        .choose(
+        .randomPeers(
             topic,
             RpcCodec.MAX_EXCHANGED_PEERS,
             peer -> peer != pruned && !peer.direct && peer.score() >= 0)

@@ -32,25 +32,25 @@ final class MessageCache {
     final Bytes id;
     final GossipMessage message;
     final PeerId from;
-    final long atMs;
+    final long receivedMs;
     Served served;
 
     /** The next with the same id: payloads of several unsigned topics may be equal. */
-    @Nullable Entry twin;
+    @Nullable Entry nextWithSameId;
 
     private int window;
     private @Nullable Map<Object, Integer> counts;
 
-    Entry(Bytes id, GossipMessage message, PeerId from, Served served, long atMs) {
+    Entry(Bytes id, GossipMessage message, PeerId from, Served served, long receivedMs) {
       this.id = id;
       this.message = message;
       this.from = from;
       this.served = served;
-      this.atMs = atMs;
+      this.receivedMs = receivedMs;
     }
 
     /** Counts something that may happen only so often to a message; which time this is. */
-    int count(Object what) {
+    int increment(Object what) {
       if (counts == null) {
         counts = new HashMap<>(2);
       }
@@ -74,10 +74,10 @@ final class MessageCache {
     }
     Entry last = byId.putIfAbsent(entry.id, entry);
     if (last != null) {
-      while (last.twin != null) {
-        last = last.twin;
+      while (last.nextWithSameId != null) {
+        last = last.nextWithSameId;
       }
-      last.twin = entry;
+      last.nextWithSameId = entry;
     }
     entry.window = window;
     oldestFirst.add(entry);
@@ -95,7 +95,7 @@ final class MessageCache {
   @Nullable Entry get(String topic, Bytes id) {
     Entry entry = byId.get(id);
     while (entry != null && !entry.message.topic().equals(topic)) {
-      entry = entry.twin;
+      entry = entry.nextWithSameId;
     }
     return entry;
   }
@@ -154,7 +154,7 @@ final class MessageCache {
 
   private void forgetOldest() {
     Entry oldest = oldestFirst.remove();
-    byId.compute(oldest.id, (id, first) -> oldest.twin);
+    byId.compute(oldest.id, (id, first) -> oldest.nextWithSameId);
     bytes -= oldest.cost();
   }
 }

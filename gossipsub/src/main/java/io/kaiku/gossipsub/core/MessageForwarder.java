@@ -6,7 +6,7 @@ import io.kaiku.gossipsub.core.Mesh.Member;
 import io.kaiku.gossipsub.core.MessageCache.Entry;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension;
-import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
@@ -49,7 +49,7 @@ final class MessageForwarder {
   /**
    * The way into another data centre: one peer is pushed to, and one is told in case that fails.
    */
-  record Bridge(Neighbour first, Neighbour standby) {}
+  record Bridge(Neighbour primary, Neighbour standby) {}
 
   MessageForwarder(RouterContext context, GossipEmitter gossip, PartialMessages partials) {
     this.context = context;
@@ -67,7 +67,7 @@ final class MessageForwarder {
       maintainFanout(topic);
     }
     List<Bridge> bridges = bridges(topic);
-    return context.peers.of(
+    return context.peers.select(
         topic.peers,
         peer -> {
           if (!takes(topic, peer)) {
@@ -75,32 +75,32 @@ final class MessageForwarder {
           }
           Bridge bridge = peer.remote ? bridgeTo(peer, bridges) : null;
           Member member = topic.member(peer);
-          Push wish = member == null ? Push.USUAL : member.wants;
-          if (peer.direct || wish == Push.ALL || wish == Push.COPIES) {
+          PushMode wish = member == null ? PushMode.USUAL : member.outboundPush;
+          if (peer.direct || wish == PushMode.ALL || wish == PushMode.COPIES) {
             return true;
           }
           return bridge != null
-              ? bridge.first == peer
+              ? bridge.primary == peer
               : floods || member != null || topic.fanout.contains(peer);
         });
   }
 
   /** Sends a message of ours to its first hop. */
   void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
-    entry.served = serving(Served.NOBODY, targets);
-    if (topic.deputies == null) {
+    entry.served = serving(Served.EMPTY, targets);
+    if (topic.delegates == null) {
       push(entry, entry.served, targets, Priority.PUBLISH);
     } else {
       topic
-          .deputies
-          .share(entry.served, targets, context.nowMs)
+          .delegates
+          .groupByServed(entry.served, targets, context.nowMs)
           .forEach((served, peers) -> push(entry, served, peers, Priority.PUBLISH));
     }
     // Subscribers of one data centre need not be connected with one another.
     gossip.announce(
         topic,
         entry.id,
-        context.peers.of(
+        context.peers.select(
             topic.peers, peer -> peer.remote && takes(topic, peer) && !targets.contains(peer)));
   }
 
@@ -115,12 +115,12 @@ final class MessageForwarder {
     List<Neighbour> pushed = new ArrayList<>();
     List<Neighbour> told = new ArrayList<>();
     boolean enters = !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
-    boolean firstHand = from != null && served.beginsWith(from.mark);
+    boolean firstHand = from != null && served.startsWith(from.mark);
     if (enters) {
-      pushed.addAll(context.peers.of(topic.peers, lacks.and(peer -> isOursToServe(peer, served))));
+      pushed.addAll(context.peers.select(topic.peers, lacks.and(peer -> isOursToServe(peer, served))));
     }
     if (enters || firstHand) {
-      for (Neighbour bridge : onward(topic, served)) {
+      for (Neighbour bridge : unservedBridges(topic, served)) {
         if (lacks.test(bridge)) {
           pushed.add(bridge);
         }
@@ -133,23 +133,23 @@ final class MessageForwarder {
       Neighbour peer = member.peer;
       if (lacks.test(peer) && !pushed.contains(peer)) {
         boolean declined = peer.unwanted != null && peer.unwanted.contains(entry.id);
-        boolean hasEntered = peer.remote && entry.served.has(peer.dataCentreMark);
+        boolean hasEntered = peer.remote && entry.served.contains(peer.dataCentreMark);
         boolean eager =
             !declined
-                && (!peer.kaiku || isPushed(member.wants, entry.served, peer.mark, hasEntered));
+                && (!peer.kaiku || isPushed(member.outboundPush, entry.served, peer.mark, hasEntered));
         if (eager) {
           pushed.add(peer);
         } else if (peer.kaiku) {
           told.add(peer); // also if it has declined: what it had may have been a forgery
         }
         if (eager && peer.remote && !peer.slow) {
-          entry.served = entry.served.and(List.of(peer.dataCentreMark));
+          entry.served = entry.served.plus(List.of(peer.dataCentreMark));
         }
       }
     }
     if (!context.config.direct().isEmpty()) {
       pushed.addAll(
-          context.peers.of(
+          context.peers.select(
               topic.peers, peer -> peer.direct && lacks.test(peer) && !pushed.contains(peer)));
     }
     push(entry, entry.served, pushed, Priority.FORWARD);
@@ -162,45 +162,45 @@ final class MessageForwarder {
   }
 
   private boolean isOursToServe(Neighbour peer, Served served) {
-    return peer.dataCentre.equals(dataCentre) && !served.has(peer.mark);
+    return peer.dataCentre.equals(dataCentre) && !served.contains(peer.mark);
   }
 
   /** The bridges into data centres that are not served. */
-  List<Neighbour> onward(LocalTopic topic, Served served) {
+  List<Neighbour> unservedBridges(LocalTopic topic, Served served) {
     List<Neighbour> targets = new ArrayList<>();
     for (Bridge bridge : bridges(topic)) {
-      if (!served.has(bridge.first.dataCentreMark)) {
-        targets.add(bridge.first);
+      if (!served.contains(bridge.primary.dataCentreMark)) {
+        targets.add(bridge.primary);
       }
     }
     return targets;
   }
 
   /** Says IDONTWANT of a large message that has just come, to those who would push it. */
-  void decline(LocalTopic topic, Entry entry, Neighbour from) {
-    if (entry.message.data().size() < context.config.gossip().largeBytes()) {
+  void sendIDontWant(LocalTopic topic, Entry entry, Neighbour from) {
+    if (entry.message.data().size() < context.config.gossip().largeMessageBytes()) {
       return;
     }
     Rpc rpc = Rpc.idontwant(List.of(entry.id));
     for (Member member : topic.mesh) {
       Neighbour peer = member.peer;
       if (peer != from
-          && peer.version >= 2
+          && peer.minorVersion >= 2
           && (!peer.kaiku
               || isPushed(
-                  member.gives,
+                  member.inboundPush,
                   entry.served,
                   mark,
-                  peer.remote && entry.served.has(dataCentreMark)))) {
-        context.outflow.send(peer.id, rpc);
+                  peer.remote && entry.served.contains(dataCentreMark)))) {
+        context.out.send(peer.id, rpc);
       }
     }
   }
 
   /** IDONTWANT: what we have sent is cancelled if it still waits, the rest is remembered. */
-  void onDeclined(Neighbour from, List<Bytes> ids) {
-    int heard = Math.min(ids.size(), MAX_DECLINED - from.idsDeclined);
-    from.idsDeclined += heard;
+  void handleIDontWant(Neighbour from, List<Bytes> ids) {
+    int heard = Math.min(ids.size(), MAX_DECLINED - from.idontwantIds);
+    from.idontwantIds += heard;
     for (Bytes id : ids.subList(0, heard)) {
       Entry sent = context.cache.get(id);
       if (sent == null) {
@@ -212,15 +212,15 @@ final class MessageForwarder {
                   context.salt);
         }
         from.unwanted.add(id, context.nowMs);
-      } else if (sent.twin == null) {
-        context.outflow.emit(new GossipsubEvent.IDontWantReceived(from.id, sent.id));
+      } else if (sent.nextWithSameId == null) {
+        context.out.emit(new GossipsubEvent.IDontWantReceived(from.id, sent.id));
       }
     }
-    context.refuse(from.id, DropReason.IDONTWANT_FLOOD, ids.size() - heard, "");
+    context.reportDrop(from.id, DropReason.IDONTWANT_FLOOD, ids.size() - heard, "");
   }
 
   /** Each data centre is passed back once. */
-  void onReached(Neighbour from, Extension.Reached reached) {
+  void handleReached(Neighbour from, Extension.Reached reached) {
     Entry entry = context.cache.get(reached.id());
     if (entry == null) {
       return;
@@ -228,20 +228,20 @@ final class MessageForwarder {
     if (entry.from.equals(context.self)) {
       appoint(from, entry, Served.markOf(reached.dataCentre()));
     }
-    if (++from.idsReached <= context.config.limits().peer().maxIds()
-        && entry.count(Extension.Reached.class) <= 2 * MAX_BRIDGES
-        && entry.count(reached.dataCentre()) == 1) {
+    if (++from.reachedIds <= context.config.limits().peer().maxIds()
+        && entry.increment(Extension.Reached.class) <= 2 * MAX_BRIDGES
+        && entry.increment(reached.dataCentre()) == 1) {
       passBack(entry, reached.dataCentre());
     }
   }
 
   private void appoint(Neighbour deputy, Entry ours, int reached) {
     LocalTopic topic = context.topics.get(ours.message.topic());
-    if (topic != null && !ours.served.has(reached)) {
-      if (topic.deputies == null) {
-        topic.deputies = new BridgeDelegates(context.config.timing().heartbeatMs());
+    if (topic != null && !ours.served.contains(reached)) {
+      if (topic.delegates == null) {
+        topic.delegates = new BridgeDelegates(context.config.timing().heartbeatMs());
       }
-      topic.deputies.reached(reached, deputy);
+      topic.delegates.onReached(reached, deputy);
     }
   }
 
@@ -249,23 +249,23 @@ final class MessageForwarder {
   void maintainFanout(LocalTopic topic) {
     topic.fanout.removeIf(peer -> !takes(topic, peer));
     topic.fanout.addAll(
-        context.choose(
+        context.randomPeers(
             topic,
             context.config.mesh().d() - topic.fanout.size(),
             peer -> !peer.remote && !topic.fanout.contains(peer) && takes(topic, peer)));
   }
 
-  private static boolean isPushed(Push wish, Served served, int receiver, boolean hasEntered) {
+  private static boolean isPushed(PushMode wish, Served served, int receiver, boolean hasEntered) {
     return switch (wish) {
       case NONE -> false;
-      case USUAL -> !served.has(receiver) && !hasEntered;
-      case ALL -> !served.has(receiver);
+      case USUAL -> !served.contains(receiver) && !hasEntered;
+      case ALL -> !served.contains(receiver);
       case COPIES -> true;
     };
   }
 
   private boolean takes(LocalTopic topic, Neighbour peer) {
-    return peer.reaches(context.thresholds.publish()) && !partials.wantsParts(topic, peer);
+    return peer.meetsThreshold(context.thresholds.publish()) && !partials.requestsPartial(topic, peer);
   }
 
   /**
@@ -289,7 +289,7 @@ final class MessageForwarder {
         marks.add(peer.mark);
       }
     }
-    return before.and(marks);
+    return before.plus(marks);
   }
 
   /** One RPC serves all Kaiku peers, and one all others. */
@@ -299,10 +299,10 @@ final class MessageForwarder {
     for (Neighbour peer : targets) {
       if (peer.kaiku) {
         ours = ours == null ? Rpc.ofMessage(entry.message, entry.id, priority, served) : ours;
-        context.outflow.send(peer.id, ours);
+        context.out.send(peer.id, ours);
       } else {
         plain = plain == null ? Rpc.ofMessage(entry.message, entry.id, priority) : plain;
-        context.outflow.send(peer.id, plain);
+        context.out.send(peer.id, plain);
       }
     }
   }
@@ -319,10 +319,10 @@ final class MessageForwarder {
       List<Neighbour> told) {
     for (Bridge bridge : bridges(topic)) {
       boolean firstWillDo =
-          !served.has(bridge.first.mark)
-              && (bridge.first.outbound || served.has(bridge.standby.mark));
-      Neighbour peer = firstWillDo ? bridge.first : bridge.standby;
-      if ((witness || !served.has(peer.dataCentreMark))
+          !served.contains(bridge.primary.mark)
+              && (bridge.primary.outbound || served.contains(bridge.standby.mark));
+      Neighbour peer = firstWillDo ? bridge.primary : bridge.standby;
+      if ((witness || !served.contains(peer.dataCentreMark))
           && lacks.test(peer)
           && !told.contains(peer)) {
         told.add(peer);
@@ -333,9 +333,9 @@ final class MessageForwarder {
   private void passBack(Entry entry, String reached) {
     Neighbour before = context.peers.get(entry.from);
     if (entry.from.equals(context.self)) {
-      context.outflow.emit(new GossipsubEvent.Reached(entry.message.topic(), entry.id, reached));
+      context.out.emit(new GossipsubEvent.Reached(entry.message.topic(), entry.id, reached));
     } else if (before != null && before.kaiku) {
-      context.outflow.send(
+      context.out.send(
           before.id,
           Rpc.ofExtensions(Priority.URGENT, List.of(new Extension.Reached(entry.id, reached))));
     }
@@ -345,7 +345,7 @@ final class MessageForwarder {
     if (topic.bridgesStale && !dataCentre.isEmpty()) {
       Map<String, List<Candidate>> byLabel = new LinkedHashMap<>();
       for (Neighbour peer :
-          context.peers.of(topic.peers, peer -> peer.remote && takes(topic, peer))) {
+          context.peers.select(topic.peers, peer -> peer.remote && takes(topic, peer))) {
         byLabel
             .computeIfAbsent(peer.dataCentre, first -> new ArrayList<>())
             .add(new Candidate(peer, cost(peer, bridgeTo(peer, topic.bridges))));
@@ -381,12 +381,12 @@ final class MessageForwarder {
     }
     long roundTripMs = context.links.roundTripMs(peer.id);
     long known = roundTripMs == 0 ? Integer.MAX_VALUE : roundTripMs;
-    return present != null && present.first == peer ? roundTripMs * 2 / 3 - 10 : known;
+    return present != null && present.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
   }
 
   private static @Nullable Bridge bridgeTo(Neighbour peer, List<Bridge> bridges) {
     for (Bridge bridge : bridges) {
-      if (bridge.first.dataCentre.equals(peer.dataCentre)) {
+      if (bridge.primary.dataCentre.equals(peer.dataCentre)) {
         return bridge;
       }
     }

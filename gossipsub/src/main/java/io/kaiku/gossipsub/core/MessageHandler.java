@@ -46,13 +46,13 @@ final class MessageHandler {
     this.routes = routes;
     this.feeds = feeds;
     this.gater = new PeerGater(context);
-    this.order = new ValidationReorderBuffer(this::apply, context.outflow::emit);
+    this.order = new ValidationReorderBuffer(this::apply, context.out::emit);
   }
 
-  void received(Neighbour from, GossipMessage message, Served served) {
+  void handleMessage(Neighbour from, GossipMessage message, Served served) {
     LocalTopic topic = context.topics.joined(message.topic());
     if (topic == null) {
-      context.refuse(from.id, DropReason.NOT_JOINED, 1, "");
+      context.reportDrop(from.id, DropReason.NOT_JOINED, 1, "");
       if (retired) {
         dropAfterRetiring(from, message);
       }
@@ -63,10 +63,10 @@ final class MessageHandler {
       why = take(from, topic, message, served);
     }
     if (why != DropReason.DUPLICATE) {
-      from.news++;
+      from.newMessages++;
     }
     if (why != null) {
-      context.refuse(from.id, why, 1, topic.name);
+      context.reportDrop(from.id, why, 1, topic.name);
     }
   }
 
@@ -103,41 +103,41 @@ final class MessageHandler {
       credit(from, topic, id);
       return DropReason.DUPLICATE;
     }
-    if (context.validation.knows(from.id, id, message)) {
+    if (context.validationQueue.addSourceIfPending(from.id, id, message)) {
       return DropReason.DUPLICATE;
     }
-    if (replays.knows(message, context.nowMs)) {
+    if (replays.covers(message, context.nowMs)) {
       return DropReason.REPLAYED;
     }
-    boolean waits = topic.config.needsVerdict();
-    if (waits && !gater.admits(from)) {
+    boolean waits = topic.config.needsValidation();
+    if (waits && !gater.accepts(from)) {
       return shed(from, id, message, DropReason.THROTTLED);
     }
     var entry = new Entry(id, message.detached(), from.id, served, context.nowMs);
-    boolean pulled = repair.came(id, from);
+    boolean pulled = repair.onMessage(id, from);
     if (!waits) {
       topic.seen.add(id, context.nowMs);
-      routes.decline(topic, entry, from);
+      routes.sendIDontWant(topic, entry, from);
       accept(topic, entry, List.of(from.id), pulled);
       return null;
     }
-    Pending pending = context.validation.add(entry, pulled, topic.config.maxPending());
+    Pending pending = context.validationQueue.add(entry, pulled, topic.config.maxPending());
     if (pending == null && abandonStalled(topic, message, from.id)) {
-      pending = context.validation.add(entry, pulled, topic.config.maxPending());
+      pending = context.validationQueue.add(entry, pulled, topic.config.maxPending());
     }
     if (pending == null) {
-      gater.overflowed();
+      gater.onQueueFull();
       return shed(from, id, message, DropReason.QUEUE_FULL);
     }
-    order.admitted(topic.name, id);
+    order.onAdmitted(topic.name, id);
     if (topic.config.validated()) { // signature checks alone already finish in order
       order.add(pending);
     }
     boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
-    context.outflow.emit(
+    context.out.emit(
         new GossipsubEvent.Validate(
             pending.ticket(), id, entry.message, from.id, signed, topic.config.validated()));
-    routes.decline(topic, entry, from);
+    routes.sendIDontWant(topic, entry, from);
     return null;
   }
 
@@ -148,32 +148,32 @@ final class MessageHandler {
   private boolean abandonStalled(LocalTopic topic, GossipMessage message, PeerId forwarder) {
     ValidationReorderBuffer.Stall stall = order.stallOf(message, forwarder);
     if (stall == null
-        || !context.validation.fillsHalfAShare(
+        || !context.validationQueue.fillsHalfOfQuota(
             stall.accepted(), stall.acceptedBytes(), topic.config.maxPending())) {
       return false;
     }
-    timeOut(Objects.requireNonNull(context.validation.get(stall.ticket())));
+    timeOut(Objects.requireNonNull(context.validationQueue.get(stall.ticket())));
     return true;
   }
 
   /** Reports a message that is dropped under load, unless a variant of it is pending. */
   private DropReason shed(Neighbour from, Bytes id, GossipMessage message, DropReason why) {
-    if (!context.validation.waitsFor(id)) {
+    if (!context.validationQueue.contains(id)) {
       order.drop(id, message, from.id, context.nowMs);
     }
     return why;
   }
 
   /** A verdict; one for a message that does not wait any more says nothing. */
-  void judged(long ticket, ValidationResult verdict) {
-    Pending pending = context.validation.get(ticket);
+  void completeValidation(long ticket, ValidationResult verdict) {
+    Pending pending = context.validationQueue.get(ticket);
     if (pending != null) {
       order.complete(pending, verdict);
     }
   }
 
   private void apply(ValidationResult verdict, long ticket) {
-    Pending pending = context.validation.take(ticket);
+    Pending pending = context.validationQueue.remove(ticket);
     LocalTopic topic = pending == null ? null : context.topics.joined(pending.message().topic());
     if (pending == null || topic == null) {
       return;
@@ -181,12 +181,12 @@ final class MessageHandler {
     PeerId first = pending.firstSource();
     Neighbour peer = context.peers.get(first);
     if (peer != null) {
-      gater.judged(peer, verdict);
+      gater.onValidated(peer, verdict);
     }
     // A variant with the same id may have been accepted, and evicted, while this one waited.
     boolean isNew =
         verdict != ValidationResult.FORGED
-            && !replays.knows(pending.message(), context.nowMs)
+            && !replays.covers(pending.message(), context.nowMs)
             && topic.seen.add(pending.id(), context.nowMs);
     switch (verdict) {
       case ACCEPT -> {
@@ -197,10 +197,10 @@ final class MessageHandler {
               pending.sources(),
               pending.pulled());
         } else {
-          context.refuse(first, DropReason.DUPLICATE, 1, topic.name);
+          context.reportDrop(first, DropReason.DUPLICATE, 1, topic.name);
         }
       }
-      case IGNORE -> context.refuse(first, DropReason.IGNORED, 1, topic.name);
+      case IGNORE -> context.reportDrop(first, DropReason.IGNORED, 1, topic.name);
       case REJECT -> blame(topic, pending, DropReason.REJECTED, 1);
       case FORGED -> blame(topic, pending, DropReason.FORGED, INVALID_A_FORGERY);
     }
@@ -210,24 +210,24 @@ final class MessageHandler {
   void heartbeat() {
     gater.heartbeat();
     order.expire(context.nowMs);
-    context.validation.overdue(context.nowMs - VERDICT_DEADLINE_MS).forEach(this::timeOut);
+    context.validationQueue.overdue(context.nowMs - VERDICT_DEADLINE_MS).forEach(this::timeOut);
   }
 
   private void timeOut(Pending late) {
     if (abandon(late)) {
-      context.refuse(late.firstSource(), DropReason.VERDICT_LATE, 1, late.message().topic());
+      context.reportDrop(late.firstSource(), DropReason.VERDICT_LATE, 1, late.message().topic());
     }
   }
 
   /** Reports the pending messages, and all that still arrive, as missed. */
-  void retire() {
+  void shutDown() {
     retired = true;
-    context.validation.overdue(context.nowMs).forEach(this::abandon);
+    context.validationQueue.overdue(context.nowMs).forEach(this::abandon);
   }
 
   /** Returns false if the message had its result, and was only waiting behind an abandoned one. */
   private boolean abandon(Pending pending) {
-    boolean waiting = context.validation.take(pending.ticket()) != null;
+    boolean waiting = context.validationQueue.remove(pending.ticket()) != null;
     if (waiting) {
       order.abandon(pending, context.nowMs);
     }
@@ -236,23 +236,23 @@ final class MessageHandler {
 
   private void blame(LocalTopic topic, Pending pending, DropReason why, int weight) {
     for (PeerId source : pending.sources()) {
-      context.refuse(source, why, 1, topic.name);
+      context.reportDrop(source, why, 1, topic.name);
       Neighbour peer = context.peers.get(source);
       if (peer != null) {
-        context.scores.sentInvalid(peer, topic, weight);
+        context.scorer.markInvalidDelivery(peer, topic, weight);
       }
     }
   }
 
   private void accept(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
     Neighbour first = context.peers.get(entry.from);
-    context.outflow.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
+    context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
     context.cache.put(entry);
-    replays.took(topic.name, entry.message, topic.seen.newest());
+    replays.record(topic.name, entry.message, topic.seen.newest());
     routes.forward(topic, entry, first, sources);
     if (first != null) {
-      context.scores.deliveredFirst(first, topic);
-      feeds.brought(topic, first, entry.message.data().size(), pulled);
+      context.scorer.markFirstDelivery(first, topic);
+      feeds.onFirstDelivery(topic, first, entry.message.data().size(), pulled);
     }
     for (PeerId source : sources) {
       Neighbour peer = context.peers.get(source);
@@ -264,12 +264,12 @@ final class MessageHandler {
 
   /** A copy counts for P3 if it comes in time, once. */
   private void credit(Neighbour peer, LocalTopic topic, Bytes id) {
-    ScoreParams.TopicScoreParams weights = context.scores.weightsOf(topic);
+    ScoreParams.TopicScoreParams weights = context.scorer.paramsOf(topic);
     Entry entry = weights.expectsDeliveries() ? context.cache.get(topic.name, id) : null;
     if (entry != null
-        && context.nowMs - entry.atMs <= weights.windowMs()
-        && entry.count(peer) == 1) {
-      context.scores.deliveredInTime(peer, topic);
+        && context.nowMs - entry.receivedMs <= weights.windowMs()
+        && entry.increment(peer) == 1) {
+      context.scorer.markMeshDelivery(peer, topic);
     }
   }
 }

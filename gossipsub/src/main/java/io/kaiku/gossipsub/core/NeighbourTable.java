@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class NeighbourTable {
   private final Map<PeerId, Neighbour> byId = new LinkedHashMap<>();
 
-  /** By {@link Neighbour#number}; null where nobody has it. */
+  /** By {@link Neighbour#index}; null where nobody has it. */
   private final List<@Nullable Neighbour> byNumber = new ArrayList<>();
 
   /** One connected peer and what it has used up since the last heartbeat. */
@@ -25,13 +25,13 @@ final class NeighbourTable {
     final PeerId id;
 
     /** The smallest that nobody else had when it came: its place in sets of neighbours. */
-    final int number;
+    final int index;
 
     /** Whether we dialed it: such peers cannot have been chosen by an attacker. */
     final boolean outbound;
 
     /** The x of the v1.x that it speaks. */
-    final int version;
+    final int minorVersion;
 
     /** Whether it gets every message, outside of meshes and scores. */
     final boolean direct;
@@ -39,7 +39,7 @@ final class NeighbourTable {
     /** How {@link Extension.Served} names it. */
     final int mark;
 
-    final PeerScorer.Account account;
+    final PeerScorer.PeerStats stats;
 
     /** Null until it has named extensions. */
     Extension.@Nullable Hello hello;
@@ -59,63 +59,63 @@ final class NeighbourTable {
     boolean slow;
 
     /** Belongs to {@link RemoteTopics}. */
-    FingerprintSet otherTopics = new FingerprintSet();
+    FingerprintSet remoteTopics = new FingerprintSet();
 
     /** The ids of its IDONTWANTs; null while there are none. */
     @Nullable SeenCache unwanted;
 
     /** Messages that it has sent and we had not. */
-    int news;
+    int newMessages;
 
     /** Whether it was told of our topics. */
-    boolean greeted;
+    boolean subscriptionsSent;
 
     /** RPCs with IHAVE that it sent. */
     int ihaveRpcs;
 
     /** Ids that we asked it for. */
-    int idsAsked;
+    int iwantIdsSent;
 
     /** Ids that it asked us for. */
-    int idsWanted;
+    int iwantIdsReceived;
 
     /** GRAFTs and SUBSCRIBEs of it that were work for us. */
-    int changes;
+    int subscriptionChanges;
 
     /** Ids in its IDONTWANTs. */
-    int idsDeclined;
+    int idontwantIds;
 
     /** Ids of which it has said that they have entered a data centre. */
-    int idsReached;
+    int reachedIds;
 
     /** Whether it was told of other peers, and whether it has grafted too early. */
-    boolean exchanged;
+    boolean peerExchangeSent;
 
-    boolean early;
+    boolean graftedEarly;
 
     private Neighbour(
-        PeerId id, int number, PeerLink link, boolean direct, PeerScorer.Account account) {
+        PeerId id, int index, PeerLink link, boolean direct, PeerScorer.PeerStats stats) {
       this.id = id;
-      this.number = number;
+      this.index = index;
       this.outbound = link.direction() == Direction.OUTBOUND;
-      this.version = Gossipsub.versionOf(link.protocol());
+      this.minorVersion = Gossipsub.minorVersionOf(link.protocol());
       this.direct = direct;
       this.mark = Extension.Served.markOf(id);
-      this.account = account;
+      this.stats = stats;
     }
 
     double score() {
-      return account.total;
+      return stats.total;
     }
 
     /** Whether it is trusted with what takes this score. */
-    boolean reaches(double threshold) {
-      return direct || account.total >= threshold;
+    boolean meetsThreshold(double threshold) {
+      return direct || stats.total >= threshold;
     }
   }
 
   /** Adds a peer that is not there. */
-  Neighbour up(PeerId peer, PeerLink link, boolean direct, PeerScorer.Account account) {
+  Neighbour add(PeerId peer, PeerLink link, boolean direct, PeerScorer.PeerStats account) {
     int free = byNumber.indexOf(null);
     if (free < 0) {
       free = byNumber.size();
@@ -128,10 +128,10 @@ final class NeighbourTable {
   }
 
   /** Removes a peer; null if it was not there. */
-  @Nullable Neighbour down(PeerId peer) {
+  @Nullable Neighbour remove(PeerId peer) {
     Neighbour gone = byId.remove(peer);
     if (gone != null) {
-      byNumber.set(gone.number, null);
+      byNumber.set(gone.index, null);
     }
     return gone;
   }
@@ -150,7 +150,7 @@ final class NeighbourTable {
   }
 
   /** Those with these numbers that match. */
-  List<Neighbour> of(BitSet numbers, Predicate<Neighbour> matching) {
+  List<Neighbour> select(BitSet numbers, Predicate<Neighbour> matching) {
     List<Neighbour> found = new ArrayList<>();
     for (int i = numbers.nextSetBit(0); i >= 0; i = numbers.nextSetBit(i + 1)) {
       Neighbour neighbour = byNumber.get(i);
@@ -171,13 +171,13 @@ final class NeighbourTable {
   void heartbeat(LinkStatus links, long nowMs) {
     for (Neighbour neighbour : byId.values()) {
       neighbour.ihaveRpcs = 0;
-      neighbour.idsAsked = 0;
-      neighbour.idsWanted = 0;
-      neighbour.changes = 0;
-      neighbour.idsDeclined = 0;
-      neighbour.idsReached = 0;
-      neighbour.exchanged = false;
-      neighbour.early = false;
+      neighbour.iwantIdsSent = 0;
+      neighbour.iwantIdsReceived = 0;
+      neighbour.subscriptionChanges = 0;
+      neighbour.idontwantIds = 0;
+      neighbour.reachedIds = 0;
+      neighbour.peerExchangeSent = false;
+      neighbour.graftedEarly = false;
       neighbour.slow = links.isSlow(neighbour.id);
       SeenCache unwanted = neighbour.unwanted;
       if (unwanted != null) {

@@ -27,27 +27,27 @@ final class PartialMessages {
     this.context = context;
   }
 
-  void onSubscription(Neighbour from, SubOpts said) {
+  void handleSubscription(Neighbour from, SubOpts said) {
     if (from.hello == null || !from.hello.partialMessages()) {
       return;
     }
-    boolean sends = said.subscribe() && (said.wantsParts() || said.sendsParts());
-    if (sends || context.otherTopics.has(from, said.topic() + SENDS)) {
-      set(from, said.topic() + WANTS, sends && said.wantsParts());
+    boolean sends = said.subscribe() && (said.requestsPartial() || said.supportsPartial());
+    if (sends || context.remoteTopics.contains(from, said.topic() + SENDS)) {
+      set(from, said.topic() + WANTS, sends && said.requestsPartial());
       set(from, said.topic() + SENDS, sends);
       LocalTopic topic = context.topics.get(said.topic());
       if (topic != null) {
-        context.topics.retell(topic);
+        context.topics.forceReport(topic);
       }
     }
   }
 
-  void received(Neighbour from, Extension.Partial part) {
+  void handlePartial(Neighbour from, Extension.Partial part) {
     LocalTopic topic = context.topics.joined(part.topic());
-    if (topic == null || !topic.config.partial() || !topic.config.access().mayKnow(from.id)) {
-      context.refuse(from.id, DropReason.NOT_JOINED, 1, "");
+    if (topic == null || !topic.config.partial() || !topic.config.access().isMember(from.id)) {
+      context.reportDrop(from.id, DropReason.NOT_JOINED, 1, "");
     } else {
-      context.outflow.emit(new GossipsubEvent.PartReceived(from.id, part));
+      context.out.emit(new GossipsubEvent.PartialReceived(from.id, part));
     }
   }
 
@@ -57,10 +57,10 @@ final class PartialMessages {
     Neighbour peer = context.peers.get(to);
     if (topic != null
         && peer != null
-        && topic.peers.get(peer.number)
-        && exchangesParts(topic, peer)) {
-      Bytes data = wantsParts(topic, peer) ? part.data() : Bytes.EMPTY;
-      context.outflow.send(
+        && topic.peers.get(peer.index)
+        && supportsPartial(topic, peer)) {
+      Bytes data = requestsPartial(topic, peer) ? part.data() : Bytes.EMPTY;
+      context.out.send(
           to,
           Rpc.ofExtensions(
               Priority.FORWARD,
@@ -68,19 +68,19 @@ final class PartialMessages {
     }
   }
 
-  boolean wantsParts(LocalTopic topic, Neighbour peer) {
-    return topic.config.partial() && context.otherTopics.has(peer, topic.name + WANTS);
+  boolean requestsPartial(LocalTopic topic, Neighbour peer) {
+    return topic.config.partial() && context.remoteTopics.contains(peer, topic.name + WANTS);
   }
 
-  boolean exchangesParts(LocalTopic topic, Neighbour peer) {
-    return topic.config.partial() && context.otherTopics.has(peer, topic.name + SENDS);
+  boolean supportsPartial(LocalTopic topic, Neighbour peer) {
+    return topic.config.partial() && context.remoteTopics.contains(peer, topic.name + SENDS);
   }
 
   private void set(Neighbour peer, String flag, boolean value) {
     if (value) {
-      context.otherTopics.add(peer, flag);
+      context.remoteTopics.add(peer, flag);
     } else {
-      context.otherTopics.remove(peer, flag);
+      context.remoteTopics.remove(peer, flag);
     }
   }
 }

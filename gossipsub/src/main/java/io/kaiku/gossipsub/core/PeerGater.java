@@ -28,7 +28,7 @@ final class PeerGater {
   /** Those that have sent something bad. */
   private final LinkedHashMap<Object, Source> sources = new LinkedHashMap<>();
 
-  private double judged;
+  private double onValidated;
   private double lost;
   private long lostMs;
 
@@ -41,21 +41,21 @@ final class PeerGater {
     this.context = context;
   }
 
-  boolean admits(Neighbour peer) {
-    boolean pressed = lost > THRESHOLD * judged && context.nowMs - lostMs < QUIET_MS;
+  boolean accepts(Neighbour peer) {
+    boolean pressed = lost > THRESHOLD * onValidated && context.nowMs - lostMs < QUIET_MS;
     Source source = pressed && !peer.direct ? sources.get(keyOf(peer)) : null;
     return source == null
         || context.random.nextDouble() < (1 + source.good) / (1 + source.good + source.bad);
   }
 
   /** A message has found no room. */
-  void overflowed() {
+  void onQueueFull() {
     lost++;
     lostMs = context.nowMs;
   }
 
-  void judged(Neighbour peer, ValidationResult verdict) {
-    judged++;
+  void onValidated(Neighbour peer, ValidationResult verdict) {
+    onValidated++;
     Source known = sources.get(keyOf(peer));
     if (verdict != ValidationResult.ACCEPT) {
       sources.computeIfAbsent(keyOf(peer), first -> new Source()).bad +=
@@ -69,7 +69,7 @@ final class PeerGater {
   }
 
   void heartbeat() {
-    judged *= DECAY;
+    onValidated *= DECAY;
     lost *= DECAY;
     for (Source source : sources.values()) {
       source.good *= SOURCE_DECAY;
@@ -79,6 +79,6 @@ final class PeerGater {
   }
 
   private static Object keyOf(Neighbour peer) {
-    return Objects.requireNonNullElse(peer.account.address, peer.id);
+    return Objects.requireNonNullElse(peer.stats.address, peer.id);
   }
 }

@@ -29,7 +29,7 @@ final class PeerScorer {
 
   private final ScoreParams params;
   private final Map<IpPrefix, Origin> origins = new HashMap<>();
-  private final LinkedHashMap<PeerId, Account> retained = new LinkedHashMap<>();
+  private final LinkedHashMap<PeerId, PeerStats> retained = new LinkedHashMap<>();
   private final Map<PeerId, Double> rated = new HashMap<>();
   private long nowMs;
 
@@ -39,20 +39,20 @@ final class PeerScorer {
   }
 
   /** The counters of one peer. */
-  static final class Account {
+  static final class PeerStats {
     double total;
 
     /** Its IPv4 address or IPv6 network; null if it is allowed, or not known. */
     @Nullable IpPrefix address;
 
     private @Nullable Origin origin;
-    private final Map<String, InTopic> topics = new LinkedHashMap<>(2);
+    private final Map<String, TopicCounts> topics = new LinkedHashMap<>(2);
     private double behaviour;
     private long decayedMs;
   }
 
   /** Its counters in one topic. */
-  private static final class InTopic {
+  private static final class TopicCounts {
     ScoreParams.TopicScoreParams params;
     boolean inMesh;
     long graftedMs;
@@ -61,7 +61,7 @@ final class PeerScorer {
     double failures;
     double invalid;
 
-    InTopic(ScoreParams.TopicScoreParams params) {
+    TopicCounts(ScoreParams.TopicScoreParams params) {
       this.params = params;
     }
 
@@ -87,8 +87,8 @@ final class PeerScorer {
   }
 
   /** The account of a peer that connects: its old one, if it has left faults behind. */
-  Account open(PeerId peer, Multiaddr at, long atMs) {
-    Account account = Objects.requireNonNullElseGet(retained.remove(peer), Account::new);
+  PeerStats addPeer(PeerId peer, Multiaddr at, long atMs) {
+    PeerStats account = Objects.requireNonNullElseGet(retained.remove(peer), PeerStats::new);
     account.decayedMs = atMs;
     account.address =
         at.ip()
@@ -105,13 +105,13 @@ final class PeerScorer {
     if (account.origin != null) {
       account.origin.peers++;
     }
-    account.total = explain(peer, account, false).total();
+    account.total = scoreOf(peer, account, false).total();
     return account;
   }
 
   /** Its merits go with a peer; its faults stay, and do not decay while it is away. */
-  void close(Neighbour peer) {
-    Account account = peer.account;
+  void removePeer(Neighbour peer) {
+    PeerStats account = peer.stats;
     if (account.origin != null && --account.origin.peers == 0) {
       origins.remove(account.address);
     }
@@ -126,43 +126,43 @@ final class PeerScorer {
   }
 
   /** P1. */
-  void grafted(Neighbour peer, LocalTopic topic, long atMs) {
-    InTopic counters = in(peer, topic);
+  void onGraft(Neighbour peer, LocalTopic topic, long atMs) {
+    TopicCounts counters = in(peer, topic);
     counters.inMesh = true;
     counters.graftedMs = atMs;
   }
 
   /** P3b. */
-  void pruned(Neighbour peer, LocalTopic topic, long atMs) {
-    InTopic counters = in(peer, topic);
+  void onPrune(Neighbour peer, LocalTopic topic, long atMs) {
+    TopicCounts counters = in(peer, topic);
     counters.failures += counters.squaredDeficit(atMs);
     counters.inMesh = false;
   }
 
   /** P2. */
-  void deliveredFirst(Neighbour peer, LocalTopic topic) {
-    InTopic counters = in(peer, topic);
+  void markFirstDelivery(Neighbour peer, LocalTopic topic) {
+    TopicCounts counters = in(peer, topic);
     counters.first = Math.min(counters.params.firstDeliveries().bound(), counters.first + 1);
   }
 
   /** P3. */
-  void deliveredInTime(Neighbour peer, LocalTopic topic) {
-    InTopic counters = in(peer, topic);
+  void markMeshDelivery(Neighbour peer, LocalTopic topic) {
+    TopicCounts counters = in(peer, topic);
     if (counters.inMesh) {
       counters.delivered = Math.min(counters.params.meshDeliveriesCap(), counters.delivered + 1);
     }
   }
 
   /** P4. */
-  void sentInvalid(Neighbour peer, LocalTopic topic, int count) {
-    InTopic counters = in(peer, topic);
-    peer.account.total +=
+  void markInvalidDelivery(Neighbour peer, LocalTopic topic, int count) {
+    TopicCounts counters = in(peer, topic);
+    peer.stats.total +=
         counters.params.weight() * growth(counters.params.invalid(), counters.invalid, count);
     counters.invalid += count;
   }
 
   /** P5. */
-  void rate(PeerId peer, double score) {
+  void setAppScore(PeerId peer, double score) {
     if (score == 0) {
       rated.remove(peer);
     } else {
@@ -171,23 +171,23 @@ final class PeerScorer {
   }
 
   /** P7. */
-  void misbehaved(Neighbour peer, int count) {
-    peer.account.total += growth(params.behaviour(), peer.account.behaviour, count);
-    peer.account.behaviour += count;
+  void addPenalty(Neighbour peer, int count) {
+    peer.stats.total += growth(params.behaviour(), peer.stats.behaviour, count);
+    peer.stats.behaviour += count;
   }
 
   /** Lets counters decay, and adds them up anew. */
   void heartbeat(Collection<Neighbour> peers, long atMs) {
     nowMs = atMs;
     for (Neighbour peer : peers) {
-      Account account = peer.account;
+      PeerStats account = peer.stats;
       long seconds = (nowMs - account.decayedMs) / 1_000;
       if (seconds > 0) {
         account.decayedMs += 1_000 * seconds;
         account.behaviour = params.behaviour().decayed(account.behaviour, seconds);
         account.topics.values().removeIf(topic -> topic.decay(seconds));
       }
-      addUp(peer);
+      recompute(peer);
     }
     while (!retained.isEmpty()
         && nowMs - retained.firstEntry().getValue().decayedMs > params.retainMs()) {
@@ -195,20 +195,20 @@ final class PeerScorer {
     }
   }
 
-  void addUp(Neighbour peer) {
-    peer.account.total = explain(peer).total();
+  void recompute(Neighbour peer) {
+    peer.stats.total = scoreOf(peer).total();
   }
 
-  Score explain(Neighbour peer) {
-    return explain(peer.id, peer.account, peer.slow);
+  Score scoreOf(Neighbour peer) {
+    return scoreOf(peer.id, peer.stats, peer.slow);
   }
 
-  private Score explain(PeerId peer, Account account, boolean slow) {
+  private Score scoreOf(PeerId peer, PeerStats account, boolean slow) {
     double time = 0;
     double first = 0;
     double mesh = 0;
     double invalid = 0;
-    for (InTopic topic : account.topics.values()) {
+    for (TopicCounts topic : account.topics.values()) {
       ScoreParams.TopicScoreParams weights = topic.params;
       long seconds = topic.inMesh ? Math.max(0, nowMs - topic.graftedMs) / 1_000 : 0;
       time += weights.weight() * weights.timeInMesh().reward((double) seconds);
@@ -241,12 +241,12 @@ final class PeerScorer {
         behaviour);
   }
 
-  ScoreParams.TopicScoreParams weightsOf(LocalTopic topic) {
+  ScoreParams.TopicScoreParams paramsOf(LocalTopic topic) {
     return Objects.requireNonNullElse(topic.config.score(), params.topic());
   }
 
   /** A topic has other weights. */
-  void reweigh(LocalTopic topic) {
+  void updateParams(LocalTopic topic) {
     topic.mesh.forEach(member -> in(member.peer, topic));
   }
 
@@ -254,10 +254,10 @@ final class PeerScorer {
     return term.penalty(counter + more) - term.penalty(counter);
   }
 
-  private InTopic in(Neighbour peer, LocalTopic topic) {
-    ScoreParams.TopicScoreParams weights = weightsOf(topic);
-    InTopic counters =
-        peer.account.topics.computeIfAbsent(topic.name, first -> new InTopic(weights));
+  private TopicCounts in(Neighbour peer, LocalTopic topic) {
+    ScoreParams.TopicScoreParams weights = paramsOf(topic);
+    TopicCounts counters =
+        peer.stats.topics.computeIfAbsent(topic.name, first -> new TopicCounts(weights));
     counters.params = weights;
     return counters;
   }

@@ -51,8 +51,8 @@ final class Publisher {
     GossipMessage message = command.message();
     String name = message.topic();
     LocalTopic topic = context.topics.use(name, nowMs);
-    if (topic.sinceMs == nowMs) {
-      context.topics.touch(topic);
+    if (topic.createdMs == nowMs) {
+      context.topics.markChanged(topic);
     }
     int maxBytes = topic.config.maxDataBytes();
     if (message.data().size() > maxBytes) {
@@ -89,22 +89,22 @@ final class Publisher {
               + " sign them");
       return;
     }
-    var entry = new MessageCache.Entry(id, message, context.self, Extension.Served.NOBODY, nowMs);
+    var entry = new MessageCache.Entry(id, message, context.self, Extension.Served.EMPTY, nowMs);
     context.cache.put(entry);
     if (!command.again()) {
-      context.outflow.emit(new GossipsubEvent.Delivered(id, message, context.self));
+      context.out.emit(new GossipsubEvent.Delivered(id, message, context.self));
     }
     offer(topic, new Unheard(command.token(), entry, nowMs));
   }
 
   void resend(GossipsubCommand.Resend command, long nowMs) {
     LocalTopic topic = context.topics.use(command.message().topic(), nowMs);
-    context.topics.touch(topic);
+    context.topics.markChanged(topic);
     MessageCache.Entry entry = context.cache.get(topic.name, command.id());
     if (entry == null) { // send queues hold a message for longer than the cache does
       entry =
           new MessageCache.Entry(
-              command.id(), command.message(), context.self, Extension.Served.NOBODY, nowMs);
+              command.id(), command.message(), context.self, Extension.Served.EMPTY, nowMs);
       context.cache.put(entry);
     }
     offer(topic, new Unheard(command.token(), entry, nowMs));
@@ -130,7 +130,7 @@ final class Publisher {
       changed(topic);
       while (!topic.unheard.isEmpty() && nowMs - topic.unheard.element().sinceMs > UNHEARD_TTL_MS) {
         answer(topic, forgetFirst(topic), List.of());
-        context.outflow.emit(new GossipsubEvent.Unclaimed(topic.name));
+        context.out.emit(new GossipsubEvent.Unclaimed(topic.name));
       }
       answerInVain(topic, nowMs);
     }
@@ -141,7 +141,7 @@ final class Publisher {
     boolean expected =
         switch (company) {
           case NOBODY -> false;
-          case SOMEBODY -> nowMs - topic.sinceMs < FIRST_PEER_MS;
+          case SOMEBODY -> nowMs - topic.createdMs < FIRST_PEER_MS;
           case NETWORK -> true;
         };
     if (!expected) {
@@ -167,7 +167,7 @@ final class Publisher {
   /** Drops a pending message before its time; a publish that is still waiting for a peer fails. */
   private void evictOldest(LocalTopic topic) {
     Unheard oldest = forgetFirst(topic);
-    context.outflow.emit(
+    context.out.emit(
         oldest.answered
             ? new GossipsubEvent.Unclaimed(topic.name)
             : new GossipsubEvent.PublishRejected(
@@ -194,13 +194,13 @@ final class Publisher {
   private void answer(LocalTopic topic, Unheard message, List<PeerId> peers) {
     if (!message.answered) {
       message.answered = true;
-      context.outflow.emit(
+      context.out.emit(
           new GossipsubEvent.Published(message.token, message.entry.id, topic.name, peers));
     }
   }
 
   private void refuse(GossipsubCommand.Publish command, String remedy) {
-    context.outflow.emit(
+    context.out.emit(
         new GossipsubEvent.PublishRejected(command.token(), command.message().topic(), remedy));
   }
 }

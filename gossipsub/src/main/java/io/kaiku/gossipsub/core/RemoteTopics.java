@@ -34,7 +34,7 @@ final class RemoteTopics {
 
   /** Keeps a topic of a peer; false if there is no place for it. */
   boolean add(Neighbour peer, String topic) {
-    FingerprintSet names = peer.otherTopics;
+    FingerprintSet names = peer.remoteTopics;
     long hash = hash(topic);
     if (names.contains(hash)) {
       return true;
@@ -50,7 +50,7 @@ final class RemoteTopics {
 
   /** Forgets a topic of a peer. */
   void remove(Neighbour peer, String topic) {
-    FingerprintSet names = peer.otherTopics;
+    FingerprintSet names = peer.remoteTopics;
     long hash = hash(topic);
     if (names.contains(hash)) {
       long before = names.bytes();
@@ -59,27 +59,27 @@ final class RemoteTopics {
     }
   }
 
-  boolean has(Neighbour peer, String topic) {
-    return peer.otherTopics.contains(hash(topic));
+  boolean contains(Neighbour peer, String topic) {
+    return peer.remoteTopics.contains(hash(topic));
   }
 
   /** Which of these peers have a topic, by number. */
-  BitSet of(String topic, Iterable<Neighbour> peers) {
+  BitSet subscribers(String topic, Iterable<Neighbour> peers) {
     long hash = hash(topic);
     BitSet numbers = new BitSet();
     for (Neighbour peer : peers) {
-      if (peer.otherTopics.contains(hash)) {
-        numbers.set(peer.number);
+      if (peer.remoteTopics.contains(hash)) {
+        numbers.set(peer.index);
       }
     }
     return numbers;
   }
 
   /** The same of a topic that we come to use, and forgets it. */
-  BitSet take(String topic, Iterable<Neighbour> peers) {
-    BitSet numbers = of(topic, peers);
+  BitSet takeSubscribers(String topic, Iterable<Neighbour> peers) {
+    BitSet numbers = subscribers(topic, peers);
     for (Neighbour peer : peers) {
-      if (numbers.get(peer.number)) {
+      if (numbers.get(peer.index)) {
         remove(peer, topic);
       }
     }
@@ -87,9 +87,9 @@ final class RemoteTopics {
   }
 
   /** Forgets all topics of a peer. */
-  void forget(Neighbour peer) {
-    bytes -= peer.otherTopics.bytes();
-    peer.otherTopics = new FingerprintSet();
+  void removePeer(Neighbour peer) {
+    bytes -= peer.remoteTopics.bytes();
+    peer.remoteTopics = new FingerprintSet();
   }
 
   /** What all of it takes, in bytes. */

@@ -22,19 +22,19 @@ final class RouterContext {
   final long salt;
 
   final NeighbourTable peers = new NeighbourTable();
-  final PeerScorer scores;
-  final RemoteTopics otherTopics;
+  final PeerScorer scorer;
+  final RemoteTopics remoteTopics;
   final SeenMessages seen;
   final LocalTopics topics;
   final MessageCache cache;
-  final ValidationQueue validation;
-  final RpcBatcher outflow = new RpcBatcher();
+  final ValidationQueue validationQueue;
+  final RpcBatcher out = new RpcBatcher();
 
   /** The time of the step that is being taken. */
   long nowMs;
 
   /** Whether {@link GossipsubTimer#REPAIR} is set. */
-  boolean repairing;
+  boolean repairScheduled;
 
   RouterContext(
       PeerId self,
@@ -49,41 +49,41 @@ final class RouterContext {
     this.random = random;
     this.salt = random.nextLong();
     var limits = config.limits();
-    this.scores = new PeerScorer(config.score());
-    this.otherTopics =
-        new RemoteTopics(limits.peer().maxTopics(), limits.maxOtherTopicsBytes(), salt);
+    this.scorer = new PeerScorer(config.score());
+    this.remoteTopics =
+        new RemoteTopics(limits.peer().maxTopics(), limits.maxRemoteTopicsBytes(), salt);
     this.seen = inherited != null ? inherited : new SeenMessages(config, salt);
-    this.topics = new LocalTopics(config, peers, otherTopics, seen);
+    this.topics = new LocalTopics(config, peers, remoteTopics, seen);
     this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
-    this.validation = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
+    this.validationQueue = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
   }
 
   /** Does not take something of a peer, and says so to whoever may want to know. */
-  void refuse(PeerId from, DropReason why, int count, String topic) {
+  void reportDrop(PeerId from, DropReason why, int count, String topic) {
     if (count > 0) {
-      outflow.emit(new GossipsubEvent.Dropped(from, why, count, topic));
+      out.emit(new GossipsubEvent.Dropped(from, why, count, topic));
     }
   }
 
   /** The period of announcements and of the requests that follow them. */
-  long repairMs() {
+  long repairIntervalMs() {
     return Math.ceilDiv(config.timing().heartbeatMs(), 5);
   }
 
-  void repairSoon() {
-    if (!repairing) {
-      repairing = true;
-      outflow.after(repairMs(), GossipsubTimer.REPAIR);
+  void scheduleRepair() {
+    if (!repairScheduled) {
+      repairScheduled = true;
+      out.after(repairIntervalMs(), GossipsubTimer.REPAIR);
     }
   }
 
   /** Up to so many peers of a topic that match, chosen at random, in random order. */
-  List<Neighbour> choose(LocalTopic topic, int count, Predicate<Neighbour> matching) {
-    return count <= 0 ? List.of() : draw(peers.of(topic.peers, matching), count);
+  List<Neighbour> randomPeers(LocalTopic topic, int count, Predicate<Neighbour> matching) {
+    return count <= 0 ? List.of() : shufflePrefix(peers.select(topic.peers, matching), count);
   }
 
   /** Draws up to so many to the front of the list, and returns them. */
-  <T> List<T> draw(List<T> all, int count) {
+  <T> List<T> shufflePrefix(List<T> all, int count) {
     int drawn = Math.min(count, all.size());
     for (int i = 0; i < drawn; i++) {
       Collections.swap(all, i, i + random.nextInt(all.size() - i));

@@ -24,7 +24,7 @@ final class RpcBatcher {
   private static final int IHAVE_RPCS = 8;
 
   /** How many times as many Kaiku peers read, who announce all that they do not push. */
-  static final int KAIKU_FACTOR = 50;
+  static final int KAIKU_IHAVE_RPCS = 50;
 
   private static final int FEEDS_AN_RPC = 100;
 
@@ -59,7 +59,7 @@ final class RpcBatcher {
   }
 
   /** Subscriptions in as many RPCs as peers read. */
-  List<Rpc> announcement(List<SubOpts> subscriptions) {
+  List<Rpc> subscriptionRpcs(List<SubOpts> subscriptions) {
     return subscriptions.isEmpty()
         ? List.of()
         : RpcSplitter.PORTABLE.split(Rpc.control(subscriptions, List.of(), List.of()));
@@ -70,7 +70,7 @@ final class RpcBatcher {
    * which goes together with what else a peer is told.
    */
   void announce(Iterable<Neighbour> peers, List<SubOpts> subscriptions) {
-    List<Rpc> parts = announcement(subscriptions);
+    List<Rpc> parts = subscriptionRpcs(subscriptions);
     if (parts.isEmpty()) {
       return;
     }
@@ -99,7 +99,7 @@ final class RpcBatcher {
       return;
     }
     Batch batch = batch(to.id);
-    int most = (to.kaiku ? KAIKU_FACTOR : IHAVE_RPCS) * RpcSplitter.PORTABLE.maxControlBytes();
+    int most = (to.kaiku ? KAIKU_IHAVE_RPCS : IHAVE_RPCS) * RpcSplitter.PORTABLE.maxControlBytes();
     int taken = 0;
     while (taken < ids.size() && batch.ihaveBytes + ids.get(taken).size() + 8 <= most) {
       batch.ihaveBytes += ids.get(taken).size() + 8;
@@ -119,7 +119,7 @@ final class RpcBatcher {
   }
 
   /** Sends what an RPC says, if anything, in as many as peers read. */
-  void split(PeerId to, Rpc rpc) {
+  void sendSplit(PeerId to, Rpc rpc) {
     if (!rpc.isEmpty()) {
       RpcSplitter.PORTABLE.split(rpc).forEach(part -> send(to, part));
     }
@@ -134,7 +134,7 @@ final class RpcBatcher {
   }
 
   private void flush(PeerId to, Batch batch) {
-    split(to, Rpc.control(batch.subscriptions, batch.grafts, batch.prunes));
+    sendSplit(to, Rpc.control(batch.subscriptions, batch.grafts, batch.prunes));
     for (int i = 0; i < batch.feeds.size(); i += FEEDS_AN_RPC) {
       send(
           to,
@@ -142,7 +142,7 @@ final class RpcBatcher {
               Rpc.Priority.CONTROL,
               batch.feeds.subList(i, Math.min(batch.feeds.size(), i + FEEDS_AN_RPC))));
     }
-    split(to, Rpc.gossip(batch.ihave, batch.iwant));
+    sendSplit(to, Rpc.gossip(batch.ihave, batch.iwant));
   }
 
   private Batch batch(PeerId peer) {

@@ -48,12 +48,12 @@ final class SeenCache {
   }
 
   boolean contains(Bytes id) {
-    return all.contains(FingerprintSet.of(id, salt));
+    return all.contains(FingerprintSet.fingerprint(id, salt));
   }
 
   /** Remembers an id; false if it was known. */
   boolean add(Bytes id, long nowMs) {
-    long hash = FingerprintSet.of(id, salt);
+    long hash = FingerprintSet.fingerprint(id, salt);
     if (all.contains(hash)) {
       return false;
     }

@@ -47,7 +47,7 @@ final class SubscriptionHandler {
     boolean partsChange = topic != null && topic.config.partial() != config.partial();
     context.topics.configure(name, config);
     if (topic != null) {
-      context.scores.reweigh(topic);
+      context.scorer.updateParams(topic);
       if (partsChange && topic.joined) {
         announce(List.of(topic));
       }
@@ -58,8 +58,8 @@ final class SubscriptionHandler {
     greeting = null;
     context.peers.all(peer -> !now.maySubscribe(peer)).forEach(peer -> changed(topic, peer, false));
     if (topic.joined) {
-      context.outflow.announce(
-          context.peers.all(peer -> before.mayKnow(peer) && !now.mayKnow(peer)),
+      context.out.announce(
+          context.peers.all(peer -> before.isMember(peer) && !now.isMember(peer)),
           List.of(new SubOpts(name, false)));
     }
   }
@@ -84,19 +84,19 @@ final class SubscriptionHandler {
       if (topic != null) {
         mesh.leave(topic);
         topic.joined = false;
-        topic.usedMs = context.nowMs;
+        topic.lastUsedMs = context.nowMs;
         left.add(topic);
       }
     }
     announce(left);
   }
 
-  void retire() {
+  void unsubscribeAll() {
     List<LocalTopic> joined = context.topics.all().stream().filter(topic -> topic.joined).toList();
     for (LocalTopic topic : joined) {
-      List.copyOf(topic.mesh).forEach(member -> mesh.disappeared(topic, member.peer));
+      List.copyOf(topic.mesh).forEach(member -> mesh.removePeer(topic, member.peer));
       topic.joined = false;
-      topic.usedMs = context.nowMs;
+      topic.lastUsedMs = context.nowMs;
     }
     announce(joined);
   }
@@ -107,14 +107,14 @@ final class SubscriptionHandler {
       return;
     }
     greeting = null;
-    context.outflow.announce(
+    context.out.announce(
         context.peers.all(), subscriptions(changed.stream().filter(SubscriptionHandler::isOpen)));
     List<LocalTopic> others = changed.stream().filter(topic -> !isOpen(topic)).toList();
     if (!others.isEmpty()) {
       for (Neighbour peer : context.peers.all()) {
-        context.outflow.announce(
+        context.out.announce(
             List.of(peer),
-            subscriptions(others.stream().filter(topic -> topic.config.access().mayKnow(peer.id))));
+            subscriptions(others.stream().filter(topic -> topic.config.access().isMember(peer.id))));
       }
     }
   }
@@ -137,17 +137,17 @@ final class SubscriptionHandler {
    * much between two heartbeats: more than one of ours does that joins and leaves as many all the
    * time.
    */
-  void changes(Neighbour from, Rpc rpc) {
+  void handleSubscriptions(Neighbour from, Rpc rpc) {
     int most = CHURN * Math.max(MIN_TOPICS, context.topics.all().size());
     int churn = 0;
     int unnamed = 0;
     int forgotten = 0;
     for (SubOpts subscription : rpc.subscriptions()) {
-      partials.onSubscription(from, subscription);
+      partials.handleSubscription(from, subscription);
       String name = subscription.topic();
       LocalTopic topic = context.topics.get(name);
       if (topic != null) {
-        if (++from.changes <= most) {
+        if (++from.subscriptionChanges <= most) {
           boolean subscribes =
               subscription.subscribe() && topic.config.access().maySubscribe(from.id);
           changed(topic, from, subscribes);
@@ -155,48 +155,48 @@ final class SubscriptionHandler {
           churn++;
         }
       } else if (!subscription.subscribe()) {
-        context.otherTopics.remove(from, name);
+        context.remoteTopics.remove(from, name);
       } else if (!context.config.limits().peer().isTopicName(name)) {
         unnamed++;
-      } else if (!context.otherTopics.add(from, name)) {
+      } else if (!context.remoteTopics.add(from, name)) {
         forgotten++;
       }
     }
     if (!rpc.subscriptions().isEmpty()) {
-      greet(from);
+      sendSubscriptions(from);
     }
     for (String name : rpc.control().graft()) {
       LocalTopic topic = context.topics.joined(name);
       if (topic != null
-          && from.reaches(context.thresholds.graylist())
+          && from.meetsThreshold(context.thresholds.graylist())
           && topic.config.access().maySubscribe(from.id)) {
-        if (++from.changes <= most) {
-          mesh.onGraft(from, topic);
+        if (++from.subscriptionChanges <= most) {
+          mesh.handleGraft(from, topic);
         } else {
           churn++;
         }
       }
     }
-    context.refuse(from.id, DropReason.CHURN, churn, "");
-    context.refuse(from.id, DropReason.TOPIC_NAME, unnamed, "");
-    context.refuse(from.id, DropReason.TOPIC_LIMIT, forgotten, "");
+    context.reportDrop(from.id, DropReason.CHURN, churn, "");
+    context.reportDrop(from.id, DropReason.TOPIC_NAME, unnamed, "");
+    context.reportDrop(from.id, DropReason.TOPIC_LIMIT, forgotten, "");
   }
 
   private void changed(LocalTopic topic, Neighbour from, boolean subscribes) {
-    topic.peers.set(from.number, subscribes);
-    context.topics.touch(topic);
+    topic.peers.set(from.index, subscribes);
+    context.topics.markChanged(topic);
     if (!subscribes) {
-      mesh.disappeared(topic, from);
+      mesh.removePeer(topic, from);
     } else if (topic.joined) {
-      mesh.appeared(topic, from);
+      mesh.onSubscribed(topic, from);
     }
   }
 
-  void up(Neighbour neighbour, String protocol) {
+  void addPeer(Neighbour neighbour, String protocol) {
     if (greeting().size() <= 1 || protocol.startsWith("/kaiku/")) {
-      greet(neighbour);
+      sendSubscriptions(neighbour);
     } else {
-      context.outflow.after(LISTEN_MS, GossipsubTimer.GREETING);
+      context.out.after(LISTEN_MS, GossipsubTimer.SEND_SUBSCRIPTIONS);
     }
   }
 
@@ -205,38 +205,38 @@ final class SubscriptionHandler {
    * come first: of one peer js-libp2p remembers about 1,000 topics, and rust-libp2p 100. For Kaiku
    * peers, which remember all, we need not wait until they have named theirs.
    */
-  void greet(Neighbour neighbour) {
-    if (neighbour.greeted) {
+  void sendSubscriptions(Neighbour neighbour) {
+    if (neighbour.subscriptionsSent) {
       return;
     }
-    neighbour.greeted = true;
+    neighbour.subscriptionsSent = true;
     PeerId peer = neighbour.id;
     if (greeting().size() > 1) {
       context
-          .outflow
-          .announcement(
-              subscriptions(joined(topic -> topic.peers.get(neighbour.number)).limit(MAX_SHARED)))
-          .forEach(rpc -> context.outflow.send(peer, rpc));
+          .out
+          .subscriptionRpcs(
+              subscriptions(joined(topic -> topic.peers.get(neighbour.index)).limit(MAX_SHARED)))
+          .forEach(rpc -> context.out.send(peer, rpc));
     }
-    greeting().forEach(rpc -> context.outflow.send(peer, rpc));
+    greeting().forEach(rpc -> context.out.send(peer, rpc));
     context
-        .outflow
-        .announcement(
-            subscriptions(joined(topic -> !isOpen(topic) && topic.config.access().mayKnow(peer))))
-        .forEach(rpc -> context.outflow.send(peer, rpc));
+        .out
+        .subscriptionRpcs(
+            subscriptions(joined(topic -> !isOpen(topic) && topic.config.access().isMember(peer))))
+        .forEach(rpc -> context.out.send(peer, rpc));
   }
 
-  void greetAgain(PeerId peer) {
+  void resendSubscriptions(PeerId peer) {
     Neighbour neighbour = context.peers.get(peer);
     if (neighbour != null) {
-      neighbour.greeted = false;
-      greet(neighbour);
+      neighbour.subscriptionsSent = false;
+      sendSubscriptions(neighbour);
     }
   }
 
   private List<Rpc> greeting() {
     if (greeting == null) {
-      greeting = context.outflow.announcement(subscriptions(joined(SubscriptionHandler::isOpen)));
+      greeting = context.out.subscriptionRpcs(subscriptions(joined(SubscriptionHandler::isOpen)));
     }
     return greeting;
   }
@@ -245,13 +245,13 @@ final class SubscriptionHandler {
     return context.topics.all().stream().filter(topic -> topic.joined && which.test(topic));
   }
 
-  void down(Neighbour gone) {
-    context.otherTopics.forget(gone);
+  void removePeer(Neighbour gone) {
+    context.remoteTopics.removePeer(gone);
     for (LocalTopic topic : context.topics.all()) {
-      if (topic.peers.get(gone.number)) {
-        topic.peers.clear(gone.number);
-        mesh.disappeared(topic, gone);
-        context.topics.touch(topic);
+      if (topic.peers.get(gone.index)) {
+        topic.peers.clear(gone.index);
+        mesh.removePeer(topic, gone);
+        context.topics.markChanged(topic);
       }
     }
   }

@@ -51,7 +51,7 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
   }
 
   /** Whether a peer is told that we subscribe: who publishes must know it, too. */
-  boolean mayKnow(PeerId peer) {
+  boolean isMember(PeerId peer) {
     return maySubscribe(peer) || (publishers != null && publishers.contains(peer));
   }
 

@@ -112,14 +112,14 @@ public record TopicConfig(
   @Nullable Bytes idOf(GossipMessage message) {
     try {
       Bytes id = message.id(messageId);
-      return id.isEmpty() || id.size() > GossipsubConfig.Limits.MAX_ID_BYTES ? null : id;
+      return id.isEmpty() || id.size() > GossipsubConfig.RouterLimits.MAX_ID_BYTES ? null : id;
     } catch (RuntimeException e) {
       return null;
     }
   }
 
   /** Whether a message has to leave the router before it may be delivered and forwarded. */
-  boolean needsVerdict() {
+  boolean needsValidation() {
     return validated || policy == SignaturePolicy.STRICT_SIGN;
   }
 }

@@ -42,7 +42,7 @@ final class ValidationQueue {
   /** A message that waits, and every peer that sent it meanwhile, the first of them first. */
   record Pending(
       long ticket,
-      long sinceMs,
+      long receivedMs,
       Bytes id,
       GossipMessage message,
       Extension.Served served,
@@ -59,7 +59,7 @@ final class ValidationQueue {
   }
 
   /** Whether a message waits already, or another that the peer sent with its id. */
-  boolean knows(PeerId from, Bytes id, GossipMessage message) {
+  boolean addSourceIfPending(PeerId from, Bytes id, GossipMessage message) {
     for (Pending variant : byId.getOrDefault(id, List.of())) {
       if (variant.sources.contains(from) && variant.message.topic().equals(message.topic())) {
         return true;
@@ -88,7 +88,7 @@ final class ValidationQueue {
     }
     List<PeerId> sources = new ArrayList<>(2);
     sources.add(from);
-    var pending = new Pending(++lastTicket, came.atMs, id, message, came.served, pulled, sources);
+    var pending = new Pending(++lastTicket, came.receivedMs, id, message, came.served, pulled, sources);
     byTicket.put(pending.ticket, pending);
     byId.computeIfAbsent(id, unused -> new ArrayList<>(1)).add(pending);
     account(pending, 1);
@@ -96,17 +96,17 @@ final class ValidationQueue {
   }
 
   /** Returns whether this many messages or bytes take at least half of the smallest share. */
-  boolean fillsHalfAShare(int messages, long size, int maxOfTopic) {
+  boolean fillsHalfOfQuota(int messages, long size, int maxOfTopic) {
     return 2L * messages >= Math.min(maxOfTopic, maxMessages / 4) || 2 * size >= maxBytes / 4;
   }
 
   /** Whether a message with this id waits. */
-  boolean waitsFor(Bytes id) {
+  boolean contains(Bytes id) {
     return !byId.isEmpty() && byId.containsKey(id);
   }
 
   /** Ends the waiting of one message; null if it waits no longer. */
-  @Nullable Pending take(long ticket) {
+  @Nullable Pending remove(long ticket) {
     Pending pending = byTicket.remove(ticket);
     if (pending != null) {
       forget(pending);
@@ -116,7 +116,7 @@ final class ValidationQueue {
 
   /** Returns the messages that have waited since {@code sinceMs} or longer, oldest first. */
   List<Pending> overdue(long sinceMs) {
-    return byTicket.values().stream().takeWhile(one -> one.sinceMs - sinceMs <= 0).toList();
+    return byTicket.values().stream().takeWhile(one -> one.receivedMs - sinceMs <= 0).toList();
   }
 
   /** Returns the message of a ticket, or null if it is no longer pending. */

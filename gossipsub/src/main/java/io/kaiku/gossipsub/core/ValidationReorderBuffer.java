@@ -151,7 +151,7 @@ final class ValidationReorderBuffer {
   }
 
   /** Withdraws the report of a dropped message, unless it is out: a copy has been admitted. */
-  void admitted(String topic, Bytes id) {
+  void onAdmitted(String topic, Bytes id) {
     Slot slot = dropped.isEmpty() ? null : dropped.remove(new Key(topic, id));
     if (slot != null) {
       slot.missedAfter--;

@@ -41,17 +41,17 @@ final class GossipsubCluster implements AutoCloseable {
   private final List<PeerHandle> peers = new ArrayList<>();
 
   /** A peer and its topics. */
-  record Gossiper(PeerHandle handle, PubSub pubSub) {}
+  record Node(PeerHandle handle, PubSub pubSub) {}
 
   /** Starts a peer with quick heartbeats; equal numbers are equal peers. */
-  Gossiper start(int number, String... settings) {
+  Node start(int number, String... settings) {
     Config config =
         ConfigFactory.parseString(String.join("\n", settings))
             .withFallback(ConfigFactory.parseString(DEFAULTS))
             .withFallback(ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"));
     GossipsubModule module = new GossipsubModule(GossipsubSettings.parse(config));
     PeerHandle handle = startPlain(number, module);
-    return new Gossiper(handle, module.pubSub(handle));
+    return new Node(handle, module.pubSub(handle));
   }
 
   /** Starts a peer that speaks what it is given. */
@@ -71,7 +71,7 @@ final class GossipsubCluster implements AutoCloseable {
   }
 
   /** Tells the router of a peer, as an actor of any kind, something. */
-  void tellRouter(PeerHandle peer, Object message) {
+  void sendToRouter(PeerHandle peer, Object message) {
     Adapter.toClassic(system)
         .actorSelection("/system/kaiku-" + peer.id() + "-*/gossipsub")
         .tell(message, ActorRef.noSender());

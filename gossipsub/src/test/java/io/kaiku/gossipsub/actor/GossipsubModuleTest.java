@@ -4,7 +4,7 @@ import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.gossipsub.actor.GossipsubCluster.Gossiper;
+import io.kaiku.gossipsub.actor.GossipsubCluster.Node;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
@@ -35,17 +35,17 @@ class GossipsubModuleTest {
     peers.close();
   }
 
-  private static CollectingSink subscribe(Gossiper peer, String topic) {
+  private static CollectingSink subscribe(Node peer, String topic) {
     CollectingSink collector = CollectingSink.ofOthers();
     peer.pubSub().join(topic, collector);
     return collector;
   }
 
-  private static PublishResult publish(Gossiper peer, String topic, String text) {
+  private static PublishResult publish(Node peer, String topic, String text) {
     return await(peer.pubSub().publish(topic, Bytes.utf8(text), PATIENT));
   }
 
-  private static TopicState awaitMesh(Gossiper peer, String topic, int size) {
+  private static TopicState awaitMesh(Node peer, String topic, int size) {
     return await(peer.pubSub().ready(topic, size, 20_000));
   }
 
@@ -54,16 +54,16 @@ class GossipsubModuleTest {
     return collector.messages().stream().map(Delivered::id).toList();
   }
 
-  private Gossiper[] connectedPair() {
-    Gossiper alice = peers.start(1);
-    Gossiper bob = peers.start(2);
+  private Node[] connectedPair() {
+    Node alice = peers.start(1);
+    Node bob = peers.start(2);
     GossipsubCluster.connect(alice.handle(), bob.handle());
-    return new Gossiper[] {alice, bob};
+    return new Node[] {alice, bob};
   }
 
   @Test
   void messagesReachEverySubscriberOfEveryPeer() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     CollectingSink one = subscribe(pair[1], "t");
     CollectingSink two = subscribe(pair[1], "t");
     CollectingSink own = CollectingSink.ofAll();
@@ -95,9 +95,9 @@ class GossipsubModuleTest {
 
   @Test
   void whatIsPublishedBeforeAnybodyIsThereWaitsForThem() {
-    Gossiper alice = peers.start(1);
+    Node alice = peers.start(1);
     alice.pubSub().expectPeers(true);
-    Gossiper bob = peers.start(2);
+    Node bob = peers.start(2);
     List<CompletableFuture<PublishResult>> early = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       early.add(
@@ -119,7 +119,7 @@ class GossipsubModuleTest {
   /** Until all is heard that a peer has said, the router counts on it. */
   @Test
   void whatIsPublishedWhileTheOnlyPeerIsGoingWaitsForTheNext() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     subscribe(pair[1], "t");
     publish(pair[0], "t", "before");
     pair[0].handle().swarm().protocolsKnown(pair[1].handle().id(), Gossipsub.PROTOCOLS);
@@ -127,7 +127,7 @@ class GossipsubModuleTest {
 
     var answer = pair[0].pubSub().publish("t", Bytes.utf8("x"), PATIENT);
 
-    Gossiper carol = peers.start(3);
+    Node carol = peers.start(3);
     subscribe(carol, "t");
     GossipsubCluster.connect(carol.handle(), pair[0].handle());
     assertThat(await(answer).acknowledged()).containsExactly(carol.handle().id());
@@ -135,7 +135,7 @@ class GossipsubModuleTest {
 
   @Test
   void whoIsAloneHearsItselfAndPublishesWithoutWaiting() {
-    Gossiper alone = peers.start(1);
+    Node alone = peers.start(1);
     CollectingSink own = CollectingSink.ofAll();
     alone.pubSub().join("t", own);
     PublishResult published = publish(alone, "t", "x");
@@ -149,7 +149,7 @@ class GossipsubModuleTest {
 
   @Test
   void whoEndsInOrderSendsWhatWaits() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     CollectingSink atAlice = CollectingSink.ofAll();
     pair[0].pubSub().join("t", atAlice);
     CollectingSink atBob = subscribe(pair[1], "t");
@@ -168,7 +168,7 @@ class GossipsubModuleTest {
 
   @Test
   void aRouterThatIsKilledGoesOnWhereItEnded() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     CollectingSink atAlice = subscribe(pair[0], "t");
     CollectingSink atBob = subscribe(pair[1], "t");
     int messages = 0;
@@ -182,7 +182,7 @@ class GossipsubModuleTest {
       peers.eventually(() -> assertThat(Set.copyOf(atAlice.texts())).hasSize(expected));
       peers.eventually(() -> assertThat(Set.copyOf(atBob.texts())).hasSize(expected));
       var during = new ArrayList<CompletableFuture<PublishResult>>();
-      peers.tellRouter(pair[0].handle(), poison);
+      peers.sendToRouter(pair[0].handle(), poison);
       for (int i = 0; i < 20; i++) {
         during.add(
             pair[0]
@@ -209,8 +209,8 @@ class GossipsubModuleTest {
   @Test
   void peersHearOneAnotherOnTenThousandTopics() {
     List<String> topics = IntStream.range(0, 10_000).mapToObj(i -> "many/" + i).toList();
-    Gossiper alice = peers.start(1, "timing.heartbeat = 1s");
-    Gossiper bob = peers.start(2, "timing.heartbeat = 1s");
+    Node alice = peers.start(1, "timing.heartbeat = 1s");
+    Node bob = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> alice.pubSub().join(topic, null));
     GossipsubCluster.connect(bob.handle(), alice.handle());
     topics.forEach(topic -> bob.pubSub().join(topic, null));
@@ -227,14 +227,14 @@ class GossipsubModuleTest {
                     lost.complete(state);
                   }
                 });
-    peers.tellRouter(alice.handle(), Kill.getInstance());
+    peers.sendToRouter(alice.handle(), Kill.getInstance());
     await(lost);
     watching.close();
     knowOneAnother(alice, bob, topics);
 
     await(bob.handle().stop());
     peers.eventually(() -> assertThat(alice.pubSub().state("many/9999").peers()).isEmpty());
-    Gossiper again = peers.start(2, "timing.heartbeat = 1s");
+    Node again = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> again.pubSub().join(topic, null));
     GossipsubCluster.connect(alice.handle(), again.handle());
     knowOneAnother(alice, again, topics);
@@ -243,7 +243,7 @@ class GossipsubModuleTest {
     peers.eventually(() -> assertThat(last.texts()).containsExactly("still here"));
   }
 
-  private void knowOneAnother(Gossiper one, Gossiper two, List<String> topics) {
+  private void knowOneAnother(Node one, Node two, List<String> topics) {
     peers.eventually(
         () -> {
           assertThat(topics).filteredOn(topic -> !knows(one, two, topic)).isEmpty();
@@ -251,7 +251,7 @@ class GossipsubModuleTest {
         });
   }
 
-  private static boolean knows(Gossiper one, Gossiper other, String topic) {
+  private static boolean knows(Node one, Node other, String topic) {
     return one.pubSub().state(topic).peers().contains(other.handle().id());
   }
 
@@ -281,8 +281,8 @@ class GossipsubModuleTest {
 
   @Test
   void topicsWithoutSignaturesCarryNoAuthor() {
-    Gossiper[] pair = connectedPair();
-    for (Gossiper peer : pair) {
+    Node[] pair = connectedPair();
+    for (Node peer : pair) {
       peer.pubSub().configure("plain", TopicConfig.unsigned());
     }
     CollectingSink atBob = subscribe(pair[1], "plain");
@@ -296,7 +296,7 @@ class GossipsubModuleTest {
 
   @Test
   void peersThatDisagreeOnSignaturesDoNotHearOneAnother() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     pair[0].pubSub().configure("t", TopicConfig.unsigned());
     CollectingSink atBob = subscribe(pair[1], "t");
     CollectingSink control = subscribe(pair[1], "u");
@@ -308,7 +308,7 @@ class GossipsubModuleTest {
 
   @Test
   void validatorsDecideWhatIsDelivered() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     Set<String> judged = ConcurrentHashMap.newKeySet();
     CompletableFuture<ValidationResult> late = new CompletableFuture<>();
     var registration =
@@ -346,7 +346,7 @@ class GossipsubModuleTest {
 
   @Test
   void whoLeavesIsNotSentToAnyMore() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     CollectingSink collector = CollectingSink.ofOthers();
     Registration subscription = pair[1].pubSub().join("t", collector);
     publish(pair[0], "t", "before");
@@ -358,7 +358,7 @@ class GossipsubModuleTest {
 
   @Test
   void aPeerThatStopsSaysGoodbyeAndCompletesItsSubscribers() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     CollectingSink atAlice = subscribe(pair[0], "t");
     CollectingSink atBob = subscribe(pair[1], "t");
     awaitMesh(pair[0], "t", 1);
@@ -381,12 +381,12 @@ class GossipsubModuleTest {
   /** Neither side keeps the other out of its mesh for having left it. */
   @Test
   void aPeerThatIsStartedAgainAtOnceIsInTheMesh() {
-    Gossiper[] pair = connectedPair();
+    Node[] pair = connectedPair();
     pair[0].pubSub().join("t", null);
     pair[1].pubSub().join("t", null);
     awaitMesh(pair[0], "t", 1);
     await(pair[1].handle().stop());
-    Gossiper again = peers.start(2);
+    Node again = peers.start(2);
     CollectingSink atAgain = subscribe(again, "t");
     GossipsubCluster.connect(again.handle(), pair[0].handle());
     awaitMesh(again, "t", 1);

@@ -48,7 +48,7 @@ class GossipsubSettingsTest {
         .isEqualTo(new GossipsubConfig.GossipParams(false, 1, 0.5, 7, 4, 1_024, 2, true));
     assertThat(router.timing())
         .isEqualTo(new GossipsubConfig.Timing(700, 2_000, 3_000, 5_000, 4_000));
-    assertThat(router.limits().peer()).isEqualTo(new GossipsubConfig.PerPeer(3, 4, 5, 6, 7));
+    assertThat(router.limits().peer()).isEqualTo(new GossipsubConfig.PeerLimits(3, 4, 5, 6, 7));
     assertThat(router.limits().maxPending()).isEqualTo(1);
     assertThat(router.limits().maxPendingBytes()).isEqualTo(65_536);
     assertThat(router.limits().maxCacheBytes()).isEqualTo(65_537);

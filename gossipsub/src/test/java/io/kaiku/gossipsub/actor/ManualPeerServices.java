@@ -14,7 +14,7 @@ import org.slf4j.helpers.NOPLogger;
 
 /** The tools of a peer whose clock stands still until the test moves it. */
 public final class ManualPeerServices {
-  private final List<Alarm> alarms = new ArrayList<>();
+  private final List<Alarm> pendingTimers = new ArrayList<>();
   private final Map<String, Long> counts = new HashMap<>();
   private long nowMs;
 
@@ -39,8 +39,8 @@ public final class ManualPeerServices {
   /** Moves the clock and runs the alarms that are due then. */
   public void advanceTo(long atMs) {
     nowMs = atMs;
-    List<Alarm> due = alarms.stream().filter(alarm -> alarm.atMs() <= nowMs).toList();
-    alarms.removeAll(due);
+    List<Alarm> due = pendingTimers.stream().filter(alarm -> alarm.atMs() <= nowMs).toList();
+    pendingTimers.removeAll(due);
     due.forEach(alarm -> alarm.task().run());
   }
 
@@ -50,13 +50,13 @@ public final class ManualPeerServices {
   }
 
   /** How many alarms are set. */
-  public int alarms() {
-    return alarms.size();
+  public int pendingTimers() {
+    return pendingTimers.size();
   }
 
   private Registration alarm(long delayMs, Runnable task) {
     Alarm alarm = new Alarm(nowMs + delayMs, task);
-    alarms.add(alarm);
-    return () -> alarms.remove(alarm);
+    pendingTimers.add(alarm);
+    return () -> pendingTimers.remove(alarm);
   }
 }

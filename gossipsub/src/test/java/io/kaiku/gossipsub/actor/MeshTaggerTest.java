@@ -19,32 +19,32 @@ class MeshTaggerTest {
 
   @Test
   void aPeerIsWorthAsMuchAsItHasMeshes() {
-    worth.mesh("a", List.of(ALICE, BOB));
-    worth.mesh("b", List.of(ALICE));
+    worth.update("a", List.of(ALICE, BOB));
+    worth.update("b", List.of(ALICE));
     assertThat(said).containsOnly(Map.entry(ALICE, 2), Map.entry(BOB, 1));
 
-    worth.mesh("a", List.of(ALICE));
+    worth.update("a", List.of(ALICE));
     assertThat(said).containsOnly(Map.entry(ALICE, 2), Map.entry(BOB, 0));
 
-    worth.mesh("a", List.of());
-    worth.mesh("b", List.of());
+    worth.update("a", List.of());
+    worth.update("b", List.of());
     assertThat(said.values()).containsOnly(0);
   }
 
   @Test
   void theSameMeshChangesNothing() {
-    worth.mesh("a", List.of(ALICE));
+    worth.update("a", List.of(ALICE));
     said.clear();
 
-    worth.mesh("a", List.of(ALICE));
+    worth.update("a", List.of(ALICE));
 
     assertThat(said).isEmpty();
   }
 
   @Test
   void whatEndsIsWorthNothing() {
-    worth.mesh("a", List.of(ALICE));
-    worth.mesh("b", List.of(ALICE, BOB));
+    worth.update("a", List.of(ALICE));
+    worth.update("b", List.of(ALICE, BOB));
 
     worth.close();
 

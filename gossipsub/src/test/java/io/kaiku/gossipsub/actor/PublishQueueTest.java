@@ -89,7 +89,7 @@ class PublishQueueTest {
     assertThat(answer.join())
         .isEqualTo(new PublishResult("t", ID, List.of(BOB), List.of(CAROL), List.of()));
     assertThat(publications.size()).isZero();
-    assertThat(manual.alarms()).isLessThanOrEqualTo(1);
+    assertThat(manual.pendingTimers()).isLessThanOrEqualTo(1);
   }
 
   @Test

@@ -3,7 +3,7 @@ package io.kaiku.gossipsub.actor;
 import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.gossipsub.actor.GossipsubCluster.Gossiper;
+import io.kaiku.gossipsub.actor.GossipsubCluster.Node;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -34,8 +34,8 @@ class SlowPeerTest {
 
   @Test
   void whoDoesNotReadCostsABoundedQueueAndNobodyElse() {
-    Gossiper alice = peers.start(1);
-    Gossiper bob = peers.start(2);
+    Node alice = peers.start(1);
+    Node bob = peers.start(2);
     PeerHandle mallory = peers.startPlain(3);
     mallory.swarm().handle(Gossipsub.PROTOCOLS, unread::complete);
     CollectingSink atBob = CollectingSink.ofOthers();

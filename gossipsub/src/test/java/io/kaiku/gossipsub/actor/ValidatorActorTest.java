@@ -52,7 +52,7 @@ class ValidatorActorTest {
     GossipMessage written = GossipMessage.unsigned("t", Bytes.utf8(text));
     Validate message = new Validate(1, Bytes.utf8(text), written, PEER, false, true);
     judge.tell(
-        new ValidatorActor.Judge(
+        new ValidatorActor.ValidateMessage(
             message, validator, verdict -> verdicts.ref().tell(text + " " + verdict)));
   }
 
@@ -108,8 +108,8 @@ class ValidatorActorTest {
     manual.advanceTo(20_000);
     judge("d");
     judge("settled", message -> CompletableFuture.completedStage(ValidationResult.ACCEPT));
-    manual.advanceTo(ValidatorActor.DEADLINE_MS);
-    time.timePasses(Duration.ofMillis(ValidatorActor.DEADLINE_MS));
+    manual.advanceTo(ValidatorActor.TIMEOUT_MS);
+    time.timePasses(Duration.ofMillis(ValidatorActor.TIMEOUT_MS));
     expectBegun("d");
     verdicts.expectMessage("settled ACCEPT");
     assertThat(manual.counts()).containsEntry("validator.late", 3L);

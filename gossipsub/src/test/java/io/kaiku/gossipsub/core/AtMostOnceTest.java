@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -33,7 +33,7 @@ class AtMostOnceTest {
         new MessageAuthor(peer(author).bytes(), Bytes.EMPTY, signed -> Bytes.EMPTY, seqno)
             .create("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, traced);
     return !router
-        .judges(1, carrying(message), ValidationResult.ACCEPT)
+        .receiveAndValidate(1, rpcOf(message), ValidationResult.ACCEPT)
         .events(Delivered.class)
         .isEmpty();
   }
@@ -47,7 +47,7 @@ class AtMostOnceTest {
   void rejectsDuplicatesThatOverflowedTheSeenCache(long first) {
     assertThat(deliveries(first, 200)).isEqualTo(200);
     assertThat(deliveries(first, 200)).isZero();
-    router.beats(100);
+    router.heartbeats(100);
     assertThat(deliveries(first, 200)).isZero();
   }
 
@@ -71,12 +71,12 @@ class AtMostOnceTest {
   @Test
   void aRestartedRouterPublishesAnUnconfirmedMessageAgain() {
     GossipMessage own =
-        router.publishes(1, "t", Bytes.EMPTY).events(Delivered.class).getFirst().message();
+        router.publish(1, "t", Bytes.EMPTY).events(Delivered.class).getFirst().message();
 
     router =
-        router.restarted().withPeers("t", 1, 1).does(new GossipsubCommand.Publish(1, own, true));
+        router.restarted().withPeers("t", 1, 1).command(new GossipsubCommand.Publish(1, own, true));
 
-    assertThat(router.pushed()).containsExactly(1);
+    assertThat(router.messageRecipients()).containsExactly(1);
     assertThat(router.events(Delivered.class)).isEmpty();
   }
 
@@ -85,7 +85,7 @@ class AtMostOnceTest {
     assertThat(delivers(9, CLOCK)).isTrue();
     SeenCache cache = router.gossipsub.seen().of("t");
 
-    router.does(new GossipsubCommand.Unsubscribe(List.of("t"))).beats(135);
+    router.command(new GossipsubCommand.Unsubscribe(List.of("t"))).heartbeats(135);
 
     assertThat(cache.size()).isZero();
     assertThat(router.gossipsub.seen().of("t")).isNotSameAs(cache);
@@ -96,7 +96,7 @@ class AtMostOnceTest {
   @ValueSource(longs = {1, 1_800_000_000})
   void acceptsARestartedCounterOnceItsIdsHaveExpired(long first) {
     assertThat(deliveries(first, 1_000)).isEqualTo(1_000);
-    router.beats(135);
+    router.heartbeats(135);
 
     assertThat(deliveries(first, 300)).isEqualTo(300);
     assertThat(deliveries(first, 300)).as("duplicates of the new run").isZero();
@@ -126,7 +126,7 @@ class AtMostOnceTest {
       if (delivered.contains(copy)) {
         assertThat(delivers(random.nextInt(7, 10), copy)).as("copy after %d", i).isFalse();
       }
-      router.beats(random.nextInt(100) < seed ? 7 : 0);
+      router.heartbeats(random.nextInt(100) < seed ? 7 : 0);
     }
     assertThat(RouterFootprint.of(router.gossipsub).seen()).isLessThanOrEqualTo(100);
   }

@@ -25,30 +25,30 @@ class BackoffsTest {
     "18446744073709551615, 3600000"
   })
   void secondsFromTheWireNeverOverflow(String unsignedSeconds, long expectedMs) {
-    assertThat(Backoffs.msOf(Long.parseUnsignedLong(unsignedSeconds))).isEqualTo(expectedMs);
+    assertThat(Backoffs.toMillis(Long.parseUnsignedLong(unsignedSeconds))).isEqualTo(expectedMs);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {0, 1_700_000_000_000L, Long.MAX_VALUE - 1_000, -5})
   void endsAtItsEndWhateverTheOriginOfTime(long nowMs) {
     var backoffs = new Backoffs(1_000);
-    backoffs.begin("t", PEER, 60_000, nowMs);
-    assertThat(backoffs.running("t", PEER, nowMs + 59_999)).isNotNull();
-    assertThat(backoffs.running("t", PEER, nowMs + 60_000)).isNull();
-    assertThat(backoffs.forbidsOurGraft("t", PEER, nowMs + 60_999)).isTrue();
-    assertThat(backoffs.forbidsOurGraft("t", PEER, nowMs + 61_000)).isFalse();
-    assertThat(backoffs.running("u", PEER, nowMs)).isNull();
-    assertThat(backoffs.running("t", SimPeer.numbered(2), nowMs)).isNull();
+    backoffs.add("t", PEER, 60_000, nowMs);
+    assertThat(backoffs.active("t", PEER, nowMs + 59_999)).isNotNull();
+    assertThat(backoffs.active("t", PEER, nowMs + 60_000)).isNull();
+    assertThat(backoffs.blocksGraft("t", PEER, nowMs + 60_999)).isTrue();
+    assertThat(backoffs.blocksGraft("t", PEER, nowMs + 61_000)).isFalse();
+    assertThat(backoffs.active("u", PEER, nowMs)).isNull();
+    assertThat(backoffs.active("t", SimPeer.numbered(2), nowMs)).isNull();
   }
 
   @Test
   void isExtendedNeverShortened() {
     var backoffs = new Backoffs(0);
-    backoffs.begin("t", PEER, 60_000, 0);
-    backoffs.begin("t", PEER, 10_000, 1_000);
-    assertThat(backoffs.running("t", PEER, 59_000)).isNotNull();
-    backoffs.begin("t", PEER, 60_000, 30_000);
-    assertThat(backoffs.running("t", PEER, 89_999)).isNotNull();
+    backoffs.add("t", PEER, 60_000, 0);
+    backoffs.add("t", PEER, 10_000, 1_000);
+    assertThat(backoffs.active("t", PEER, 59_000)).isNotNull();
+    backoffs.add("t", PEER, 60_000, 30_000);
+    assertThat(backoffs.active("t", PEER, 89_999)).isNotNull();
     assertThat(backoffs.size()).isEqualTo(1);
   }
 
@@ -56,7 +56,7 @@ class BackoffsTest {
   void noneIsLongerThanAnHourAndAllAreForgottenAfterwards() {
     var backoffs = new Backoffs(1_000);
     for (int i = 0; i < 500; i++) {
-      backoffs.begin("t", SimPeer.numbered(i), Long.MAX_VALUE, 0);
+      backoffs.add("t", SimPeer.numbered(i), Long.MAX_VALUE, 0);
     }
     for (long nowMs = 0; nowMs < 7_200_000; nowMs += 1_000) {
       backoffs.expire(nowMs);
@@ -68,10 +68,10 @@ class BackoffsTest {
   void aFloodOfPeersTakesTheOldest() {
     var backoffs = new Backoffs(0);
     for (int i = 0; i < 2 * Backoffs.MAX_ENTRIES; i++) {
-      backoffs.begin("t", SimPeer.numbered(i), 60_000, i);
+      backoffs.add("t", SimPeer.numbered(i), 60_000, i);
       assertThat(backoffs.size()).isLessThanOrEqualTo(Backoffs.MAX_ENTRIES);
-      assertThat(backoffs.running("t", SimPeer.numbered(i), i)).isNotNull();
+      assertThat(backoffs.active("t", SimPeer.numbered(i), i)).isNotNull();
     }
-    assertThat(backoffs.running("t", SimPeer.numbered(0), 2 * Backoffs.MAX_ENTRIES)).isNull();
+    assertThat(backoffs.active("t", SimPeer.numbered(0), 2 * Backoffs.MAX_ENTRIES)).isNull();
   }
 }

@@ -3,9 +3,9 @@ package io.kaiku.gossipsub.core;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.gossipsub.core.GossipsubConfig.GossipParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
+import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
+import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import io.kaiku.gossipsub.core.ScoreParams.Thresholds;
 import java.util.stream.Stream;
@@ -38,18 +38,18 @@ class GossipsubConfigTest {
         wrong("1 s <=", () -> new Timing(1_000, 60_000, 120_000, 60_000, 999)),
         wrong("maxPending", () -> pending(0, 1 << 20)),
         wrong("64 KiB <= maxPendingBytes", () -> pending(1, 65_535)),
-        wrong("maxTopics", () -> new PerPeer(0, 512, 10, 5_000, 3)),
-        wrong("maxTopicBytes <= 4096", () -> new PerPeer(100, 4_097, 10, 5_000, 3)),
-        wrong("maxIhaveRpcs", () -> new PerPeer(10_000, 512, 0, 5_000, 3)),
-        wrong("maxIds", () -> new PerPeer(10_000, 512, 10, 0, 3)),
-        wrong("maxRetransmissions", () -> new PerPeer(10_000, 512, 10, 5_000, 0)),
+        wrong("maxTopics", () -> new PeerLimits(0, 512, 10, 5_000, 3)),
+        wrong("maxTopicBytes <= 4096", () -> new PeerLimits(100, 4_097, 10, 5_000, 3)),
+        wrong("maxIhaveRpcs", () -> new PeerLimits(10_000, 512, 0, 5_000, 3)),
+        wrong("maxIds", () -> new PeerLimits(10_000, 512, 10, 0, 3)),
+        wrong("maxRetransmissions", () -> new PeerLimits(10_000, 512, 10, 5_000, 0)),
         wrong("maxDataBytes", () -> TopicConfig.signed().withMaxDataBytes(0)),
         wrong("gossip <= 0", () -> new Thresholds(1, 0, 0, 0, 0)),
         wrong("graylist <= publish", () -> new Thresholds(-1, -2, -1, 0, 0)));
   }
 
-  private static Limits pending(int messages, long bytes) {
-    return new Limits(SpecDefaults.PEER, messages, bytes, 64L << 20, 200_000, 32L << 20);
+  private static RouterLimits pending(int messages, long bytes) {
+    return new RouterLimits(SpecDefaults.PEER, messages, bytes, 64L << 20, 200_000, 32L << 20);
   }
 
   private static Arguments wrong(String rule, ThrowingCallable construction) {

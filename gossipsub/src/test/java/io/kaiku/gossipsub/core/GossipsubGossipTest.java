@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.control;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ids;
@@ -33,16 +33,16 @@ class GossipsubGossipTest {
   private final TestRouter router = new TestRouter(UNSIGNED);
 
   private Bytes publish(String data) {
-    router.publishes(1, "t", Bytes.utf8(data));
+    router.publish(1, "t", Bytes.utf8(data));
     return router.events(Published.class).getFirst().id();
   }
 
   @Test
   void theHeartbeatTellsPeersOutsideTheMeshForThreeHeartbeats() {
-    router.joins("t").withPeers("t", 1, 30);
+    router.join("t").withPeers("t", 1, 30);
     Bytes id = publish("a");
     for (int beat = 1; beat <= 4; beat++) {
-      router.beats();
+      router.heartbeats();
       var told =
           IntStream.rangeClosed(1, 30)
               .filter(i -> !control(router.sentTo(i)).ihave().isEmpty())
@@ -62,25 +62,25 @@ class GossipsubGossipTest {
 
   @Test
   void inALargeTopicAQuarterIsTold() {
-    router.joins("t").withPeers("t", 1, 84);
+    router.join("t").withPeers("t", 1, 84);
     publish("a");
-    router.beats();
-    assertThat(router.addressees()).hasSize(20);
+    router.heartbeats();
+    assertThat(router.recipients()).hasSize(20);
   }
 
   @Test
   void whoEntersTheMeshIsToldOfRecentMessagesAtOnce() {
-    router.joins("t").withPeers("t", 1, 1);
+    router.join("t").withPeers("t", 1, 1);
     Bytes id = publish("a");
-    router.up(2).receives(2, sub("t"));
+    router.up(2).receive(2, sub("t"));
     assertThat(control(router.sentTo(2)).ihave()).containsExactly(new IHave("t", List.of(id)));
-    router.up(3).receives(3, graft("t"));
+    router.up(3).receive(3, graft("t"));
     assertThat(control(router.sentTo(3)).ihave()).containsExactly(new IHave("t", List.of(id)));
   }
 
   @Test
   void asksForWhatItMisses() {
-    router.joins("t").withPeers("t", 1, 2);
+    router.join("t").withPeers("t", 1, 2);
     Bytes known = publish("a");
     List<Bytes> missing = ids(3);
     List<Bytes> announced = new ArrayList<>(missing);
@@ -88,66 +88,66 @@ class GossipsubGossipTest {
     announced.add(missing.getFirst());
     announced.add(Bytes.EMPTY);
     announced.add(Bytes.wrap(new byte[257]));
-    router.receives(1, ihave("t", announced));
+    router.receive(1, ihave("t", announced));
     assertThat(router.sentTo(1)).singleElement().isEqualTo(iwant(missing));
-    router.receives(2, ihave("other", ids(3)));
-    assertThat(router.addressees()).isEmpty();
+    router.receive(2, ihave("other", ids(3)));
+    assertThat(router.recipients()).isEmpty();
   }
 
   @Test
   void asksTwoPeersForTheSameAtATime() {
-    router.joins("t").withPeers("t", 1, 4);
+    router.join("t").withPeers("t", 1, 4);
     for (int i = 1; i <= 3; i++) {
-      router.receives(i, ihave("t", ids(1)));
+      router.receive(i, ihave("t", ids(1)));
       assertThat(router.sentTo(i)).hasSize(i <= 2 ? 1 : 0);
     }
-    router.beats(3);
-    assertThat(router.refused(DropReason.BROKEN_PROMISE)).isEqualTo(2);
-    router.receives(3, ihave("t", ids(1)));
+    router.heartbeats(3);
+    assertThat(router.dropped(DropReason.BROKEN_PROMISE)).isEqualTo(2);
+    router.receive(3, ihave("t", ids(1)));
     assertThat(router.sentTo(3)).hasSize(1);
   }
 
   @Test
   void aPromiseThatWasKeptByAnybodyIsKept() {
-    router.joins("t").withPeers("t", 1, 3);
+    router.join("t").withPeers("t", 1, 3);
     GossipMessage message = GossipMessage.unsigned("t", Bytes.utf8("x"));
     Bytes id = MessageIdFunction.CONTENT.idOf(message);
-    router.receives(1, ihave("t", List.of(id))).receives(3, carrying(message)).beats(4);
-    assertThat(router.refused(DropReason.BROKEN_PROMISE)).isZero();
-    router.receives(2, ihave("t", List.of(id)));
-    assertThat(router.addressees()).isEmpty();
+    router.receive(1, ihave("t", List.of(id))).receive(3, rpcOf(message)).heartbeats(4);
+    assertThat(router.dropped(DropReason.BROKEN_PROMISE)).isZero();
+    router.receive(2, ihave("t", List.of(id)));
+    assertThat(router.recipients()).isEmpty();
   }
 
   /** GS3. */
   @Test
   void moreThanTenIhavesBetweenTwoHeartbeatsAreIgnored() {
-    router.joins("t").withPeers("t", 1, 1);
+    router.join("t").withPeers("t", 1, 1);
     List<Bytes> all = ids(20);
     for (int i = 0; i < 20; i++) {
-      router.receives(1, ihave("t", all.subList(i, i + 1)));
+      router.receive(1, ihave("t", all.subList(i, i + 1)));
       assertThat(router.sentTo(1)).hasSize(i < 10 ? 1 : 0);
-      assertThat(router.refused(DropReason.IHAVE_FLOOD)).isEqualTo(i < 10 ? 0 : 1);
+      assertThat(router.dropped(DropReason.IHAVE_FLOOD)).isEqualTo(i < 10 ? 0 : 1);
     }
-    router.beats().receives(1, ihave("t", all.subList(15, 16)));
+    router.heartbeats().receive(1, ihave("t", all.subList(15, 16)));
     assertThat(router.sentTo(1)).hasSize(1);
   }
 
   /** GS3. */
   @Test
   void moreThanFiveThousandIdsBetweenTwoHeartbeatsAreIgnored() {
-    router.joins("t").withPeers("t", 1, 1);
-    router.receives(1, ihave("t", ids(7_000)));
+    router.join("t").withPeers("t", 1, 1);
+    router.receive(1, ihave("t", ids(7_000)));
     assertThat(control(router.sentTo(1)).iwant()).hasSize(5_000);
-    assertThat(router.refused(DropReason.IHAVE_FLOOD)).isEqualTo(2_000);
-    router.receives(1, ihave("t", List.of(Bytes.utf8("one more"))));
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.dropped(DropReason.IHAVE_FLOOD)).isEqualTo(2_000);
+    router.receive(1, ihave("t", List.of(Bytes.utf8("one more"))));
+    assertThat(router.recipients()).isEmpty();
   }
 
   @Test
   void handsOutWhatItIsAskedFor() {
-    router.joins("t").withPeers("t", 1, 2);
+    router.join("t").withPeers("t", 1, 2);
     List<Bytes> ids = List.of(publish("a"), publish("b"));
-    router.receives(2, iwant(ids));
+    router.receive(2, iwant(ids));
     assertThat(router.sentTo(2))
         .singleElement()
         .satisfies(
@@ -155,18 +155,18 @@ class GossipsubGossipTest {
               assertThat(rpc.messages()).extracting(m -> m.data().utf8()).containsExactly("a", "b");
               assertThat(rpc.priority()).isEqualTo(Priority.GOSSIP);
             });
-    router.beats(5).receives(2, iwant(ids));
-    assertThat(router.addressees()).isEmpty();
+    router.heartbeats(5).receive(2, iwant(ids));
+    assertThat(router.recipients()).isEmpty();
   }
 
   /** GS4. */
   @Test
   void theSameMessageIsHandedOutThreeTimes() {
-    router.joins("t").withPeers("t", 1, 2);
+    router.join("t").withPeers("t", 1, 2);
     Bytes id = publish("a");
     int copies = 0;
     for (int i = 0; i < 10; i++) {
-      router.receives(2, iwant(java.util.Collections.nCopies(100, id)));
+      router.receive(2, iwant(java.util.Collections.nCopies(100, id)));
       copies += router.sentTo(2).stream().mapToInt(rpc -> rpc.messages().size()).sum();
     }
     assertThat(copies).isEqualTo(3);
@@ -175,26 +175,26 @@ class GossipsubGossipTest {
   /** GS4: a million unknown ids. */
   @Test
   void whatItDoesNotHaveIsNotAnswered() {
-    router.joins("t").withPeers("t", 1, 1);
+    router.join("t").withPeers("t", 1, 1);
     publish("a");
     List<Bytes> unknown = ids(10_000);
     int refused = 0;
     for (int i = 0; i < 100; i++) {
-      router.receives(1, iwant(unknown));
-      assertThat(router.addressees()).isEmpty();
-      refused += router.refused(DropReason.IWANT_FLOOD);
+      router.receive(1, iwant(unknown));
+      assertThat(router.recipients()).isEmpty();
+      refused += router.dropped(DropReason.IWANT_FLOOD);
     }
     assertThat(refused).isEqualTo(1_000_000 - 5_000);
   }
 
   @Test
   void answersAreSplitSoThatEverybodyReadsThem() {
-    router.joins("t").withPeers("t", 1, 1);
+    router.join("t").withPeers("t", 1, 1);
     List<Bytes> ids = new ArrayList<>();
     for (int i = 0; i < 30; i++) {
       ids.add(publish(i + "x".repeat(10_000)));
     }
-    router.receives(1, iwant(ids));
+    router.receive(1, iwant(ids));
     assertThat(router.sentTo(1))
         .hasSizeGreaterThan(3)
         .allMatch(rpc -> rpc.encoded().size() <= 64 * 1024);
@@ -204,12 +204,12 @@ class GossipsubGossipTest {
 
   @Test
   void aBusyTopicIsToldInAsManyRpcsAsPeersRead() {
-    router.joins("t").withPeers("t", 1, 40);
+    router.join("t").withPeers("t", 1, 40);
     for (int i = 0; i < 8_000; i++) {
       publish("message " + i);
     }
-    router.beats();
-    var told = router.addressees().getFirst();
+    router.heartbeats();
+    var told = router.recipients().getFirst();
     List<Rpc> rpcs = router.sentTo(told.bytes().beInt(34));
     assertThat(rpcs).hasSizeBetween(5, 9).allMatch(rpc -> rpc.encoded().size() <= 16 * 1024);
     assertThat(control(rpcs).ihave().stream().mapToInt(ihave -> ihave.ids().size()).sum())
@@ -227,37 +227,37 @@ class GossipsubGossipTest {
   /** GS8. */
   @Test
   void exchangedPeersAreTakenWithARecordAndUpToSixteen() {
-    router.joins("t").withPeers("t", 1, 1).receives(1, pruneNaming(10_000, Bytes.utf8("record")));
+    router.join("t").withPeers("t", 1, 1).receive(1, pruneNaming(10_000, Bytes.utf8("record")));
     PeersExchanged exchanged = router.events(PeersExchanged.class).getFirst();
     assertThat(exchanged.from()).isEqualTo(peer(1));
     assertThat(exchanged.peers()).hasSize(16);
-    router.receives(1, pruneNaming(3, Bytes.EMPTY));
+    router.receive(1, pruneNaming(3, Bytes.EMPTY));
     assertThat(router.events(PeersExchanged.class)).isEmpty();
-    router.receives(1, Rpc.control(List.of(), List.of(), List.of(new Prune("u", 60, List.of()))));
+    router.receive(1, Rpc.control(List.of(), List.of(), List.of(new Prune("u", 60, List.of()))));
     assertThat(router.effects).isEmpty();
   }
 
   /** GS2: churn, then silence. */
   @Test
   void subscriptionsThatComeAndGoAreBounded() {
-    router.joins("t").up(1);
+    router.join("t").up(1);
     int refused = 0;
     for (int i = 0; i < 100_000; i += 100) {
       var topics = IntStream.range(i, i + 100).mapToObj(n -> "topic " + n).toArray(String[]::new);
-      router.receives(1, sub(topics));
-      refused += router.refused(DropReason.TOPIC_LIMIT);
+      router.receive(1, sub(topics));
+      refused += router.dropped(DropReason.TOPIC_LIMIT);
     }
     assertThat(refused).isEqualTo(90_000);
     assertThat(router.gossipsub.peersOf("topic 9999")).hasSize(1);
     assertThat(router.gossipsub.peersOf("topic 10000")).isEmpty();
-    router.receives(1, sub("t"));
+    router.receive(1, sub("t"));
     assertThat(router.gossipsub.peersOf("t")).hasSize(1);
-    router.receives(1, sub("x".repeat(513), ""));
-    assertThat(router.refused(DropReason.TOPIC_NAME)).isEqualTo(2);
+    router.receive(1, sub("x".repeat(513), ""));
+    assertThat(router.dropped(DropReason.TOPIC_NAME)).isEqualTo(2);
     int ignored = 0;
     for (int i = 0; i < 1_000; i++) {
-      router.receives(1, i % 2 == 0 ? unsub("t") : sub("t"));
-      ignored += router.refused(DropReason.CHURN);
+      router.receive(1, i % 2 == 0 ? unsub("t") : sub("t"));
+      ignored += router.dropped(DropReason.CHURN);
     }
     assertThat(ignored).isEqualTo(601);
     router.down(1);

@@ -31,7 +31,7 @@ class GossipsubMeshTest {
 
   @Test
   void theFirstRpcNamesEverySubscription() {
-    router.joins("a").joins("b").up(1);
+    router.join("a").join("b").up(1);
     assertThat(router.sentTo(1)).singleElement().isEqualTo(sub("a", "b"));
     assertThat(router.sentTo(1).getFirst().priority()).isEqualTo(Priority.CONTROL);
   }
@@ -39,12 +39,12 @@ class GossipsubMeshTest {
   @Test
   void whoHasNoSubscriptionSaysNothing() {
     router.up(1);
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.recipients()).isEmpty();
   }
 
   @Test
   void aPeerThatSubscribesIsGraftedAtOnceWhileTheMeshIsThin() {
-    router.joins("t").up(1).receives(1, sub("t"));
+    router.join("t").up(1).receive(1, sub("t"));
     assertThat(control(router.sentTo(1)).graft()).containsExactly("t");
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
     router.withPeers("t", 2, 20);
@@ -54,9 +54,9 @@ class GossipsubMeshTest {
 
   @Test
   void joiningGraftsAndAnnouncesInOneRpc() {
-    router.withPeers("t", 1, 20).joins("t");
+    router.withPeers("t", 1, 20).join("t");
     assertThat(router.gossipsub.meshOf("t")).hasSize(6);
-    assertThat(router.addressees()).hasSize(20).doesNotHaveDuplicates();
+    assertThat(router.recipients()).hasSize(20).doesNotHaveDuplicates();
     for (int i = 1; i <= 20; i++) {
       Rpc rpc = router.sentTo(i).getFirst();
       assertThat(rpc.subscriptions()).containsExactly(new SubOpts("t", true));
@@ -67,16 +67,16 @@ class GossipsubMeshTest {
 
   @Test
   void joiningTwiceSaysNothing() {
-    router.withPeers("t", 1, 3).joins("t").joins("t");
+    router.withPeers("t", 1, 3).join("t").join("t");
     assertThat(router.effects).isEmpty();
   }
 
   @Test
   void leavingPrunesAndAnnouncesInOneRpc() {
-    router.withPeers("t", 1, 8).joins("t");
+    router.withPeers("t", 1, 8).join("t");
     List<PeerId> mesh = List.copyOf(router.gossipsub.meshOf("t"));
-    router.does(new Unsubscribe(List.of("t")));
-    assertThat(router.addressees()).hasSize(8).doesNotHaveDuplicates();
+    router.command(new Unsubscribe(List.of("t")));
+    assertThat(router.recipients()).hasSize(8).doesNotHaveDuplicates();
     for (int i = 1; i <= 8; i++) {
       Rpc rpc = router.sentTo(i).getFirst();
       assertThat(rpc.subscriptions()).containsExactly(new SubOpts("t", false));
@@ -88,41 +88,41 @@ class GossipsubMeshTest {
 
   @Test
   void afterLeavingItsPeersAreGraftedOnlyWhenTheBackOffIsOver() {
-    router.withPeers("t", 1, 3).joins("t").does(new Unsubscribe(List.of("t"))).joins("t");
+    router.withPeers("t", 1, 3).join("t").command(new Unsubscribe(List.of("t"))).join("t");
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
-    router.beats(10);
+    router.heartbeats(10);
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
-    router.beats(1);
+    router.heartbeats(1);
     assertThat(router.gossipsub.meshOf("t")).hasSize(3);
   }
 
   @Test
   void theHeartbeatFillsAThinMesh() {
-    router.withPeers("t", 1, 20).joins("t");
+    router.withPeers("t", 1, 20).join("t");
     List.copyOf(router.gossipsub.meshOf("t")).stream()
         .limit(3)
         .forEach(gone -> router.handle(new In.PeerDown<>(gone)));
     assertThat(router.gossipsub.meshOf("t")).hasSize(3);
-    router.beats();
+    router.heartbeats();
     assertThat(router.gossipsub.meshOf("t")).hasSize(6);
-    assertThat(router.addressees()).hasSize(3).isSubsetOf(router.gossipsub.meshOf("t"));
+    assertThat(router.recipients()).hasSize(3).isSubsetOf(router.gossipsub.meshOf("t"));
   }
 
   @Test
   void theHeartbeatThinsAMeshThatIsTooLargeAndKeepsThoseWeDialed() {
-    router.joins("t");
+    router.join("t");
     for (int i = 1; i <= 12; i++) {
-      router.up(i).receives(i, graft("t"));
+      router.up(i).receive(i, graft("t"));
     }
     for (int i = 101; i <= 103; i++) {
-      router.up(i, Direction.OUTBOUND, "/meshsub/1.1.0").receives(i, graft("t"));
+      router.up(i, Direction.OUTBOUND, "/meshsub/1.1.0").receive(i, graft("t"));
     }
     assertThat(router.gossipsub.meshOf("t")).hasSize(15);
-    router.beats();
+    router.heartbeats();
     assertThat(router.gossipsub.meshOf("t")).hasSize(6);
     assertThat(router.gossipsub.meshOf("t").stream().filter(this::dialed)).hasSizeBetween(2, 3);
-    assertThat(router.addressees()).hasSize(9);
-    assertThat(control(router.sentTo(numberOf(router.addressees().getFirst()))).prune())
+    assertThat(router.recipients()).hasSize(9);
+    assertThat(control(router.sentTo(numberOf(router.recipients().getFirst()))).prune())
         .containsExactly(new Prune("t", 60, List.of()));
   }
 
@@ -136,67 +136,67 @@ class GossipsubMeshTest {
 
   @Test
   void theHeartbeatSeesToItThatSomePeersAreDialed() {
-    router.withPeers("t", 1, 10).joins("t");
+    router.withPeers("t", 1, 10).join("t");
     for (int i = 101; i <= 110; i++) {
-      router.up(i, Direction.OUTBOUND, "/meshsub/1.1.0").receives(i, sub("t"));
+      router.up(i, Direction.OUTBOUND, "/meshsub/1.1.0").receive(i, sub("t"));
     }
     assertThat(router.gossipsub.meshOf("t")).noneMatch(this::dialed);
-    router.beats();
+    router.heartbeats();
     assertThat(router.gossipsub.meshOf("t").stream().filter(this::dialed)).hasSize(2);
     assertThat(router.gossipsub.meshOf("t")).hasSize(8);
   }
 
   @Test
   void aFullMeshTakesGraftsOnlyFromThoseWeDialed() {
-    router.joins("t");
+    router.join("t");
     for (int i = 1; i <= 12; i++) {
-      router.up(i).receives(i, graft("t"));
+      router.up(i).receive(i, graft("t"));
     }
-    router.up(13).receives(13, graft("t"));
+    router.up(13).receive(13, graft("t"));
     assertThat(control(router.sentTo(13)).prune()).containsExactly(new Prune("t", 60, List.of()));
-    router.up(14, Direction.OUTBOUND, "/meshsub/1.1.0").receives(14, graft("t"));
+    router.up(14, Direction.OUTBOUND, "/meshsub/1.1.0").receive(14, graft("t"));
     assertThat(router.gossipsub.meshOf("t")).hasSize(13).contains(peer(14));
   }
 
   @Test
   void aGraftCountsAsASubscription() {
-    router.joins("t").up(1).receives(1, graft("t"));
+    router.join("t").up(1).receive(1, graft("t"));
     assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(1));
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.recipients()).isEmpty();
   }
 
   /** GS6. */
   @Test
   void aGraftOfATopicWeHaveNotJoinedIsMetWithSilence() {
-    router.up(1).receives(1, graft("unknown"));
-    assertThat(router.addressees()).isEmpty();
+    router.up(1).receive(1, graft("unknown"));
+    assertThat(router.recipients()).isEmpty();
     assertThat(router.gossipsub.peersOf("unknown")).isEmpty();
   }
 
   /** GS6. */
   @Test
   void aGraftDuringBackOffIsPrunedAndExtendsTheBackOff() {
-    router.joins("t").up(1).receives(1, graft("t")).receives(1, prune("t", 60));
-    router.beats(50).receives(1, graft("t"));
-    assertThat(router.refused(DropReason.EARLY_GRAFT)).isEqualTo(1);
+    router.join("t").up(1).receive(1, graft("t")).receive(1, prune("t", 60));
+    router.heartbeats(50).receive(1, graft("t"));
+    assertThat(router.dropped(DropReason.EARLY_GRAFT)).isEqualTo(1);
     assertThat(control(router.sentTo(1)).prune()).containsExactly(new Prune("t", 60, List.of()));
-    router.beats(59).receives(1, graft("t"));
-    assertThat(router.refused(DropReason.EARLY_GRAFT)).isEqualTo(1);
-    router.beats(60).receives(1, graft("t"));
-    assertThat(router.refused(DropReason.EARLY_GRAFT)).isZero();
+    router.heartbeats(59).receive(1, graft("t"));
+    assertThat(router.dropped(DropReason.EARLY_GRAFT)).isEqualTo(1);
+    router.heartbeats(60).receive(1, graft("t"));
+    assertThat(router.dropped(DropReason.EARLY_GRAFT)).isZero();
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
   }
 
   /** GS6: a thousand GRAFTs in a second. */
   @Test
   void aFloodOfGraftsIsAnsweredUpToALimit() {
-    router.joins("t").up(1).receives(1, graft("t")).receives(1, prune("t", 60));
+    router.join("t").up(1).receive(1, graft("t")).receive(1, prune("t", 60));
     int answers = 0;
     int refused = 0;
     for (int i = 0; i < 1_000; i++) {
-      router.receives(1, graft("t"));
+      router.receive(1, graft("t"));
       answers += router.sentTo(1).size();
-      refused += router.refused(DropReason.GRAYLISTED);
+      refused += router.dropped(DropReason.GRAYLISTED);
     }
     assertThat(answers).isLessThanOrEqualTo(12);
     assertThat(answers + refused).isGreaterThanOrEqualTo(999);
@@ -213,41 +213,41 @@ class GossipsubMeshTest {
     "2147483648, 3601"
   })
   void aPruneKeepsUsAwayForAsLongAsItSaysButAtMostAnHour(String seconds, int beatsUntilGraft) {
-    router.joins("t").up(1).receives(1, sub("t"));
+    router.join("t").up(1).receive(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
-    router.receives(1, prune("t", Long.parseUnsignedLong(seconds)));
+    router.receive(1, prune("t", Long.parseUnsignedLong(seconds)));
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
     int beats = 0;
     while (router.gossipsub.meshOf("t").isEmpty() && beats < 7_200) {
-      router.beats();
+      router.heartbeats();
       beats++;
     }
     assertThat(beats).isEqualTo(beatsUntilGraft);
-    router.beats(7_200);
+    router.heartbeats(7_200);
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
   }
 
   @Test
   void aReconnectDoesNotEndABackOff() {
-    router.joins("t").up(1).receives(1, sub("t")).receives(1, prune("t", 60));
-    router.down(1).up(1).receives(1, sub("t"));
+    router.join("t").up(1).receive(1, sub("t")).receive(1, prune("t", 60));
+    router.down(1).up(1).receive(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
-    router.receives(1, graft("t"));
-    assertThat(router.refused(DropReason.EARLY_GRAFT)).isEqualTo(1);
+    router.receive(1, graft("t"));
+    assertThat(router.dropped(DropReason.EARLY_GRAFT)).isEqualTo(1);
   }
 
   @Test
   void aPeerOfTheFirstVersionIsToldNothingItCannotRead() {
-    router.joins("t").up(1, Direction.INBOUND, "/meshsub/1.0.0").receives(1, graft("t"));
-    router.does(new Unsubscribe(List.of("t")));
+    router.join("t").up(1, Direction.INBOUND, "/meshsub/1.0.0").receive(1, graft("t"));
+    router.command(new Unsubscribe(List.of("t")));
     assertThat(control(router.sentTo(1)).prune()).containsExactly(new Prune("t", 0, List.of()));
     assertThat(router.sentTo(1).getFirst().encoded().hex()).doesNotContain("18");
   }
 
   @Test
   void aPeerThatLeavesTheTopicOrUsIsInNoMesh() {
-    router.joins("t").withPeers("t", 1, 2);
-    router.receives(1, unsub("t"));
+    router.join("t").withPeers("t", 1, 2);
+    router.receive(1, unsub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(2));
     router.down(2);
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
@@ -256,12 +256,12 @@ class GossipsubMeshTest {
 
   @Test
   void aPeerThatComesBackIsToldEverythingAgain() {
-    router.joins("t").joins("u").up(1).receives(1, sub("t"));
+    router.join("t").join("u").up(1).receive(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
     router.down(1).up(1);
     assertThat(router.sentTo(1)).singleElement().isEqualTo(sub("t", "u"));
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
-    router.receives(1, sub("t"));
+    router.receive(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
   }
 
@@ -269,8 +269,8 @@ class GossipsubMeshTest {
   void manyTopicsAreToldInFewRpcsThatAllPeersShare() {
     List<String> names = IntStream.range(0, 10_000).mapToObj(i -> "topic " + i).toList();
     router.up(1).up(2).up(3);
-    names.forEach(name -> router.receives(2, sub(name)));
-    router.does(new Subscribe(names));
+    names.forEach(name -> router.receive(2, sub(name)));
+    router.command(new Subscribe(names));
     for (int peer : List.of(1, 3)) {
       assertThat(router.sentTo(peer)).hasSize(100);
       assertThat(namesIn(router.sentTo(peer))).isEqualTo(names);
@@ -279,17 +279,17 @@ class GossipsubMeshTest {
     assertThat(namesIn(router.sentTo(2))).isEqualTo(names);
     assertThat(control(router.sentTo(2)).graft()).isEqualTo(names);
     router.up(4);
-    assertThat(router.addressees()).isEmpty();
-    router.handle(new In.Fired<>(GossipsubTimer.GREETING));
+    assertThat(router.recipients()).isEmpty();
+    router.handle(new In.Fired<>(GossipsubTimer.SEND_SUBSCRIPTIONS));
     assertThat(namesIn(router.sentTo(4))).isEqualTo(names);
-    router.up(5).receives(5, sub("topic 9999", "other", "topic 5000"));
+    router.up(5).receive(5, sub("topic 9999", "other", "topic 5000"));
     assertThat(router.sentTo(5).getFirst()).isEqualTo(sub("topic 5000", "topic 9999"));
     assertThat(namesIn(router.sentTo(5))).containsAll(names);
-    router.handle(new In.Fired<>(GossipsubTimer.GREETING));
-    assertThat(router.addressees()).isEmpty();
+    router.handle(new In.Fired<>(GossipsubTimer.SEND_SUBSCRIPTIONS));
+    assertThat(router.recipients()).isEmpty();
     router.up(6, Direction.INBOUND, Gossipsub.PROTOCOLS.getFirst());
     assertThat(namesIn(router.sentTo(6))).isEqualTo(names);
-    router.does(new Unsubscribe(names));
+    router.command(new Unsubscribe(names));
     assertThat(router.sentTo(1)).hasSize(100);
   }
 
@@ -302,16 +302,16 @@ class GossipsubMeshTest {
     List<String> names = IntStream.range(0, 10_000).mapToObj(i -> "topic " + i).toList();
     router.up(1).up(2);
     for (int i = 0; i < names.size(); i += 100) {
-      router.receives(1, sub(names.subList(i, i + 100).toArray(String[]::new)));
+      router.receive(1, sub(names.subList(i, i + 100).toArray(String[]::new)));
     }
-    router.does(new Subscribe(names));
+    router.command(new Subscribe(names));
     for (int i = 0; i < names.size(); i += 100) {
-      router.receives(2, sub(names.subList(i, i + 100).toArray(String[]::new)));
+      router.receive(2, sub(names.subList(i, i + 100).toArray(String[]::new)));
     }
     assertThat(names)
         .allSatisfy(
             name -> assertThat(router.gossipsub.meshOf(name)).containsExactly(peer(1), peer(2)));
-    router.does(new Unsubscribe(names)).beats(70);
+    router.command(new Unsubscribe(names)).heartbeats(70);
     assertThat(RouterFootprint.of(router.gossipsub).topics()).isZero();
     assertThat(names)
         .allSatisfy(
@@ -320,9 +320,9 @@ class GossipsubMeshTest {
 
   @Test
   void changesOfOurTopicsAreTold() {
-    router.joins("t").up(1).receives(1, sub("t", "other"));
+    router.join("t").up(1).receive(1, sub("t", "other"));
     assertThat(router.events(TopicChanged.class)).containsExactly(new TopicChanged("t", 1, 1));
-    router.receives(1, sub("t"));
+    router.receive(1, sub("t"));
     assertThat(router.events(TopicChanged.class)).isEmpty();
     router.down(1);
     assertThat(router.events(TopicChanged.class)).containsExactly(new TopicChanged("t", 0, 0));
@@ -332,9 +332,9 @@ class GossipsubMeshTest {
   void aBootstrapperCarriesNoMesh() {
     var bootstrapper =
         new TestRouter(SpecDefaults.with(new MeshParams(0, 0, 0, 0, 0), SpecDefaults.GOSSIP));
-    bootstrapper.joins("t").withPeers("t", 1, 5).receives(1, graft("t"));
+    bootstrapper.join("t").withPeers("t", 1, 5).receive(1, graft("t"));
     assertThat(control(bootstrapper.sentTo(1)).prune()).hasSize(1);
-    bootstrapper.beats();
+    bootstrapper.heartbeats();
     assertThat(bootstrapper.gossipsub.meshOf("t")).isEmpty();
   }
 
@@ -342,17 +342,17 @@ class GossipsubMeshTest {
   void thePeersOfBadScoreAreInNoMesh() {
 
     var scored = new TestRouter(SpecDefaults.CONFIG);
-    scored.rates(2, -0.5);
-    scored.joins("t").withPeers("t", 1, 4).receives(2, graft("t"));
+    scored.setAppScore(2, -0.5);
+    scored.join("t").withPeers("t", 1, 4).receive(2, graft("t"));
     assertThat(scored.gossipsub.meshOf("t")).containsExactly(peer(1), peer(3), peer(4));
     assertThat(control(scored.sentTo(2)).prune()).hasSize(1);
-    scored.rates(1, -0.5);
-    scored.beats();
+    scored.setAppScore(1, -0.5);
+    scored.heartbeats();
     assertThat(scored.gossipsub.meshOf("t")).containsExactly(peer(3), peer(4));
 
-    scored.rates(3, -3_000);
-    scored.receives(3, sub("u"));
-    assertThat(scored.refused(DropReason.GRAYLISTED)).isEqualTo(1);
+    scored.setAppScore(3, -3_000);
+    scored.receive(3, sub("u"));
+    assertThat(scored.dropped(DropReason.GRAYLISTED)).isEqualTo(1);
     assertThat(scored.gossipsub.peersOf("u")).as("it may recover").hasSize(1);
   }
 
@@ -360,15 +360,15 @@ class GossipsubMeshTest {
   void theBestStayWhenAMeshIsThinned() {
 
     var scored = new TestRouter(SpecDefaults.CONFIG);
-    scored.joins("t");
+    scored.join("t");
     for (int i = 1; i <= 12; i++) {
-      scored.up(i).receives(i, graft("t"));
+      scored.up(i).receive(i, graft("t"));
     }
-    scored.up(13, Direction.OUTBOUND, "/meshsub/1.1.0").receives(13, graft("t"));
+    scored.up(13, Direction.OUTBOUND, "/meshsub/1.1.0").receive(13, graft("t"));
     for (int i = 5; i <= 8; i++) {
-      scored.rates(i, 10.0);
+      scored.setAppScore(i, 10.0);
     }
-    scored.beats();
+    scored.heartbeats();
     assertThat(scored.gossipsub.meshOf("t"))
         .hasSize(6)
         .contains(peer(5), peer(6), peer(7), peer(8), peer(13));

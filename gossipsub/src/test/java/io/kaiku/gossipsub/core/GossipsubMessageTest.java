@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
 import static io.kaiku.gossipsub.core.TestRouter.signedBy;
@@ -36,29 +36,29 @@ class GossipsubMessageTest {
   private final TestRouter meshOnly = new TestRouter(SpecDefaults.MESH_ONLY);
 
   private Validate offered(int from, GossipMessage message) {
-    router.receives(from, carrying(message));
+    router.receive(from, rpcOf(message));
     assertThat(router.events(Validate.class)).hasSize(1);
     return router.events(Validate.class).getFirst();
   }
 
   private TestRouter judged(Validate validate, ValidationResult verdict) {
-    return router.does(new CompleteValidation(validate.ticket(), verdict));
+    return router.command(new CompleteValidation(validate.ticket(), verdict));
   }
 
   @Test
   void anAcceptedMessageIsDeliveredAndForwardedToTheMesh() {
-    router.joins("t").withPeers("t", 1, 4);
+    router.join("t").withPeers("t", 1, 4);
     GossipMessage message = signedBy(9, "t", "hi");
     Validate validate = offered(1, message);
     assertThat(validate.verifySignature()).isTrue();
-    assertThat(validate.validate()).isFalse();
+    assertThat(validate.runValidator()).isFalse();
     assertThat(validate.id()).isEqualTo(MessageIdFunction.ORIGIN.idOf(message));
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.recipients()).isEmpty();
 
     judged(validate, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class))
         .containsExactly(new Delivered(validate.id(), message, peer(1)));
-    assertThat(router.addressees()).containsExactly(peer(2), peer(3), peer(4));
+    assertThat(router.recipients()).containsExactly(peer(2), peer(3), peer(4));
     Rpc forwarded = router.sentTo(2).getFirst();
     assertThat(forwarded).isSameAs(router.sentTo(3).getFirst());
     assertThat(forwarded.messages()).containsExactly(message);
@@ -70,7 +70,7 @@ class GossipsubMessageTest {
   void whatWaitsHoldsNoFrame() throws Exception {
     Bytes body = signedBy(9, "t", "a").encoded();
     Bytes frame = Bytes.wrap(new byte[100_000]).concat(body);
-    router.joins("t").up(1);
+    router.join("t").up(1);
 
     assertThat(offered(1, GossipMessage.decode(frame.slice(100_000))).message().data().array())
         .hasSize(body.size());
@@ -78,26 +78,26 @@ class GossipsubMessageTest {
 
   @Test
   void nobodyWhoHasAMessageIsGivenIt() {
-    router.joins("t").withPeers("t", 1, 4);
+    router.join("t").withPeers("t", 1, 4);
     GossipMessage message = signedBy(3, "t", "hi");
     Validate validate = offered(1, message);
-    router.receives(2, carrying(message));
-    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
+    router.receive(2, rpcOf(message));
+    assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
     judged(validate, ValidationResult.ACCEPT);
-    assertThat(router.addressees()).containsExactly(peer(4));
+    assertThat(router.recipients()).containsExactly(peer(4));
   }
 
   @Test
   void aDuplicateIsRecognisedBeforeItsSignatureIsChecked() {
-    router.joins("t").withPeers("t", 1, 2);
+    router.join("t").withPeers("t", 1, 2);
     GossipMessage message = signedBy(9, "t", "hi");
-    judged(offered(1, message), ValidationResult.ACCEPT).receives(2, carrying(message));
+    judged(offered(1, message), ValidationResult.ACCEPT).receive(2, rpcOf(message));
     assertThat(router.events(Validate.class)).isEmpty();
-    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
-    router.beats(130).receives(2, carrying(message));
+    assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
+    router.heartbeats(130).receive(2, rpcOf(message));
     assertThat(router.events(Validate.class)).isEmpty();
-    router.beats(10).receives(2, carrying(message));
-    assertThat(router.refused(DropReason.REPLAYED)).as("GS11").isEqualTo(1);
+    router.heartbeats(10).receive(2, rpcOf(message));
+    assertThat(router.dropped(DropReason.REPLAYED)).as("GS11").isEqualTo(1);
   }
 
   @ParameterizedTest
@@ -105,29 +105,29 @@ class GossipsubMessageTest {
       value = ValidationResult.class,
       names = {"REJECT", "IGNORE"})
   void aMessageThatIsNotAcceptedIsNeitherDeliveredNorJudgedAgain(ValidationResult verdict) {
-    router.joins("t").withPeers("t", 1, 3);
+    router.join("t").withPeers("t", 1, 3);
     GossipMessage message = signedBy(9, "t", "hi");
     judged(offered(1, message), verdict);
     assertThat(router.events(Delivered.class)).isEmpty();
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.recipients()).isEmpty();
     assertThat(
-            router.refused(
+            router.dropped(
                 verdict == ValidationResult.REJECT ? DropReason.REJECTED : DropReason.IGNORED))
         .isEqualTo(1);
-    router.receives(2, carrying(message));
-    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
+    router.receive(2, rpcOf(message));
+    assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
   void aForgeryDoesNotKeepTheMessageOutWhoseIdItTook() {
-    router.joins("t").withPeers("t", 1, 3);
+    router.join("t").withPeers("t", 1, 3);
     GossipMessage genuine = signedBy(9, "t", "genuine");
     GossipMessage forged = signedBy(9, "t", "forged");
     Validate first = offered(1, forged);
     Validate second = offered(2, genuine);
     assertThat(second.id()).isEqualTo(first.id());
     judged(first, ValidationResult.FORGED);
-    assertThat(router.refused(DropReason.FORGED)).isEqualTo(1);
+    assertThat(router.dropped(DropReason.FORGED)).isEqualTo(1);
     judged(second, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class))
         .extracting(Delivered::message)
@@ -142,36 +142,36 @@ class GossipsubMessageTest {
 
   @Test
   void ofTwoValidMessagesWithOneIdTheFirstIsTaken() {
-    router.joins("t").withPeers("t", 1, 2);
+    router.join("t").withPeers("t", 1, 2);
     Validate first = offered(1, signedBy(9, "t", "one"));
     Validate second = offered(2, signedBy(9, "t", "two"));
     judged(first, ValidationResult.ACCEPT);
     judged(second, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class)).isEmpty();
-    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
+    assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
   void aVerdictThatNobodyWaitsForSaysNothing() {
     router
-        .joins("t")
+        .join("t")
         .withPeers("t", 1, 1)
-        .does(new CompleteValidation(77, ValidationResult.ACCEPT));
+        .command(new CompleteValidation(77, ValidationResult.ACCEPT));
     assertThat(router.effects).isEmpty();
     Validate validate = offered(1, signedBy(9, "t", "hi"));
-    router.does(new Unsubscribe(List.of("t")));
+    router.command(new Unsubscribe(List.of("t")));
     judged(validate, ValidationResult.ACCEPT);
     assertThat(router.effects).isEmpty();
   }
 
   @Test
   void aVerdictThatTakesTooLongIsNotWaitedFor() {
-    router.joins("t").withPeers("t", 1, 2);
+    router.join("t").withPeers("t", 1, 2);
     Validate validate = offered(1, signedBy(9, "t", "hi"));
-    router.beats(29);
-    assertThat(router.refused(DropReason.VERDICT_LATE)).isZero();
-    router.beats(1);
-    assertThat(router.refused(DropReason.VERDICT_LATE)).isEqualTo(1);
+    router.heartbeats(29);
+    assertThat(router.dropped(DropReason.VERDICT_LATE)).isZero();
+    router.heartbeats(1);
+    assertThat(router.dropped(DropReason.VERDICT_LATE)).isEqualTo(1);
     judged(validate, ValidationResult.ACCEPT);
     assertThat(router.effects).isEmpty();
     offered(2, signedBy(9, "t", "hi"));
@@ -180,12 +180,12 @@ class GossipsubMessageTest {
   @Test
   void whatFindsNoPlaceToWaitIsCounted() {
     var limits =
-        new GossipsubConfig.Limits(SpecDefaults.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
+        new GossipsubConfig.RouterLimits(SpecDefaults.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
     var small = new TestRouter(SpecDefaults.with(limits, TopicConfig.signed()));
-    small.joins("t").withPeers("t", 1, 1);
-    small.receives(1, carrying(signedBy(8, "t", "a")));
-    small.receives(1, carrying(signedBy(9, "t", "b")));
-    assertThat(small.refused(DropReason.QUEUE_FULL)).isEqualTo(1);
+    small.join("t").withPeers("t", 1, 1);
+    small.receive(1, rpcOf(signedBy(8, "t", "a")));
+    small.receive(1, rpcOf(signedBy(9, "t", "b")));
+    assertThat(small.dropped(DropReason.QUEUE_FULL)).isEqualTo(1);
     assertThat(small.events(Validate.class)).isEmpty();
   }
 
@@ -208,8 +208,8 @@ class GossipsubMessageTest {
   @ParameterizedTest
   @MethodSource("refused")
   void whatATopicDoesNotCarryIsRefusedWithoutAVerdict(GossipMessage message, DropReason why) {
-    router.does(new Configure("t", TopicConfig.signed().withMaxDataBytes(100)));
-    router.does(new Configure("unsigned", TopicConfig.unsigned()));
+    router.command(new Configure("t", TopicConfig.signed().withMaxDataBytes(100)));
+    router.command(new Configure("unsigned", TopicConfig.unsigned()));
     identifiedBy("no id", unused -> Bytes.EMPTY);
     identifiedBy("long id", unused -> Bytes.wrap(new byte[257]));
     identifiedBy(
@@ -218,54 +218,54 @@ class GossipsubMessageTest {
           throw new IllegalStateException("as the test wants");
         });
     for (String topic : new String[] {"t", "unsigned", "no id", "long id", "bad function"}) {
-      router.joins(topic);
+      router.join(topic);
     }
-    router.up(1).receives(1, carrying(message));
-    assertThat(router.refused(why)).isEqualTo(1);
+    router.up(1).receive(1, rpcOf(message));
+    assertThat(router.dropped(why)).isEqualTo(1);
     assertThat(router.events(Validate.class)).isEmpty();
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.recipients()).isEmpty();
   }
 
   private void identifiedBy(String topic, MessageIdFunction function) {
-    router.does(new Configure(topic, TopicConfig.signed().withMessageId(function)));
+    router.command(new Configure(topic, TopicConfig.signed().withMessageId(function)));
   }
 
   @Test
   void anUnsignedMessageWithoutValidatorNeedsNoVerdict() {
-    router.does(new Configure("t", TopicConfig.unsigned())).joins("t").withPeers("t", 1, 3);
-    router.receives(1, carrying(GossipMessage.unsigned("t", DATA)));
+    router.command(new Configure("t", TopicConfig.unsigned())).join("t").withPeers("t", 1, 3);
+    router.receive(1, rpcOf(GossipMessage.unsigned("t", DATA)));
     assertThat(router.events(Validate.class)).isEmpty();
     assertThat(router.events(Delivered.class)).hasSize(1);
-    assertThat(router.addressees()).containsExactly(peer(2), peer(3));
-    router.receives(2, carrying(GossipMessage.unsigned("t", DATA)));
-    assertThat(router.refused(DropReason.DUPLICATE)).isEqualTo(1);
+    assertThat(router.recipients()).containsExactly(peer(2), peer(3));
+    router.receive(2, rpcOf(GossipMessage.unsigned("t", DATA)));
+    assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
   void equalUnsignedPayloadsOfTwoTopicsAreTwoMessages() {
     for (String topic : new String[] {"t", "u"}) {
-      router.does(new Configure(topic, TopicConfig.unsigned())).joins(topic).withPeers(topic, 1, 2);
-      router.receives(1, carrying(GossipMessage.unsigned(topic, DATA)));
+      router.command(new Configure(topic, TopicConfig.unsigned())).join(topic).withPeers(topic, 1, 2);
+      router.receive(1, rpcOf(GossipMessage.unsigned(topic, DATA)));
       assertThat(router.events(Delivered.class)).hasSize(1);
     }
   }
 
   @Test
   void aValidatedTopicAsksForTheApplicationsVerdict() {
-    router.does(new Configure("t", TopicConfig.unsigned().withValidation(true))).joins("t");
+    router.command(new Configure("t", TopicConfig.unsigned().withValidation(true))).join("t");
     router.withPeers("t", 1, 2);
     Validate validate = offered(1, GossipMessage.unsigned("t", DATA));
     assertThat(validate.verifySignature()).isFalse();
-    assertThat(validate.validate()).isTrue();
+    assertThat(validate.runValidator()).isTrue();
   }
 
   @Test
   void ourMessageGoesToEveryPeerOfTheTopic() {
-    router.joins("t").withPeers("t", 1, 20).up(21).publishes(5, "t", DATA);
+    router.join("t").withPeers("t", 1, 20).up(21).publish(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
     assertThat(published.topic()).isEqualTo("t");
-    assertThat(published.peers()).hasSize(20).isEqualTo(router.addressees());
+    assertThat(published.peers()).hasSize(20).isEqualTo(router.recipients());
     Rpc rpc = router.sentTo(1).getFirst();
     assertThat(rpc).isSameAs(router.sentTo(20).getFirst());
     assertThat(rpc.priority()).isEqualTo(Priority.PUBLISH);
@@ -273,13 +273,13 @@ class GossipsubMessageTest {
     assertThat(message.from()).isEqualTo(TestRouter.SELF.bytes());
     assertThat(message.data()).isEqualTo(DATA);
     assertThat(MessageIdFunction.ORIGIN.idOf(message)).isEqualTo(published.id());
-    router.receives(3, carrying(message));
-    assertThat(router.refused(DropReason.OUR_OWN)).isEqualTo(1);
+    router.receive(3, rpcOf(message));
+    assertThat(router.dropped(DropReason.OUR_OWN)).isEqualTo(1);
   }
 
   @Test
   void withoutFloodPublishingItGoesToTheMesh() {
-    meshOnly.joins("t").withPeers("t", 1, 20).publishes(5, "t", DATA);
+    meshOnly.join("t").withPeers("t", 1, 20).publish(5, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers())
         .hasSize(4)
         .containsExactlyInAnyOrderElementsOf(meshOnly.gossipsub.meshOf("t"));
@@ -287,45 +287,45 @@ class GossipsubMessageTest {
 
   @Test
   void withoutFloodPublishingAndMembershipItGoesToTheSameFewForAWhile() {
-    meshOnly.withPeers("t", 1, 20).publishes(1, "t", DATA);
+    meshOnly.withPeers("t", 1, 20).publish(1, "t", DATA);
     var first = meshOnly.events(Published.class).getFirst().peers();
     assertThat(first).hasSize(6);
-    meshOnly.beats(59).publishes(2, "t", DATA);
+    meshOnly.heartbeats(59).publish(2, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers()).isEqualTo(first);
-    meshOnly.down(first.getFirst().bytes().beInt(34)).publishes(3, "t", DATA);
+    meshOnly.down(first.getFirst().bytes().beInt(34)).publish(3, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers())
         .hasSize(6)
         .doesNotContain(first.getFirst())
         .containsAll(first.subList(1, 6));
-    meshOnly.joins("t");
+    meshOnly.join("t");
     assertThat(meshOnly.gossipsub.meshOf("t")).hasSize(6).containsAll(first.subList(1, 6));
   }
 
   @Test
   void aFanoutThatIsNotUsedIsForgotten() {
-    meshOnly.withPeers("t", 1, 60).publishes(1, "t", DATA);
+    meshOnly.withPeers("t", 1, 60).publish(1, "t", DATA);
     var first = meshOnly.events(Published.class).getFirst().peers();
-    meshOnly.beats(61).publishes(2, "t", DATA);
+    meshOnly.heartbeats(61).publish(2, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().peers()).isNotEqualTo(first);
   }
 
   @Test
   void whatNobodyElseIsThereForIsHeardHereAndAnsweredAtOnce() {
-    router.joins("t").publishes(5, "t", DATA);
+    router.join("t").publish(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
     assertThat(published.peers()).isEmpty();
     Delivered delivered = router.events(Delivered.class).getFirst();
     assertThat(delivered.from()).isEqualTo(TestRouter.SELF);
     assertThat(delivered.id()).isEqualTo(published.id());
-    assertThat(router.addressees()).isEmpty();
+    assertThat(router.recipients()).isEmpty();
   }
 
   @Test
   void theFirstPeerOfATopicIsGivenWhatNobodyHasHeardInItsOrder() {
-    router.publishes(5, "t", DATA).publishes(6, "t", Bytes.utf8("second"));
+    router.publish(5, "t", DATA).publish(6, "t", Bytes.utf8("second"));
 
-    router.up(1).receives(1, sub("t"));
+    router.up(1).receive(1, sub("t"));
 
     assertThat(router.sentTo(1).stream().flatMap(rpc -> rpc.messages().stream()))
         .extracting(GossipMessage::data)
@@ -333,56 +333,56 @@ class GossipsubMessageTest {
     assertThat(router.events(Published.class)).as("answered before").isEmpty();
     assertThat(router.events(GossipsubEvent.TopicChanged.class))
         .containsExactly(new GossipsubEvent.TopicChanged("t", 1, 0));
-    assertThat(router.up(2).receives(2, sub("t")).sentTo(2)).isEmpty();
+    assertThat(router.up(2).receive(2, sub("t")).sentTo(2)).isEmpty();
   }
 
   @Test
   void whatNobodyHasHeardIsNotKeptForLong() {
-    router.publishes(5, "t", DATA).beats(11).up(1).receives(1, sub("t"));
+    router.publish(5, "t", DATA).heartbeats(11).up(1).receive(1, sub("t"));
     assertThat(router.sentTo(1)).isEmpty();
   }
 
   @Test
   void theFirstPublishToATopicWaitsForWhoHasJustSubscribed() {
-    router.does(new GossipsubCommand.Expect(Company.SOMEBODY)).publishes(5, "t", DATA);
+    router.command(new GossipsubCommand.Expect(Company.SOMEBODY)).publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
-    assertThat(router.beats().events(Published.class).getFirst().peers()).isEmpty();
-    assertThat(router.publishes(6, "t", DATA).events(Published.class)).hasSize(1);
+    assertThat(router.heartbeats().events(Published.class).getFirst().peers()).isEmpty();
+    assertThat(router.publish(6, "t", DATA).events(Published.class)).hasSize(1);
   }
 
   @Test
   void whileFurtherPeersAreExpectedTheAnswerWaitsForThem() {
-    router.does(new GossipsubCommand.Expect(Company.NETWORK)).publishes(5, "t", DATA);
+    router.command(new GossipsubCommand.Expect(Company.NETWORK)).publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
-    router.up(1).receives(1, sub("t"));
+    router.up(1).receive(1, sub("t"));
     assertThat(router.events(Published.class).getFirst().peers()).hasSize(1);
 
-    router.publishes(6, "u", DATA);
+    router.publish(6, "u", DATA);
     assertThat(router.events(Published.class)).isEmpty();
-    router.does(new GossipsubCommand.Expect(Company.NOBODY));
+    router.command(new GossipsubCommand.Expect(Company.NOBODY));
     assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
 
-    router.does(new GossipsubCommand.Expect(Company.NETWORK)).publishes(7, "v", DATA).beats(10);
+    router.command(new GossipsubCommand.Expect(Company.NETWORK)).publish(7, "v", DATA).heartbeats(10);
     assertThat(router.events(Published.class)).isEmpty();
-    assertThat(router.beats().events(Published.class).getFirst().token()).isEqualTo(7);
+    assertThat(router.heartbeats().events(Published.class).getFirst().token()).isEqualTo(7);
   }
 
   @Test
   void aMessageWhosePeersWentBeforeTheyHadItIsSentAgain() {
-    router.joins("t").withPeers("t", 1, 1).publishes(5, "t", DATA);
+    router.join("t").withPeers("t", 1, 1).publish(5, "t", DATA);
     Bytes id = router.events(Published.class).getFirst().id();
     GossipMessage message = router.events(Delivered.class).getFirst().message();
-    router.beats(8); // the message cache has dropped it by now
-    router.down(1).does(new GossipsubCommand.Resend(5, id, message));
+    router.heartbeats(8); // the message cache has dropped it by now
+    router.down(1).command(new GossipsubCommand.Resend(5, id, message));
     assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
     assertThat(router.events(Delivered.class)).as("heard here before").isEmpty();
-    router.up(2).receives(2, sub("t"));
+    router.up(2).receive(2, sub("t"));
     assertThat(router.sentTo(2).stream().flatMap(rpc -> rpc.messages().stream())).hasSize(1);
   }
 
   @Test
   void reportsAMessageThatExpiresWithoutASubscriber() {
-    router.publishes(5, "t", DATA).beats(11);
+    router.publish(5, "t", DATA).heartbeats(11);
     assertThat(router.events(GossipsubEvent.Unclaimed.class))
         .containsExactly(new GossipsubEvent.Unclaimed("t"));
   }
@@ -391,9 +391,9 @@ class GossipsubMessageTest {
   void refusesAPublishThatIsEvictedWhileItWaitsForASubscriber() {
     TestRouter small = TestRouter.with("limits.max-pending-bytes = 1MiB", "");
     Bytes large = Bytes.wrap(new byte[600_000]);
-    small.does(new GossipsubCommand.Expect(Company.NETWORK)).publishes(5, "t", large);
+    small.command(new GossipsubCommand.Expect(Company.NETWORK)).publish(5, "t", large);
 
-    small.publishes(6, "t", large);
+    small.publish(6, "t", large);
 
     assertThat(small.events(Published.class)).isEmpty();
     assertThat(small.events(PublishRejected.class))
@@ -403,25 +403,25 @@ class GossipsubMessageTest {
 
   @Test
   void whatCannotBePublishedIsRefusedWithARemedy() {
-    router.does(new Configure("t", TopicConfig.unsigned().withMaxDataBytes(10)));
-    router.joins("t").withPeers("t", 1, 1);
-    router.publishes(1, "t", Bytes.wrap(new byte[11]));
+    router.command(new Configure("t", TopicConfig.unsigned().withMaxDataBytes(10)));
+    router.join("t").withPeers("t", 1, 1);
+    router.publish(1, "t", Bytes.wrap(new byte[11]));
     assertThat(router.events(PublishRejected.class).getFirst().reason())
         .contains("11 bytes")
         .contains("max-data-bytes");
-    router.publishes(3, "t", DATA);
+    router.publish(3, "t", DATA);
     assertThat(router.events(Published.class)).hasSize(1);
-    router.publishes(4, "t", DATA);
+    router.publish(4, "t", DATA);
     assertThat(router.events(PublishRejected.class).getFirst().reason()).contains("same id");
     identifiedBy("no id", unused -> Bytes.EMPTY);
-    router.withPeers("no id", 2, 2).publishes(5, "no id", DATA);
+    router.withPeers("no id", 2, 2).publish(5, "no id", DATA);
     assertThat(router.events(PublishRejected.class).getFirst().reason()).contains("id function");
   }
 
   @Test
   void anRpcOfAPeerThatIsNotConnectedIsNotRead() {
-    router.joins("t").receives(1, graft("t"));
-    assertThat(router.refused(DropReason.UNKNOWN_PEER)).isEqualTo(1);
+    router.join("t").receive(1, graft("t"));
+    assertThat(router.dropped(DropReason.UNKNOWN_PEER)).isEqualTo(1);
     assertThat(router.gossipsub.meshOf("t")).isEmpty();
   }
 }

@@ -8,8 +8,8 @@ import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
 import io.kaiku.gossipsub.core.GossipsubCommand.Subscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
-import io.kaiku.gossipsub.core.GossipsubConfig.Limits;
-import io.kaiku.gossipsub.core.GossipsubConfig.PerPeer;
+import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
+import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
@@ -35,8 +35,8 @@ import org.junit.jupiter.api.Test;
 class GossipsubPropertyTest {
   private static final int PEERS = 20;
   private static final int TOPICS = 12;
-  private static final Limits LIMITS =
-      new Limits(new PerPeer(5, 64, 3, 40, 3), 8, 65_536, 65_536, 100, 999);
+  private static final RouterLimits LIMITS =
+      new RouterLimits(new PeerLimits(5, 64, 3, 40, 3), 8, 65_536, 65_536, 100, 999);
   private static final GossipsubConfig CONFIG =
       SpecDefaults.with(LIMITS, TopicConfig.signed()).withDataCentre("dc 0");
 
@@ -49,8 +49,8 @@ class GossipsubPropertyTest {
 
     Chaos(long seed) {
       random = new SplittableRandom(seed);
-      router.does(new Configure("topic 1", TopicConfig.unsigned()));
-      router.does(new Configure("topic 2", TopicConfig.unsigned().withValidation(true)));
+      router.command(new Configure("topic 1", TopicConfig.unsigned()));
+      router.command(new Configure("topic 2", TopicConfig.unsigned().withValidation(true)));
     }
 
     void step() {
@@ -59,11 +59,11 @@ class GossipsubPropertyTest {
         case 1 -> down();
         case 2 -> join();
         case 3 -> leave();
-        case 4 -> router.publishes(1, topic(), data());
+        case 4 -> router.publish(1, topic(), data());
         case 5, 6 -> judge();
         case 7 -> beat();
-        case 8 -> router.repairs();
-        default -> router.receives(random.nextInt(PEERS), rpc());
+        case 8 -> router.repairTick();
+        default -> router.receive(random.nextInt(PEERS), rpc());
       }
       check();
     }
@@ -84,20 +84,20 @@ class GossipsubPropertyTest {
 
     private void join() {
       String topic = topic();
-      router.does(new Subscribe(List.of(topic)));
+      router.command(new Subscribe(List.of(topic)));
       joined.add(topic);
     }
 
     private void leave() {
       String topic = topic();
       joined.remove(topic);
-      router.does(new Unsubscribe(List.of(topic)));
+      router.command(new Unsubscribe(List.of(topic)));
     }
 
     private void judge() {
       ValidationResult[] verdicts = ValidationResult.values();
       long ticket = Math.max(0, lastTicket - random.nextInt(10));
-      router.does(new CompleteValidation(ticket, verdicts[random.nextInt(verdicts.length)]));
+      router.command(new CompleteValidation(ticket, verdicts[random.nextInt(verdicts.length)]));
     }
 
     private void beat() {
@@ -132,7 +132,7 @@ class GossipsubPropertyTest {
                 Rpc.Priority.CONTROL,
                 List.of(
                     new Extension.Feed(
-                        topic(), List.of(Extension.Push.values()).get(random.nextInt(4))),
+                        topic(), List.of(Extension.PushMode.values()).get(random.nextInt(4))),
                     new Extension.Reached(id(), "dc 1"),
                     new Extension.Partial(topic(), id(), id(), id())));
         case 7 ->
@@ -140,7 +140,7 @@ class GossipsubPropertyTest {
                 message(),
                 id(),
                 Rpc.Priority.FORWARD,
-                Extension.Served.NOBODY.and(some(10, i -> random.nextInt(PEERS))));
+                Extension.Served.EMPTY.plus(some(10, i -> random.nextInt(PEERS))));
         case 0 ->
             Rpc.control(
                 some(10, i -> new SubOpts(topic(), random.nextBoolean())),
@@ -212,10 +212,10 @@ class GossipsubPropertyTest {
       }
       up.clear();
       for (int i = 0; i < 10; i++) {
-        router.beats();
+        router.heartbeats();
       }
       router.nowMs += 3_600_000;
-      router.beats().beats();
+      router.heartbeats().heartbeats();
       assertThat(RouterFootprint.of(router.gossipsub))
           .isEqualTo(new RouterFootprint(0, joined.size(), 0, 0, 0, 0, 0, 0, 0, 0));
     }

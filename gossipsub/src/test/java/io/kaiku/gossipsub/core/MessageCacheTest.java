@@ -49,7 +49,7 @@ class MessageCacheTest {
   }
 
   private static MessageCache.Entry entry(Bytes id, GossipMessage message) {
-    return new MessageCache.Entry(id, message, PEER, Extension.Served.NOBODY, 0);
+    return new MessageCache.Entry(id, message, PEER, Extension.Served.EMPTY, 0);
   }
 
   @Test

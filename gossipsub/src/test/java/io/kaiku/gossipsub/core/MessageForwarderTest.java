@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ids;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
@@ -13,7 +13,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.rpc.Extension;
-import io.kaiku.gossipsub.core.rpc.Extension.Push;
+import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
@@ -40,168 +40,168 @@ class MessageForwarderTest {
   }
 
   private static Rpc served(GossipMessage message, Integer... marks) {
-    return Rpc.ofMessage(message, Bytes.EMPTY, Priority.FORWARD, Served.NOBODY.and(List.of(marks)));
+    return Rpc.ofMessage(message, Bytes.EMPTY, Priority.FORWARD, Served.EMPTY.plus(List.of(marks)));
   }
 
   private static Rpc extended(Extension one) {
     return Rpc.ofExtensions(Priority.CONTROL, List.of(one));
   }
 
-  private List<Integer> asked(Push push) {
-    return router.sent(extended(new Extension.Feed("t", push))::equals);
+  private List<Integer> asked(PushMode push) {
+    return router.recipientsOf(extended(new Extension.Feed("t", push))::equals);
   }
 
   @Test
   void aLargeMessageIsDeclinedBeforeItsVerdictToThoseWhoReadThat() {
     for (int i = 1; i <= 3; i++) {
-      router.up(i, Direction.INBOUND, "/meshsub/1." + i + ".0").receives(i, sub("t"));
+      router.up(i, Direction.INBOUND, "/meshsub/1." + i + ".0").receive(i, sub("t"));
     }
 
-    assertThat(router.receives(3, carrying(SMALL)).addressees()).isEmpty();
-    assertThat(router.receives(3, carrying(LARGE)).told(Rpc.Control::idontwant)).containsExactly(2);
+    assertThat(router.receive(3, rpcOf(SMALL)).recipients()).isEmpty();
+    assertThat(router.receive(3, rpcOf(LARGE)).controlRecipients(Rpc.Control::idontwant)).containsExactly(2);
   }
 
   @Test
   void whatIsDeclinedIsNotSentOrCancelled() {
     router
         .withPeers("t", 1, 4)
-        .receives(4, Rpc.idontwant(idOf(LARGE)))
-        .beats(4)
-        .receives(2, Rpc.idontwant(idOf(LARGE)));
+        .receive(4, Rpc.idontwant(idOf(LARGE)))
+        .heartbeats(4)
+        .receive(2, Rpc.idontwant(idOf(LARGE)));
 
-    assertThat(router.judges(1, carrying(LARGE), ValidationResult.ACCEPT).pushed())
+    assertThat(router.receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(3, 4);
     assertThat(
             router
-                .receives(3, Rpc.idontwant(idOf(LARGE)))
+                .receive(3, Rpc.idontwant(idOf(LARGE)))
                 .events(GossipsubEvent.IDontWantReceived.class))
         .hasSize(1);
-    assertThat(router.receives(1, Rpc.idontwant(ids(5_000))).refused(DropReason.IDONTWANT_FLOOD))
+    assertThat(router.receive(1, Rpc.idontwant(ids(5_000))).dropped(DropReason.IDONTWANT_FLOOD))
         .isEqualTo(4_000);
   }
 
   @Test
   void whoIsServedOrHasChokedUsIsOnlyToldAndForeignPeersGetAllAsEver() {
     router
-        .withKaiku("t", "", 1, 4)
+        .withKaikuPeers("t", "", 1, 4)
         .up(5)
-        .receives(5, graft("t"))
-        .receives(3, extended(new Extension.Feed("t", Push.NONE)));
+        .receive(5, graft("t"))
+        .receive(3, extended(new Extension.Feed("t", PushMode.NONE)));
 
-    assertThat(router.judges(1, served(SMALL, 1, 2, 5), ValidationResult.ACCEPT).pushed())
+    assertThat(router.receiveAndValidate(1, served(SMALL, 1, 2, 5), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(4, 5);
-    assertThat(router.sentTo(5)).containsExactly(carrying(SMALL));
-    assertThat(router.repairs().told(Rpc.Control::ihave)).containsExactly(2, 3);
+    assertThat(router.sentTo(5)).containsExactly(rpcOf(SMALL));
+    assertThat(router.repairTick().controlRecipients(Rpc.Control::ihave)).containsExactly(2, 3);
   }
 
   @Test
   void twoPushLargeMessagesAndWhoRepairsTakesAPlace() {
-    router.withKaiku("t", "", 1, 4).judges(1, carrying(LARGE), ValidationResult.ACCEPT);
-    assertThat(asked(Push.NONE)).hasSize(2);
-    int choked = asked(Push.NONE).getFirst();
+    router.withKaikuPeers("t", "", 1, 4).receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT);
+    assertThat(asked(PushMode.NONE)).hasSize(2);
+    int choked = asked(PushMode.NONE).getFirst();
 
-    assertThat(router.beats().receives(choked, ihave("t", idOf(SMALL))).told(Rpc.Control::iwant))
+    assertThat(router.heartbeats().receive(choked, ihave("t", idOf(SMALL))).controlRecipients(Rpc.Control::iwant))
         .isEmpty();
-    assertThat(router.repairs().repairs().told(Rpc.Control::iwant)).containsExactly(choked);
-    router.judges(choked, carrying(SMALL), ValidationResult.ACCEPT);
-    assertThat(asked(Push.USUAL)).containsExactly(choked);
-    assertThat(asked(Push.NONE)).hasSize(1);
+    assertThat(router.repairTick().repairTick().controlRecipients(Rpc.Control::iwant)).containsExactly(choked);
+    router.receiveAndValidate(choked, rpcOf(SMALL), ValidationResult.ACCEPT);
+    assertThat(asked(PushMode.USUAL)).containsExactly(choked);
+    assertThat(asked(PushMode.NONE)).hasSize(1);
 
     router.down(choked);
-    assertThat(asked(Push.USUAL)).hasSize(1);
+    assertThat(asked(PushMode.USUAL)).hasSize(1);
   }
 
   @Test
   void thoseWhoAreAskedFirstCannotKeepOthersFromBeingAsked() {
-    router.withPeers("t", 1, 20).rates(20, 1);
-    IntStream.rangeClosed(1, 20).forEach(peer -> router.receives(peer, ihave("t", ids(1))));
+    router.withPeers("t", 1, 20).setAppScore(20, 1);
+    IntStream.rangeClosed(1, 20).forEach(peer -> router.receive(peer, ihave("t", ids(1))));
 
-    assertThat(router.repairs().told(Rpc.Control::iwant)).isEmpty();
-    assertThat(router.repairs().told(Rpc.Control::iwant)).hasSize(2).contains(20);
-    assertThat(router.repairs().repairs().told(Rpc.Control::iwant)).hasSize(4);
+    assertThat(router.repairTick().controlRecipients(Rpc.Control::iwant)).isEmpty();
+    assertThat(router.repairTick().controlRecipients(Rpc.Control::iwant)).hasSize(2).contains(20);
+    assertThat(router.repairTick().repairTick().controlRecipients(Rpc.Control::iwant)).hasSize(4);
   }
 
   @Test
   void eachOtherDataCentreGetsOneCopyByItsNearestPeerThatKeepsUp() {
     router =
         TestRouter.with("", "eu")
-            .withKaiku("t", "eu", 1, 4)
-            .withKaiku("t", "us", 5, 7)
-            .withKaiku("t", "", 8, 8)
+            .withKaikuPeers("t", "eu", 1, 4)
+            .withKaikuPeers("t", "us", 5, 7)
+            .withKaikuPeers("t", "", 8, 8)
             .withPeers("t", 9, 9);
     router.links.roundTripsMs.putAll(Map.of(peer(5), 90L, peer(6), 80L, peer(7), 85L));
 
-    assertThat(router.publishes(1, "t", Bytes.EMPTY).pushed()).containsExactly(1, 2, 3, 4, 6, 8, 9);
-    assertThat(router.repairs().told(Rpc.Control::ihave)).containsExactly(5, 7);
+    assertThat(router.publish(1, "t", Bytes.EMPTY).messageRecipients()).containsExactly(1, 2, 3, 4, 6, 8, 9);
+    assertThat(router.repairTick().controlRecipients(Rpc.Control::ihave)).containsExactly(5, 7);
     router.links.roundTripsMs.put(peer(7), 70L);
-    assertThat(router.beats().publishes(2, "t", Bytes.EMPTY).pushed())
+    assertThat(router.heartbeats().publish(2, "t", Bytes.EMPTY).messageRecipients())
         .contains(6)
         .doesNotContain(5, 7);
     router.links.slow.add(peer(6));
-    assertThat(router.beats().publishes(3, "t", Bytes.EMPTY).pushed())
+    assertThat(router.heartbeats().publish(3, "t", Bytes.EMPTY).messageRecipients())
         .contains(7)
         .doesNotContain(5, 6);
-    assertThat(router.down(7).publishes(4, "t", Bytes.EMPTY).pushed())
+    assertThat(router.down(7).publish(4, "t", Bytes.EMPTY).messageRecipients())
         .contains(5)
         .doesNotContain(6);
   }
 
   @Test
   void aDataCentreWhoseBridgeIsSlowIsLeftToOthersToo() {
-    router = TestRouter.with("", "eu").withKaiku("t", "us", 1, 1).withKaiku("t", "ap", 2, 2);
+    router = TestRouter.with("", "eu").withKaikuPeers("t", "us", 1, 1).withKaikuPeers("t", "ap", 2, 2);
     router.links.slow.add(peer(1));
 
-    assertThat(router.beats().publishes(1, "t", Bytes.EMPTY).pushed()).containsExactly(1, 2);
+    assertThat(router.heartbeats().publish(1, "t", Bytes.EMPTY).messageRecipients()).containsExactly(1, 2);
     Served served = router.sentTo(2).getFirst().served();
-    assertThat(served.has(Served.markOf("ap"))).isTrue();
-    assertThat(served.has(Served.markOf("us")) || served.has(1)).isFalse();
+    assertThat(served.contains(Served.markOf("ap"))).isTrue();
+    assertThat(served.contains(Served.markOf("us")) || served.contains(1)).isFalse();
   }
 
   @Test
   void whoFirstReachesADataCentreIsLeftToServeItUntilItFallsSilent() {
-    router.withKaiku("t", "eu", 1, 3);
+    router.withKaikuPeers("t", "eu", 1, 3);
     assertThat(leftToServe("us")).containsExactly(1, 2, 3);
     Bytes id = router.events(GossipsubEvent.Published.class).getFirst().id();
     Rpc reached = extended(new Extension.Reached(id, "us"));
 
-    router.receives(2, reached).receives(3, reached).beats(10);
+    router.receive(2, reached).receive(3, reached).heartbeats(10);
     assertThat(leftToServe("us")).containsExactly(2);
 
-    router.beats(2);
+    router.heartbeats(2);
     assertThat(leftToServe("us")).containsExactly(1, 2, 3);
   }
 
   private List<Integer> leftToServe(String dataCentre) {
     return router
-        .publishes(router.nowMs, "t", Bytes.EMPTY)
-        .sent(rpc -> !rpc.served().has(Served.markOf(dataCentre)));
+        .publish(router.nowMs, "t", Bytes.EMPTY)
+        .recipientsOf(rpc -> !rpc.served().contains(Served.markOf(dataCentre)));
   }
 
   @Test
   void whereCopiesAreScoredAllAreAskedForAndSent() {
     router =
-        TestRouter.with("topic.score.mesh-deliveries.threshold = 1", "").withKaiku("t", "", 1, 4);
-    assertThat(asked(Push.COPIES)).containsExactly(4);
+        TestRouter.with("topic.score.mesh-deliveries.threshold = 1", "").withKaikuPeers("t", "", 1, 4);
+    assertThat(asked(PushMode.COPIES)).containsExactly(4);
 
-    router.receives(3, extended(new Extension.Feed("t", Push.COPIES)));
-    assertThat(router.judges(1, served(LARGE, 1, 2, 3, 4), ValidationResult.ACCEPT).pushed())
+    router.receive(3, extended(new Extension.Feed("t", PushMode.COPIES)));
+    assertThat(router.receiveAndValidate(1, served(LARGE, 1, 2, 3, 4), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(3);
-    assertThat(asked(Push.NONE)).isEmpty();
+    assertThat(asked(PushMode.NONE)).isEmpty();
   }
 
   @Test
   void aPeerThatItsDataCentreDoesNotServeAsksForAll() {
     router =
         TestRouter.with("", "eu")
-            .withKaiku("t", "us", 1, 3)
-            .judges(1, carrying(SMALL), ValidationResult.ACCEPT);
-    assertThat(asked(Push.ALL)).containsExactlyInAnyOrder(1, 2);
+            .withKaikuPeers("t", "us", 1, 3)
+            .receiveAndValidate(1, rpcOf(SMALL), ValidationResult.ACCEPT);
+    assertThat(asked(PushMode.ALL)).containsExactlyInAnyOrder(1, 2);
 
     assertThat(
             router
-                .receives(3, extended(new Extension.Feed("t", Push.ALL)))
-                .publishes(1, "t", Bytes.EMPTY)
-                .pushed())
+                .receive(3, extended(new Extension.Feed("t", PushMode.ALL)))
+                .publish(1, "t", Bytes.EMPTY)
+                .messageRecipients())
         .containsExactly(1, 3);
   }
 
@@ -209,17 +209,17 @@ class MessageForwarderTest {
   void whereAMessageEntersItGoesToAllWithinAndOnToThoseNotServed() {
     router =
         TestRouter.with("", "us")
-            .withKaiku("t", "eu", 1, 2)
-            .withKaiku("t", "ap", 3, 4)
-            .withKaiku("t", "us", 5, 10);
+            .withKaikuPeers("t", "eu", 1, 2)
+            .withKaikuPeers("t", "ap", 3, 4)
+            .withKaikuPeers("t", "us", 5, 10);
 
-    router.judges(
+    router.receiveAndValidate(
         1, served(SMALL, 1, Served.markOf("eu"), Served.markOf("us")), ValidationResult.ACCEPT);
-    assertThat(router.pushed()).containsExactlyInAnyOrder(3, 5, 6, 7, 8, 9, 10);
+    assertThat(router.messageRecipients()).containsExactlyInAnyOrder(3, 5, 6, 7, 8, 9, 10);
 
     Rpc reached = extended(new Extension.Reached(idOf(SMALL).getFirst(), "ap"));
-    assertThat(router.receives(3, reached).sentTo(1)).containsExactly(reached);
-    assertThat(router.receives(4, reached).addressees()).isEmpty();
+    assertThat(router.receive(3, reached).sentTo(1)).containsExactly(reached);
+    assertThat(router.receive(4, reached).recipients()).isEmpty();
   }
 
   @Test
@@ -227,12 +227,12 @@ class MessageForwarderTest {
     router =
         TestRouter.with("direct = [\"/ip4/10.0.0.1/tcp/1/p2p/" + peer(1) + "\"]", "")
             .withPeers("t", 1, 2)
-            .receives(1, graft("t"));
+            .receive(1, graft("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(2));
 
-    assertThat(router.rates(1, -9_999).judges(2, carrying(SMALL), ValidationResult.ACCEPT).pushed())
+    assertThat(router.setAppScore(1, -9_999).receiveAndValidate(2, rpcOf(SMALL), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(1);
-    assertThat(router.judges(1, carrying(LARGE), ValidationResult.ACCEPT).pushed())
+    assertThat(router.receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(2);
   }
 
@@ -244,9 +244,9 @@ class MessageForwarderTest {
         List.of(
             new Extension.Hello(true, false, ""),
             new Extension.Hello(false, true, null),
-            new Extension.Probe(),
+            new Extension.TestExtension(),
             new Extension.Partial("t", some, Bytes.EMPTY, some),
-            new Extension.Feed("t", Push.ALL),
+            new Extension.Feed("t", PushMode.ALL),
             new Extension.Reached(some, "ap"),
             new Served(some))) {
       assertThat(

@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ids;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
@@ -36,12 +36,12 @@ class PeerScorerTest {
   private int authors = 1_000;
 
   private Rpc news(String topic) {
-    return carrying(signedBy(++authors, topic, "news"));
+    return rpcOf(signedBy(++authors, topic, "news"));
   }
 
   private void sends(int peer, String topic, int count, ValidationResult verdict) {
     for (int i = 0; i < count; i++) {
-      router.judges(peer, news(topic), verdict);
+      router.receiveAndValidate(peer, news(topic), verdict);
     }
   }
 
@@ -51,9 +51,9 @@ class PeerScorerTest {
     sends(1, "t", 70, ValidationResult.ACCEPT);
     assertThat(router.scoreOf(1).firstDeliveries()).isEqualTo(50);
 
-    assertThat(router.beats(10).scoreOf(1).total())
+    assertThat(router.heartbeats(10).scoreOf(1).total())
         .isCloseTo(50 * Math.pow(0.98, 10) + 0.01, within(1e-9));
-    assertThat(router.beats(1_000).scoreOf(1).total()).isEqualTo(0.5);
+    assertThat(router.heartbeats(1_000).scoreOf(1).total()).isEqualTo(0.5);
   }
 
   /** GS14: one is first, one in time, one late, and one sends the same again and again. */
@@ -62,25 +62,25 @@ class PeerScorerTest {
     router = TestRouter.with(EXPECTING, "").withPeers("t", 1, 4);
     for (int i = 0; i < 5; i++) {
       Rpc rpc = news("t");
-      router.judges(1, rpc, ValidationResult.ACCEPT).receives(2, rpc);
+      router.receiveAndValidate(1, rpc, ValidationResult.ACCEPT).receive(2, rpc);
       for (int again = 0; i == 0 && again < 5; again++) {
-        router.receives(4, rpc);
+        router.receive(4, rpc);
       }
       router.nowMs += 51;
-      router.receives(3, rpc);
+      router.receive(3, rpc);
     }
-    assertThat(router.beats(2).gossipsub.meshOf("t")).hasSize(4);
+    assertThat(router.heartbeats(2).gossipsub.meshOf("t")).hasSize(4);
 
-    assertThat(router.beats().gossipsub.meshOf("t")).containsExactly(peer(1), peer(2));
+    assertThat(router.heartbeats().gossipsub.meshOf("t")).containsExactly(peer(1), peer(2));
     assertThat(router.scoreOf(4).meshDeliveries()).isEqualTo(-16);
     assertThat(router.down(3).up(3).scoreOf(3).total()).isEqualTo(-25);
   }
 
   @Test
   void announcementsDoNotStandInForCopiesThatWereWanted() {
-    router = TestRouter.with(EXPECTING, "").withKaiku("t", "", 1, 1);
+    router = TestRouter.with(EXPECTING, "").withKaikuPeers("t", "", 1, 1);
 
-    assertThat(router.receives(1, ihave("t", ids(50))).beats(4).gossipsub.meshOf("t")).isEmpty();
+    assertThat(router.receive(1, ihave("t", ids(50))).heartbeats(4).gossipsub.meshOf("t")).isEmpty();
   }
 
   @Test
@@ -92,16 +92,16 @@ class PeerScorerTest {
 
     assertThat(router.scoreOf(1).total()).isZero();
     assertThat(router.scoreOf(2).total()).isEqualTo(-9);
-    assertThat(router.receives(3, news("t")).refused(DropReason.GRAYLISTED)).isOne();
-    assertThat(router.publishes(1, "t", Bytes.EMPTY).pushed()).containsExactly(1, 2);
-    assertThat(router.beats(300).gossipsub.meshOf("t")).as("forgiven").hasSize(3);
+    assertThat(router.receive(3, news("t")).dropped(DropReason.GRAYLISTED)).isOne();
+    assertThat(router.publish(1, "t", Bytes.EMPTY).messageRecipients()).containsExactly(1, 2);
+    assertThat(router.heartbeats(300).gossipsub.meshOf("t")).as("forgiven").hasSize(3);
   }
 
   @Test
   void meritsInManyTopicsDoNotPayForFaultsInOne() {
     router.withPeers("t", 1, 1);
     for (int i = 0; i < 30; i++) {
-      router.joins("farm " + i);
+      router.join("farm " + i);
       sends(1, "farm " + i, 50, ValidationResult.ACCEPT);
     }
     sends(1, "t", 2, ValidationResult.FORGED);
@@ -114,8 +114,8 @@ class PeerScorerTest {
     router.up(1);
     sends(1, "t", 1, ValidationResult.FORGED);
 
-    assertThat(router.down(1).beats(599).up(1).scoreOf(1).total()).isEqualTo(-100);
-    assertThat(router.down(1).beats(601).up(1).scoreOf(1).total()).isZero();
+    assertThat(router.down(1).heartbeats(599).up(1).scoreOf(1).total()).isEqualTo(-100);
+    assertThat(router.down(1).heartbeats(601).up(1).scoreOf(1).total()).isZero();
   }
 
   /** GS17. */
@@ -154,9 +154,9 @@ class PeerScorerTest {
 
     assertThat(
             router
-                .receives(1, prune("t", 60))
-                .beats(seconds)
-                .receives(1, graft("t"))
+                .receive(1, prune("t", 60))
+                .heartbeats(seconds)
+                .receive(1, graft("t"))
                 .scoreOf(1)
                 .behaviour())
         .isEqualTo(score);
@@ -166,7 +166,7 @@ class PeerScorerTest {
   void aRestartedPeerIsNotBlamedForEachOfItsTopics() {
     router.up(1);
     for (int i = 0; i < 100; i++) {
-      router.joins("t" + i).receives(1, prune("t" + i, 60)).receives(1, graft("t" + i));
+      router.join("t" + i).receive(1, prune("t" + i, 60)).receive(1, graft("t" + i));
     }
 
     assertThat(router.scoreOf(1).total()).isZero();
@@ -176,18 +176,18 @@ class PeerScorerTest {
   @Test
   void whoKeepsAnnouncingWhatItDoesNotSendIsNotListenedTo() {
     router.withPeers("t", 1, 1);
-    ids(20).forEach(id -> router.receives(1, ihave("t", List.of(id))).beats());
+    ids(20).forEach(id -> router.receive(1, ihave("t", List.of(id))).heartbeats());
 
     assertThat(router.scoreOf(1).behaviour()).isLessThan(-500);
-    assertThat(router.receives(1, ihave("t", ids(30))).addressees()).isEmpty();
+    assertThat(router.receive(1, ihave("t", ids(30))).recipients()).isEmpty();
   }
 
   @Test
   void aPoorMeshGraftsTwoBetterPeersEachMinute() {
-    router.withPeers("t", 1, 20).rates(18, 5).rates(19, 5).beats(59);
+    router.withPeers("t", 1, 20).setAppScore(18, 5).setAppScore(19, 5).heartbeats(59);
     assertThat(router.gossipsub.meshOf("t")).hasSize(4);
 
-    assertThat(router.beats().gossipsub.meshOf("t")).hasSize(6).contains(peer(18), peer(19));
+    assertThat(router.heartbeats().gossipsub.meshOf("t")).hasSize(6).contains(peer(18), peer(19));
   }
 
   /** GS18. */
@@ -197,7 +197,7 @@ class PeerScorerTest {
     sends(1, "t", 5, ValidationResult.ACCEPT);
     router.links.slow.add(peer(1));
 
-    assertThat(router.beats().scoreOf(1).total()).isZero();
+    assertThat(router.heartbeats().scoreOf(1).total()).isZero();
     assertThat(router.gossipsub.meshOf("t")).hasSize(7);
   }
 
@@ -205,19 +205,19 @@ class PeerScorerTest {
   @Test
   void onlyPeersInGoodStandingNameOthersOrAreNamed() {
     router.links.record = Bytes.utf8("record");
-    IntStream.rangeClosed(1, 12).forEach(peer -> router.up(peer).receives(peer, graft("t")));
-    Rpc naming = router.rates(1, -1).up(13).receives(13, graft("t")).sentTo(13).getFirst();
+    IntStream.rangeClosed(1, 12).forEach(peer -> router.up(peer).receive(peer, graft("t")));
+    Rpc naming = router.setAppScore(1, -1).up(13).receive(13, graft("t")).sentTo(13).getFirst();
     assertThat(naming.control().prune().getFirst().peers())
         .extracting(Rpc.PeerInfo::peerId)
         .hasSize(11)
         .doesNotContain(peer(1).bytes());
-    assertThat(router.receives(2, naming).events(GossipsubEvent.PeersExchanged.class))
+    assertThat(router.receive(2, naming).events(GossipsubEvent.PeersExchanged.class))
         .as("we lack nobody")
         .isEmpty();
 
-    router = TestRouter.with("", "").withPeers("t", 1, 2).rates(1, -1);
-    assertThat(router.receives(1, naming).events(GossipsubEvent.PeersExchanged.class)).isEmpty();
-    assertThat(router.receives(2, naming).events(GossipsubEvent.PeersExchanged.class)).hasSize(1);
+    router = TestRouter.with("", "").withPeers("t", 1, 2).setAppScore(1, -1);
+    assertThat(router.receive(1, naming).events(GossipsubEvent.PeersExchanged.class)).isEmpty();
+    assertThat(router.receive(2, naming).events(GossipsubEvent.PeersExchanged.class)).hasSize(1);
   }
 
   @Test
@@ -239,13 +239,13 @@ class PeerScorerTest {
     sends(2, "t", 20, ValidationResult.ACCEPT);
     int[] throttled = new int[3];
     for (int i = 0; i < 1_000; i++) {
-      throttled[1 + i % 2] += router.receives(1 + i % 2, news("t")).refused(DropReason.THROTTLED);
+      throttled[1 + i % 2] += router.receive(1 + i % 2, news("t")).dropped(DropReason.THROTTLED);
     }
 
     assertThat(throttled[1]).isGreaterThan(450);
     assertThat(throttled[2]).isZero();
     assertThat(RouterFootprint.of(router.gossipsub).pending()).isEqualTo(10);
-    assertThat(router.beats(60).receives(1, news("t")).events(GossipsubEvent.Validate.class))
+    assertThat(router.heartbeats(60).receive(1, news("t")).events(GossipsubEvent.Validate.class))
         .hasSize(1);
   }
 
@@ -254,21 +254,21 @@ class PeerScorerTest {
   @CsvSource({"0, 1", "-1, 1", "1, 0", "-60000000000, 0", "-777777777777777777, 0"})
   void numbersOfLongAgoAreRefusedAlsoAfterARestart(long offset, int refused) {
     long seqno = (1L << 60) + 50;
-    router.up(1).judges(1, numbered(seqno), ValidationResult.ACCEPT).beats(50);
-    assertThat(router.receives(1, numbered(seqno - 2)).refused(DropReason.REPLAYED))
+    router.up(1).receiveAndValidate(1, numbered(seqno), ValidationResult.ACCEPT).heartbeats(50);
+    assertThat(router.receive(1, numbered(seqno - 2)).dropped(DropReason.REPLAYED))
         .as("overtaken")
         .isZero();
     var restarted = TestRouter.with("", "").up(1);
     router.gossipsub.replays().marks().forEach(restarted.gossipsub.replays()::restore);
 
-    assertThat(router.beats(100).receives(1, numbered(seqno + offset)).refused(DropReason.REPLAYED))
+    assertThat(router.heartbeats(100).receive(1, numbered(seqno + offset)).dropped(DropReason.REPLAYED))
         .isEqualTo(refused);
-    assertThat(restarted.receives(1, numbered(seqno + offset)).refused(DropReason.REPLAYED))
+    assertThat(restarted.receive(1, numbered(seqno + offset)).dropped(DropReason.REPLAYED))
         .isEqualTo(refused);
   }
 
   private static Rpc numbered(long seqno) {
-    return carrying(
+    return rpcOf(
         new MessageAuthor(peer(9).bytes(), Bytes.EMPTY, signed -> Bytes.EMPTY, seqno)
             .create("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, false));
   }

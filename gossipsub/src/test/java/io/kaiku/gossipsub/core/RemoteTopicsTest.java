@@ -19,9 +19,9 @@ class RemoteTopicsTest {
 
   private final NeighbourTable peers = new NeighbourTable();
   private final Neighbour one =
-      peers.up(SimPeer.numbered(1), LINK, false, new PeerScorer.Account());
+      peers.add(SimPeer.numbered(1), LINK, false, new PeerScorer.PeerStats());
   private final Neighbour two =
-      peers.up(SimPeer.numbered(2), LINK, false, new PeerScorer.Account());
+      peers.add(SimPeer.numbered(2), LINK, false, new PeerScorer.PeerStats());
 
   @Test
   void thePeersOfATopicAreFoundWhenItIsTaken() {
@@ -31,11 +31,11 @@ class RemoteTopicsTest {
     topics.add(two, "a");
     topics.add(two, "b");
     topics.remove(two, "c");
-    assertThat(peers.of(topics.of("a", peers.all()), peer -> true)).containsExactly(one, two);
-    assertThat(peers.of(topics.take("b", peers.all()), peer -> true)).containsExactly(two);
-    assertThat(topics.of("b", peers.all()).isEmpty()).isTrue();
-    topics.forget(one);
-    assertThat(peers.of(topics.of("a", peers.all()), peer -> true)).containsExactly(two);
+    assertThat(peers.select(topics.subscribers("a", peers.all()), peer -> true)).containsExactly(one, two);
+    assertThat(peers.select(topics.takeSubscribers("b", peers.all()), peer -> true)).containsExactly(two);
+    assertThat(topics.subscribers("b", peers.all()).isEmpty()).isTrue();
+    topics.removePeer(one);
+    assertThat(peers.select(topics.subscribers("a", peers.all()), peer -> true)).containsExactly(two);
     topics.remove(two, "a");
     assertThat(topics.bytes()).isZero();
   }
@@ -50,7 +50,7 @@ class RemoteTopicsTest {
     }
     assertThat(taken).isEqualTo(10_000);
     assertThat(topics.bytes()).isLessThanOrEqualTo(21 * 10_000);
-    topics.forget(one);
+    topics.removePeer(one);
     assertThat(topics.bytes()).isZero();
   }
 
@@ -89,10 +89,10 @@ class RemoteTopicsTest {
               model.remove(topic);
             }
             String asked = "topic " + random.nextInt(600);
-            assertThat(topics.of(asked, peers.all()).get(one.number))
+            assertThat(topics.subscribers(asked, peers.all()).get(one.index))
                 .isEqualTo(model.contains(asked));
           }
-          topics.forget(one);
+          topics.removePeer(one);
           assertThat(topics.bytes()).isZero();
         });
   }

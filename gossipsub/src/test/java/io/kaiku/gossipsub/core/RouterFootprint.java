@@ -28,13 +28,13 @@ record RouterFootprint(
     return new RouterFootprint(
         context.peers.all().size(),
         context.topics.all().size(),
-        context.otherTopics.bytes(),
+        context.remoteTopics.bytes(),
         context.topics.all().stream().mapToInt(topic -> topic.seen.size()).sum(),
-        context.validation.size(),
-        context.validation.bytes(),
+        context.validationQueue.size(),
+        context.validationQueue.bytes(),
         context.cache.size(),
         context.cache.bytes(),
-        router.repair.size(),
+        router.iwants.size(),
         router.mesh.backoffs.size());
   }
 }

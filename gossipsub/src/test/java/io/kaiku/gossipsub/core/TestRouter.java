@@ -48,7 +48,7 @@ final class TestRouter {
         ConfigFactory.parseString(settings)
             .withFallback(ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"))
             .resolve();
-    return new TestRouter(GossipsubSettings.parse(all, dataCentre, false).router()).joins("t");
+    return new TestRouter(GossipsubSettings.parse(all, dataCentre, false).router()).join("t");
   }
 
   TestRouter(GossipsubConfig config) {
@@ -65,7 +65,7 @@ final class TestRouter {
   TestRouter restarted() {
     TestRouter successor = new TestRouter(config, gossipsub.seen());
     successor.nowMs = nowMs;
-    return successor.joins("t");
+    return successor.join("t");
   }
 
   /** The peer with this number. */
@@ -73,69 +73,69 @@ final class TestRouter {
     return SimPeer.numbered(number);
   }
 
-  TestRouter does(GossipsubCommand command) {
+  TestRouter command(GossipsubCommand command) {
     return handle(new In.Do<>(command));
   }
 
-  TestRouter publishes(long token, String topic, Bytes data) {
+  TestRouter publish(long token, String topic, Bytes data) {
     var policy = gossipsub.context.topics.configOf(topic).policy();
-    return does(
+    return command(
         new GossipsubCommand.Publish(token, author.create(topic, data, policy, false), false));
   }
 
-  TestRouter rates(int peer, double score) {
-    return does(new GossipsubCommand.Rate(peer(peer), score));
+  TestRouter setAppScore(int peer, double score) {
+    return command(new GossipsubCommand.SetAppScore(peer(peer), score));
   }
 
   Score scoreOf(int peer) {
-    return gossipsub.context.scores.explain(gossipsub.context.peers.get(peer(peer)));
+    return gossipsub.context.scorer.scoreOf(gossipsub.context.peers.get(peer(peer)));
   }
 
   /** A peer sends an RPC, and its message, if one waits, gets this verdict. */
-  TestRouter judges(int from, Rpc rpc, GossipsubCommand.ValidationResult verdict) {
-    receives(from, rpc)
+  TestRouter receiveAndValidate(int from, Rpc rpc, GossipsubCommand.ValidationResult verdict) {
+    receive(from, rpc)
         .events(GossipsubEvent.Validate.class)
-        .forEach(asked -> does(new GossipsubCommand.CompleteValidation(asked.ticket(), verdict)));
+        .forEach(asked -> command(new GossipsubCommand.CompleteValidation(asked.ticket(), verdict)));
     return this;
   }
 
   /** Kaiku peers of a data centre come up and subscribe to the topic. */
-  TestRouter withKaiku(String topic, String dataCentre, int first, int last) {
+  TestRouter withKaikuPeers(String topic, String dataCentre, int first, int last) {
     String ours = Gossipsub.PROTOCOLS.getFirst();
     IntStream.rangeClosed(first, last)
         .forEach(
             peer ->
                 up(peer, Direction.INBOUND, ours)
-                    .receives(peer, Gossipsub.hello(ours, dataCentre).orElseThrow())
-                    .receives(peer, sub(topic)));
+                    .receive(peer, Gossipsub.hello(ours, dataCentre).orElseThrow())
+                    .receive(peer, sub(topic)));
     return this;
   }
 
   /** A fifth of a heartbeat passes. */
-  TestRouter repairs() {
+  TestRouter repairTick() {
     nowMs += config.timing().heartbeatMs() / 5;
     return handle(new In.Fired<>(GossipsubTimer.REPAIR));
   }
 
   /** The numbers of those who were sent such an RPC. */
-  List<Integer> sent(Predicate<Rpc> which) {
-    return addressees().stream()
+  List<Integer> recipientsOf(Predicate<Rpc> which) {
+    return recipients().stream()
         .map(peer -> peer.bytes().beInt(34))
         .distinct()
         .filter(peer -> sentTo(peer).stream().anyMatch(which))
         .toList();
   }
 
-  List<Integer> told(Function<Control, List<?>> part) {
-    return sent(rpc -> !part.apply(rpc.control()).isEmpty());
+  List<Integer> controlRecipients(Function<Control, List<?>> part) {
+    return recipientsOf(rpc -> !part.apply(rpc.control()).isEmpty());
   }
 
-  List<Integer> pushed() {
-    return sent(rpc -> !rpc.messages().isEmpty());
+  List<Integer> messageRecipients() {
+    return recipientsOf(rpc -> !rpc.messages().isEmpty());
   }
 
-  TestRouter joins(String topic) {
-    return does(new GossipsubCommand.Subscribe(List.of(topic)));
+  TestRouter join(String topic) {
+    return command(new GossipsubCommand.Subscribe(List.of(topic)));
   }
 
   TestRouter up(int peer) {
@@ -155,25 +155,25 @@ final class TestRouter {
     return handle(new In.PeerDown<>(peer(peer)));
   }
 
-  TestRouter receives(int from, Rpc rpc) {
+  TestRouter receive(int from, Rpc rpc) {
     return handle(new In.Received<>(peer(from), rpc));
   }
 
   /** Peers with these numbers come up and subscribe to the topic. */
   TestRouter withPeers(String topic, int first, int last) {
-    IntStream.rangeClosed(first, last).forEach(peer -> up(peer).receives(peer, sub(topic)));
+    IntStream.rangeClosed(first, last).forEach(peer -> up(peer).receive(peer, sub(topic)));
     return this;
   }
 
   /** One heartbeat passes. */
-  TestRouter beats() {
+  TestRouter heartbeats() {
     nowMs += config.timing().heartbeatMs();
     return handle(new In.Fired<>(GossipsubTimer.HEARTBEAT));
   }
 
-  TestRouter beats(int times) {
+  TestRouter heartbeats(int times) {
     for (int i = 0; i < times; i++) {
-      beats();
+      heartbeats();
     }
     return this;
   }
@@ -197,7 +197,7 @@ final class TestRouter {
   }
 
   /** Everybody to whom something was sent, once for each time. */
-  List<PeerId> addressees() {
+  List<PeerId> recipients() {
     List<PeerId> peers = new ArrayList<>();
     for (var effect : effects) {
       if (effect instanceof Out.Send<Rpc, GossipsubTimer, GossipsubEvent>(var to, var rpc)) {
@@ -218,7 +218,7 @@ final class TestRouter {
     return events;
   }
 
-  int refused(DropReason why) {
+  int dropped(DropReason why) {
     return events(GossipsubEvent.Dropped.class).stream()
         .filter(refused -> refused.reason() == why)
         .mapToInt(GossipsubEvent.Dropped::count)
@@ -252,7 +252,7 @@ final class TestRouter {
     return Rpc.gossip(List.of(), ids);
   }
 
-  static Rpc carrying(GossipMessage... messages) {
+  static Rpc rpcOf(GossipMessage... messages) {
     return Rpc.ofMessages(List.of(messages));
   }
 

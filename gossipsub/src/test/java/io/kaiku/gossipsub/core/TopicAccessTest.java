@@ -1,7 +1,7 @@
 package io.kaiku.gossipsub.core;
 
 import static io.kaiku.gossipsub.core.TestRouter.SELF;
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
 import static io.kaiku.gossipsub.core.TestRouter.iwant;
@@ -35,101 +35,101 @@ class TopicAccessTest {
 
   @Test
   void onlyMembersOfATopicAreToldThatWeSubscribe() {
-    router.does(new Configure("t", CLOSED)).up(1).up(3).up(4);
+    router.command(new Configure("t", CLOSED)).up(1).up(3).up(4);
 
-    router.joins("t");
-    assertThat(router.addressees()).containsOnly(peer(1), peer(3));
+    router.join("t");
+    assertThat(router.recipients()).containsOnly(peer(1), peer(3));
     router.up(2);
     assertThat(subscriptionsTo(2)).containsExactly(new SubOpts("t", true));
-    router.down(4).up(4).beats(2);
-    assertThat(router.addressees()).doesNotContain(peer(4));
-    router.receives(4, sub("t"));
+    router.down(4).up(4).heartbeats(2);
+    assertThat(router.recipients()).doesNotContain(peer(4));
+    router.receive(4, sub("t"));
     assertThat(router.sentTo(4)).isEmpty();
   }
 
   @Test
   void releasedRulesStillProtectPendingMessagesUntilTheTopicExpires() {
-    router.does(new Configure("t", CLOSED)).publishes(1, "t", DATA);
+    router.command(new Configure("t", CLOSED)).publish(1, "t", DATA);
 
-    router.does(new GossipsubCommand.Release("t")).up(4).receives(4, sub("t"));
+    router.command(new GossipsubCommand.Release("t")).up(4).receive(4, sub("t"));
 
-    assertThat(router.pushed()).isEmpty();
-    router.beats(70);
+    assertThat(router.messageRecipients()).isEmpty();
+    router.heartbeats(70);
     assertThat(router.gossipsub.context.topics.configOf("t")).isNotEqualTo(CLOSED);
   }
 
   @Test
   void theNextUseOfAReleasedTopicHasTheDefaultRules() {
-    router.does(new Configure("t", CLOSED)).joins("t");
-    router.does(new GossipsubCommand.Unsubscribe(List.of("t")));
+    router.command(new Configure("t", CLOSED)).join("t");
+    router.command(new GossipsubCommand.Unsubscribe(List.of("t")));
 
-    router.does(new GossipsubCommand.Release("t")).joins("t").withPeers("t", 4, 4);
+    router.command(new GossipsubCommand.Release("t")).join("t").withPeers("t", 4, 4);
 
     assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(4));
   }
 
   @Test
   void openTopicsAreToldToEverybody() {
-    router.does(new Configure("t", CLOSED)).joins("t").joins("open").up(4);
+    router.command(new Configure("t", CLOSED)).join("t").join("open").up(4);
 
     assertThat(subscriptionsTo(4)).containsExactly(new SubOpts("open", true));
   }
 
   @Test
   void strangersAreNeitherSentMessagesNorGrafted() {
-    router.does(new Configure("t", CLOSED)).withPeers("t", 1, 4).joins("t");
+    router.command(new Configure("t", CLOSED)).withPeers("t", 1, 4).join("t");
     assertThat(router.gossipsub.meshOf("t")).containsExactlyInAnyOrder(peer(1), peer(2));
     assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(1), peer(2));
 
-    router.receives(4, graft("t"));
-    assertThat(router.addressees()).isEmpty();
+    router.receive(4, graft("t"));
+    assertThat(router.recipients()).isEmpty();
     assertThat(router.gossipsub.meshOf("t")).doesNotContain(peer(4));
 
-    router.publishes(1, "t", DATA);
-    assertThat(router.addressees()).containsOnly(peer(1), peer(2));
+    router.publish(1, "t", DATA);
+    assertThat(router.recipients()).containsOnly(peer(1), peer(2));
     Published published = router.events(Published.class).getFirst();
-    router.receives(4, iwant(List.of(published.id())));
-    assertThat(router.addressees()).isEmpty();
-    router.receives(1, iwant(List.of(published.id())));
+    router.receive(4, iwant(List.of(published.id())));
+    assertThat(router.recipients()).isEmpty();
+    router.receive(1, iwant(List.of(published.id())));
     assertThat(router.sentTo(1)).hasSize(1);
-    router.receives(4, ihave("t", TestRouter.ids(1)));
-    assertThat(router.addressees()).isEmpty();
-    router.beats();
-    assertThat(router.addressees()).doesNotContain(peer(3), peer(4));
+    router.receive(4, ihave("t", TestRouter.ids(1)));
+    assertThat(router.recipients()).isEmpty();
+    router.heartbeats();
+    assertThat(router.recipients()).doesNotContain(peer(3), peer(4));
   }
 
   @Test
   void whatOthersHaveWrittenIsNotTaken() {
-    router.does(new Configure("t", CLOSED)).withPeers("t", 1, 3).joins("t");
+    router.command(new Configure("t", CLOSED)).withPeers("t", 1, 3).join("t");
 
-    router.receives(1, carrying(signedBy(1, "t", "forbidden")));
-    assertThat(router.refused(DropReason.NO_PUBLISHER)).isEqualTo(1);
+    router.receive(1, rpcOf(signedBy(1, "t", "forbidden")));
+    assertThat(router.dropped(DropReason.NO_PUBLISHER)).isEqualTo(1);
     assertThat(router.events(Validate.class)).isEmpty();
-    router.receives(1, carrying(signedBy(3, "t", "allowed")));
+    router.receive(1, rpcOf(signedBy(3, "t", "allowed")));
     assertThat(router.events(Validate.class)).hasSize(1);
   }
 
   @Test
   void whoMayNotPublishIsToldSo() {
     TopicAccess others = TopicAccess.OPEN.withPublishers(Set.of(peer(1)));
-    router.does(new Configure("t", TopicConfig.signed().withAccess(others)));
+    router.command(new Configure("t", TopicConfig.signed().withAccess(others)));
 
-    router.publishes(1, "t", DATA);
+    router.publish(1, "t", DATA);
     assertThat(router.events(PublishRejected.class).getFirst().reason())
         .contains("not among the publishers", SELF.toString());
   }
 
   @Test
   void rulesThatComeLateEndWhatWasAllowedBefore() {
-    router.withPeers("t", 1, 4).joins("t");
+    router.withPeers("t", 1, 4).join("t");
     assertThat(router.gossipsub.meshOf("t")).contains(peer(4));
 
-    router.does(new Configure("t", CLOSED));
+    router.command(new Configure("t", CLOSED));
     assertThat(subscriptionsTo(4)).containsExactly(new SubOpts("t", false));
     assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(1), peer(2));
     assertThat(router.gossipsub.meshOf("t")).doesNotContain(peer(3), peer(4));
-    router.does(new Configure("t", CLOSED.withValidation(true)));
-    assertThat(router.addressees()).isEmpty();
+    router.command(new Configure("t", CLOSED.withValidation(true)));
+    assertThat(router.recipients()).isEmpty();
   }
 
   @Test

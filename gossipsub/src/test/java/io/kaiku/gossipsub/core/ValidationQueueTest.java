@@ -31,16 +31,16 @@ class ValidationQueueTest {
   void remembersWhoSentTheSameMeanwhile() {
     var validation = new ValidationQueue(10, 10_000);
     Pending pending = waiting(add(validation, ONE, ID, message("a"), 0));
-    assertThat(validation.knows(TWO, ID, message("b"))).isFalse();
-    assertThat(validation.knows(TWO, ID, message("a"))).isTrue();
-    assertThat(validation.waitsFor(ID)).isTrue();
+    assertThat(validation.addSourceIfPending(TWO, ID, message("b"))).isFalse();
+    assertThat(validation.addSourceIfPending(TWO, ID, message("a"))).isTrue();
+    assertThat(validation.contains(ID)).isTrue();
 
-    Pending taken = validation.take(pending.ticket());
+    Pending taken = validation.remove(pending.ticket());
     assertThat(taken).isSameAs(pending);
     assertThat(taken.sources()).containsExactly(ONE, TWO);
     assertThat(taken.firstSource()).isEqualTo(ONE);
-    assertThat(validation.take(pending.ticket())).isNull();
-    assertThat(validation.waitsFor(ID)).isFalse();
+    assertThat(validation.remove(pending.ticket())).isNull();
+    assertThat(validation.contains(ID)).isFalse();
     assertThat(validation.bytes()).isZero();
   }
 
@@ -53,8 +53,8 @@ class ValidationQueueTest {
     waiting(add(validation, SimPeer.numbered(3), ID, message("forged 3"), 0));
     waiting(add(validation, SimPeer.numbered(4), ID, message("forged 4"), 0));
     assertThat(add(validation, SimPeer.numbered(5), ID, message("forged 5"), 0)).isNull();
-    validation.take(forged.ticket());
-    assertThat(validation.waitsFor(ID)).isTrue();
+    validation.remove(forged.ticket());
+    assertThat(validation.contains(ID)).isTrue();
     assertThat(validation.size()).isEqualTo(3);
   }
 
@@ -64,9 +64,9 @@ class ValidationQueueTest {
     var validation = new ValidationQueue(100, 10_000);
     waiting(add(validation, ONE, ID, message("forged"), 0));
     for (int i = 0; i < 10; i++) {
-      assertThat(validation.knows(ONE, ID, message("forged " + i))).isTrue();
+      assertThat(validation.addSourceIfPending(ONE, ID, message("forged " + i))).isTrue();
     }
-    assertThat(validation.knows(TWO, ID, message("genuine"))).isFalse();
+    assertThat(validation.addSourceIfPending(TWO, ID, message("genuine"))).isFalse();
     waiting(add(validation, TWO, ID, message("genuine"), 0));
   }
 
@@ -81,7 +81,7 @@ class ValidationQueueTest {
         waiting(
             add(validation, TWO, ID, GossipMessage.unsigned("u", Bytes.wrap(new byte[60_000])), 0));
     assertThat(add(validation, TWO, Bytes.utf8("two"), message("small"), 0)).isNull();
-    validation.take(large.ticket());
+    validation.remove(large.ticket());
     waiting(add(validation, TWO, Bytes.utf8("two"), message("small"), 0));
   }
 
@@ -105,7 +105,7 @@ class ValidationQueueTest {
           0);
     }
     assertThat(validation.size()).isEqualTo(8);
-    validation.take(waiting.getFirst().ticket());
+    validation.remove(waiting.getFirst().ticket());
     waiting(add(validation, ONE, Bytes.utf8("again"), message("c"), 0));
   }
 
@@ -130,7 +130,7 @@ class ValidationQueueTest {
     add(validation, ONE, Bytes.utf8("1"), message("a"), 100);
     Pending second = waiting(add(validation, TWO, Bytes.utf8("2"), message("b"), 200));
     assertThat(validation.overdue(150)).extracting(Pending::id).containsExactly(Bytes.utf8("1"));
-    assertThat(validation.take(second.ticket())).isSameAs(second);
+    assertThat(validation.remove(second.ticket())).isSameAs(second);
   }
 
   @Test
@@ -151,7 +151,7 @@ class ValidationQueueTest {
   private static @Nullable Pending add(
       ValidationQueue to, PeerId from, Bytes id, GossipMessage message, long nowMs) {
     return to.add(
-        new MessageCache.Entry(id, message, from, Extension.Served.NOBODY, nowMs),
+        new MessageCache.Entry(id, message, from, Extension.Served.EMPTY, nowMs),
         false,
         Integer.MAX_VALUE);
   }

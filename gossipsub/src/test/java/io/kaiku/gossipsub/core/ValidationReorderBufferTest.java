@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.carrying;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,7 +34,7 @@ class ValidationReorderBufferTest {
 
   @BeforeEach
   void configure() {
-    router.does(
+    router.command(
         new GossipsubCommand.Configure(
             "t", TopicConfig.signed().withValidation(true).withMaxPending(MAX_PENDING)));
   }
@@ -47,13 +47,13 @@ class ValidationReorderBufferTest {
           messages.computeIfAbsent(
               text,
               first -> author.create("t", Bytes.utf8(text), SignaturePolicy.STRICT_SIGN, false));
-      record(router.receives(from, carrying(message)));
+      record(router.receive(from, rpcOf(message)));
     }
   }
 
   private void answer(ValidationResult verdict, String... texts) {
     for (String text : texts) {
-      record(router.does(new GossipsubCommand.CompleteValidation(tickets.remove(text), verdict)));
+      record(router.command(new GossipsubCommand.CompleteValidation(tickets.remove(text), verdict)));
     }
   }
 
@@ -84,7 +84,7 @@ class ValidationReorderBufferTest {
     receive(1, "a1", "a2");
     answer(ValidationResult.ACCEPT, "a2");
 
-    record(router.beats(30));
+    record(router.heartbeats(30));
 
     assertThat(delivered).containsExactly("missed 1", "a2");
     assertThat(RouterFootprint.of(router.gossipsub).pending()).isZero();
@@ -121,7 +121,7 @@ class ValidationReorderBufferTest {
 
     answer(ValidationResult.FORGED, "a2");
 
-    assertThat(router.refused(GossipsubEvent.DropReason.FORGED)).isEqualTo(1);
+    assertThat(router.dropped(GossipsubEvent.DropReason.FORGED)).isEqualTo(1);
     assertThat(RouterFootprint.of(router.gossipsub).pending()).isEqualTo(1);
     answer(ValidationResult.ACCEPT, "a1");
     assertThat(delivered).containsExactly("a1");
@@ -154,7 +154,7 @@ class ValidationReorderBufferTest {
     receive(1, "a1", "a2");
     answer(ValidationResult.ACCEPT, "a1");
 
-    record(router.does(new GossipsubCommand.Retire()));
+    record(router.command(new GossipsubCommand.UnsubscribeAll()));
     receive(2, "a1", "a2", "a3");
     receive(1, "a3");
 

@@ -18,7 +18,7 @@ public sealed interface Extension {
       implements Extension {}
 
   /** Sent once between peers that both have the test extension. */
-  record Probe() implements Extension {}
+  record TestExtension() implements Extension {}
 
   /**
    * A partial message; what its bytes mean is the application's business.
@@ -30,10 +30,10 @@ public sealed interface Extension {
   record Partial(String topic, Bytes group, Bytes data, Bytes metadata) implements Extension {}
 
   /** What the sender wants pushed by a peer of its mesh; the rest is announced to it. */
-  record Feed(String topic, Push push) implements Extension {}
+  record Feed(String topic, PushMode push) implements Extension {}
 
   /** Which messages are pushed; on the wire by ordinal. */
-  enum Push {
+  enum PushMode {
     /** Those that were sent neither to the receiver nor into its data centre. */
     USUAL,
     /** None: the link is choked. */
@@ -54,7 +54,7 @@ public sealed interface Extension {
    * @param marks four bytes for each
    */
   record Served(Bytes marks) implements Extension {
-    public static final Served NOBODY = new Served(Bytes.EMPTY);
+    public static final Served EMPTY = new Served(Bytes.EMPTY);
 
     public static final int MAX_MARKS = 128;
     static final int MAX_BYTES = MAX_MARKS * Integer.BYTES;
@@ -72,7 +72,7 @@ public sealed interface Extension {
       return (int) crc.getValue();
     }
 
-    public boolean has(int mark) {
+    public boolean contains(int mark) {
       for (int at = 0; at + Integer.BYTES <= marks.size(); at += Integer.BYTES) {
         if (marks.beInt(at) == mark) {
           return true;
@@ -81,17 +81,17 @@ public sealed interface Extension {
       return false;
     }
 
-    public boolean beginsWith(int mark) {
+    public boolean startsWith(int mark) {
       return marks.size() >= Integer.BYTES && marks.beInt(0) == mark;
     }
 
     /** With further marks, as far as there is room. */
-    public Served and(Collection<Integer> more) {
+    public Served plus(Collection<Integer> more) {
       var all =
           ByteBuffer.allocate(Math.min(MAX_BYTES, marks.size() + more.size() * Integer.BYTES))
               .put(marks.asByteBuffer());
       for (int mark : more) {
-        if (all.remaining() >= Integer.BYTES && !has(mark)) {
+        if (all.remaining() >= Integer.BYTES && !contains(mark)) {
           all.putInt(mark);
         }
       }

@@ -49,7 +49,7 @@ public final class GossipMessage {
   }
 
   /** A message with author and number that still has to be {@linkplain #signed signed}. */
-  static GossipMessage stamped(Bytes from, Bytes seqno, String topic, Bytes data) {
+  static GossipMessage authored(Bytes from, Bytes seqno, String topic, Bytes data) {
     GossipMessage message = unsigned(topic, data);
     message.fields[FROM] = from;
     message.fields[SEQNO] = seqno;

@@ -51,9 +51,9 @@ public final class MessageAuthor {
   public GossipMessage create(String topic, Bytes data, SignaturePolicy policy, boolean traced) {
     return switch (policy) {
       case STRICT_NO_SIGN -> GossipMessage.unsigned(topic, data);
-      case HOP_BY_HOP -> GossipMessage.stamped(from, nextSeqno(traced), topic, data);
+      case HOP_BY_HOP -> GossipMessage.authored(from, nextSeqno(traced), topic, data);
       case STRICT_SIGN -> {
-        GossipMessage stamped = GossipMessage.stamped(from, nextSeqno(traced), topic, data);
+        GossipMessage stamped = GossipMessage.authored(from, nextSeqno(traced), topic, data);
         yield stamped.signed(signer.apply(stamped.signedBytes()), key);
       }
     };

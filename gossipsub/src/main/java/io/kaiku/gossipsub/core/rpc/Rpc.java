@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Rpc {
   private final Priority priority;
-  private final Bytes unread;
-  private @Nullable Parts parts;
+  private final Bytes lazy;
+  private @Nullable Contents parts;
   private final @Nullable Bytes messageId;
   private @Nullable Bytes framed;
   private int size;
@@ -46,7 +46,7 @@ public final class Rpc {
   }
 
   /** SUBSCRIBE or UNSUBSCRIBE, and whether the sender wants partial messages, and sends some. */
-  public record SubOpts(String topic, boolean subscribe, boolean wantsParts, boolean sendsParts) {
+  public record SubOpts(String topic, boolean subscribe, boolean requestsPartial, boolean supportsPartial) {
     public SubOpts(String topic, boolean subscribe) {
       this(topic, subscribe, false, false);
     }
@@ -108,7 +108,7 @@ public final class Rpc {
     }
   }
 
-  record Parts(
+  record Contents(
       List<SubOpts> subscriptions,
       List<GossipMessage> messages,
       Control control,
@@ -126,18 +126,18 @@ public final class Rpc {
       Control control,
       Priority priority,
       @Nullable Bytes messageId) {
-    this(priority, messageId, Bytes.EMPTY, new Parts(subscriptions, messages, control, List.of()));
+    this(priority, messageId, Bytes.EMPTY, new Contents(subscriptions, messages, control, List.of()));
   }
 
-  Rpc(Priority priority, @Nullable Bytes messageId, Bytes unread, @Nullable Parts parts) {
+  Rpc(Priority priority, @Nullable Bytes messageId, Bytes lazy, @Nullable Contents parts) {
     this.priority = priority;
     this.messageId = messageId;
-    this.unread = unread;
+    this.lazy = lazy;
     this.parts = parts;
   }
 
   /** An RPC whose parts are read when one of them is asked for; its bytes are known to be sound. */
-  static Rpc unread(Bytes body, Priority priority) {
+  static Rpc lazy(Bytes body, Priority priority) {
     return new Rpc(priority, null, body, null);
   }
 
@@ -165,7 +165,7 @@ public final class Rpc {
         priority,
         id,
         Bytes.EMPTY,
-        new Parts(List.of(), List.of(message), Control.NONE, List.of(served)));
+        new Contents(List.of(), List.of(message), Control.NONE, List.of(served)));
   }
 
   /** IDONTWANT; go-libp2p reads ten ids of one. */
@@ -177,7 +177,7 @@ public final class Rpc {
   /** Carries nothing but extensions. */
   public static Rpc ofExtensions(Priority priority, List<Extension> extensions) {
     return new Rpc(
-        priority, null, Bytes.EMPTY, new Parts(List.of(), List.of(), Control.NONE, extensions));
+        priority, null, Bytes.EMPTY, new Contents(List.of(), List.of(), Control.NONE, extensions));
   }
 
   /** Carries the messages that an IWANT asked for. */
@@ -205,7 +205,7 @@ public final class Rpc {
   public Extension.Served served() {
     return extensions().size() == 1 && extensions().getFirst() instanceof Extension.Served served
         ? served
-        : Extension.Served.NOBODY;
+        : Extension.Served.EMPTY;
   }
 
   /** Its message, if it says nothing else; reads nothing. */
@@ -227,11 +227,11 @@ public final class Rpc {
     return size;
   }
 
-  private Parts parts() {
-    Parts known = parts;
+  private Contents parts() {
+    Contents known = parts;
     if (known == null) {
       try {
-        known = RpcCodec.read(unread).parts();
+        known = RpcCodec.read(lazy).parts();
       } catch (MalformedException e) {
         throw new IllegalStateException("the bytes of an RPC have changed", e);
       }

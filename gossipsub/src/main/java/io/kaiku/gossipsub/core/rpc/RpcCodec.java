@@ -129,7 +129,7 @@ public final class RpcCodec {
   public Rpc decode(Bytes body) throws MalformedException {
     limits.check(body);
     Rpc rpc = read(body);
-    return rpc.singleMessage() != null ? rpc : Rpc.unread(body, rpc.priority());
+    return rpc.singleMessage() != null ? rpc : Rpc.lazy(body, rpc.priority());
   }
 
   static Rpc read(Bytes body) throws MalformedException {
@@ -164,7 +164,7 @@ public final class RpcCodec {
     }
     Priority priority = messages.isEmpty() ? Priority.CONTROL : Priority.FORWARD;
     return new Rpc(
-        priority, null, Bytes.EMPTY, new Rpc.Parts(subscriptions, messages, control, extensions));
+        priority, null, Bytes.EMPTY, new Rpc.Contents(subscriptions, messages, control, extensions));
   }
 
   private static void extension(int field, Bytes body, List<Extension> into)
@@ -177,10 +177,10 @@ public final class RpcCodec {
                   FieldReader.bytes(body, 2),
                   FieldReader.bytes(body, 3),
                   FieldReader.bytes(body, 4)));
-      case TEST -> into.add(new Extension.Probe());
+      case TEST -> into.add(new Extension.TestExtension());
       case KAIKU -> into.add(new Extension.Served(body.compact()));
       case FEED -> {
-        var known = Extension.Push.values();
+        var known = Extension.PushMode.values();
         long push = FieldReader.varint(body, 1);
         if (push >= 0 && push < known.length) {
           into.add(new Extension.Feed(FieldReader.text(body, 2), known[(int) push]));
@@ -277,7 +277,7 @@ public final class RpcCodec {
                           body.text(KAIKU, hello.dataCentre());
                         }
                       }));
-      case Extension.Probe() -> writer.bytes(TEST, Bytes.EMPTY);
+      case Extension.TestExtension() -> writer.bytes(TEST, Bytes.EMPTY);
       case Extension.Partial(var topic, var group, var data, var metadata) ->
           writer.message(
               PARTIAL,
@@ -311,8 +311,8 @@ public final class RpcCodec {
         body -> {
           body.varint(1, subscription.subscribe() ? 1 : 0);
           body.text(2, subscription.topic());
-          body.flag(3, subscription.wantsParts());
-          body.flag(4, subscription.sendsParts());
+          body.flag(3, subscription.requestsPartial());
+          body.flag(4, subscription.supportsPartial());
         });
   }
 

@@ -65,7 +65,7 @@ class MessageSigningTest {
   void aKeyOfSomebodyElseIsNotTaken() {
     assertThat(new MessageVerifier().verify(withKey(ALICE, BOB.publicKey().encoded()))).isFalse();
     GossipMessage stamped =
-        GossipMessage.stamped(ALICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
+        GossipMessage.authored(ALICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
     GossipMessage forged =
         stamped.signed(BOB.sign(stamped.signedBytes()), BOB.publicKey().encoded());
     assertThat(new MessageVerifier().verify(forged)).isFalse();
@@ -74,7 +74,7 @@ class MessageSigningTest {
 
   private static GossipMessage withKey(Identity author, @Nullable Bytes key) {
     GossipMessage stamped =
-        GossipMessage.stamped(author.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
+        GossipMessage.authored(author.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
     Bytes signature = author.sign(stamped.signedBytes());
     try {
       Bytes body =
@@ -100,7 +100,7 @@ class MessageSigningTest {
   @Test
   void unknownFieldsAreSignedToo() throws MalformedException {
     GossipMessage stamped =
-        GossipMessage.stamped(ALICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
+        GossipMessage.authored(ALICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
     GossipMessage extended =
         GossipMessage.decode(stamped.encoded().concat(Bytes.fromHex("980601")));
     Bytes key = ALICE.publicKey().encoded();

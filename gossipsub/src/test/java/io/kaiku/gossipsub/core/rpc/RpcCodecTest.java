@@ -77,7 +77,7 @@ class RpcCodecTest {
   private static GossipMessage message(RandomGenerator random) {
     return random.nextBoolean()
         ? GossipMessage.unsigned("a", bytes(random))
-        : GossipMessage.stamped(bytes(random), bytes(random), "b", bytes(random))
+        : GossipMessage.authored(bytes(random), bytes(random), "b", bytes(random))
             .signed(bytes(random), bytes(random));
   }
 
