@@ -38,6 +38,27 @@ public final class DrainLoop {
     }
   }
 
+  /**
+   * Like {@link #signal(Executor)}, but submits each run to the executor separately, so that other
+   * tasks can use the thread in between. With this method, the task may throw.
+   */
+  public void signalYielding(Executor executor) {
+    if (signals.getAndIncrement() == 0) {
+      executor.execute(() -> runOnce(executor));
+    }
+  }
+
+  private void runOnce(Executor executor) {
+    int seen = signals.get();
+    try {
+      task.run();
+    } finally {
+      if (signals.addAndGet(-seen) != 0) {
+        executor.execute(() -> runOnce(executor));
+      }
+    }
+  }
+
   private void drain() {
     for (int seen = signals.get(); seen != 0; seen = signals.addAndGet(-seen)) {
       task.run();
