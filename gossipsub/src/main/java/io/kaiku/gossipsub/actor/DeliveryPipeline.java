@@ -1,203 +1,310 @@
 package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.concurrent.DrainLoop;
 import io.kaiku.node.protocol.Children;
 import io.kaiku.node.protocol.Tools;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.ObjLongConsumer;
+import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the verdict on each message that the router of one incarnation asks for: its signature
- * first, beside the router, then the validator of its topic, by the {@link ValidatorActor}.
+ * The stages that a received message passes outside the router, for one actor incarnation:
  *
- * <p>Signatures are verified in lanes: messages of one author go through one lane, so they stay in
- * order. What waits is bounded by what the router lets wait.
+ * <ol>
+ *   <li>{@link #dropIfDuplicate}, on the event loop, spares the mailbox copies of the most recently
+ *       delivered messages. It is only a shortcut: the router detects all other duplicates.
+ *   <li>{@link #validate} verifies the signature on the actor's dispatcher, then calls the topic's
+ *       validator through a {@link ValidatorActor}, and returns the result to the router.
+ *   <li>{@link #deliver} dispatches each message that the router has accepted to local subscribers,
+ *       and {@link #missed} each gap. Nothing else reaches subscribers, so a stage that unpacks or
+ *       reorders messages belongs at the start of these two methods.
+ * </ol>
+ *
+ * <p>The router's validation queue bounds the messages that wait here. Unless noted otherwise,
+ * methods are called in the router's actor.
  */
 final class DeliveryPipeline {
-  /** After so many signatures a lane makes way for others on its thread. */
-  private static final int BATCH = 16;
+  private static final int RECENT_SLOTS = 1_024;
 
-  private final GossipsubSettings settings;
-  private final PubSub locals;
+  /** A lane releases its thread after verifying this many signatures. */
+  private static final int VERIFY_BATCH = 16;
+
+  private final PubSub pubSub;
   private final Tools tools;
-  private final Executor cpu;
-  private final Children judges;
-  private final ObjLongConsumer<ValidationResult> answers;
-  private final List<Lane> lanes = new ArrayList<>();
+  private final RouterMetrics metrics;
+  private final Executor dispatcher;
+  private final Children validators;
+  private final ObjLongConsumer<ValidationResult> results;
+  private final List<VerifierLane> lanes = new ArrayList<>();
+
+  /** The id function of each topic whose duplicates are dropped on the event loop. */
+  private final Map<String, MessageIdFunction> filteredTopics = new ConcurrentHashMap<>();
+
+  /**
+   * A direct-mapped cache, discarded at each heartbeat so that it never outlasts the seen cache.
+   */
+  private volatile @Nullable AtomicReferenceArray<@Nullable MessageKey> recent;
+
+  /** Null until shutdown. Then, for each topic that had subscribers, the messages dropped since. */
+  private @Nullable Map<String, Long> droppedAtShutdown;
+
   private volatile boolean closed;
 
-  /**
-   * Judges nothing yet.
-   *
-   * @param cpu runs what takes time on it
-   * @param judges the children of the router
-   * @param answers takes each verdict with the ticket of its message, on any thread
-   */
-  DeliveryPipeline(
-      GossipsubSettings settings,
-      PubSub locals,
-      Tools tools,
-      Executor cpu,
-      Children judges,
-      ObjLongConsumer<ValidationResult> answers) {
-    this.settings = settings;
-    this.locals = locals;
-    this.tools = tools;
-    this.cpu = cpu;
-    this.judges = judges;
-    this.answers = answers;
-    for (int i = 0; i < settings.verifiers(); i++) {
-      lanes.add(new Lane());
-    }
-  }
+  private record MessageKey(String topic, Bytes id) {}
+
+  private record Task(
+      Validate request, Credit credit, @Nullable ActorRef<ValidatorActor.Request> validator) {}
 
   /**
-   * The credit of one RPC, which its sender has back when the signatures of all of its messages are
-   * verified: so a peer that sends faster than we can verify is slowed down, and nothing is lost.
-   * Thread-safe.
+   * The reference-counted flow-control credit of one RPC. It is returned to the sender when all
+   * signatures in the RPC have been verified, so a peer that sends faster than this one can verify
+   * is slowed down and loses nothing. Thread-safe.
    */
   static final class Credit {
-    private final Runnable taken;
-    private final AtomicInteger holders = new AtomicInteger(1);
+    private final Runnable onReleased;
+    private final AtomicInteger references = new AtomicInteger(1);
 
-    /** Held once, by who creates it. */
-    Credit(Runnable taken) {
-      this.taken = taken;
+    /** Creates a credit with one reference, which the caller must release. */
+    Credit(Runnable onReleased) {
+      this.onReleased = onReleased;
     }
 
-    /** Holds it once more. */
-    void hold() {
-      holders.incrementAndGet();
+    void retain() {
+      references.incrementAndGet();
     }
 
     void release() {
-      if (holders.decrementAndGet() == 0) {
-        taken.run();
+      if (references.decrementAndGet() == 0) {
+        onReleased.run();
       }
     }
   }
 
   /**
-   * Judges a message; called in the router's actor.
+   * Creates an empty pipeline.
    *
-   * @param credit of the RPC that it came in, held until its signature is verified; a validator
-   *     takes the time that it takes
+   * @param dispatcher runs signature verification
+   * @param validators spawns the validator actors
+   * @param results receives each validation result with its ticket, on any thread
    */
-  void judge(Validate asked, Credit credit) {
-    Check check = new Check(asked, credit, asked.runValidator() ? judgeOf(asked) : null);
-    if (asked.verifySignature()) {
-      credit.hold();
-      int author = Objects.hashCode(asked.message().from());
-      lanes.get(Math.floorMod(author, lanes.size())).add(check);
-    } else {
-      validate(check);
+  DeliveryPipeline(
+      PubSub pubSub,
+      Tools tools,
+      RouterMetrics metrics,
+      Executor dispatcher,
+      Children validators,
+      ObjLongConsumer<ValidationResult> results) {
+    this.pubSub = pubSub;
+    this.tools = tools;
+    this.metrics = metrics;
+    this.dispatcher = dispatcher;
+    this.validators = validators;
+    this.results = results;
+    for (int i = 0; i < pubSub.settings().verifiers(); i++) {
+      lanes.add(new VerifierLane());
     }
   }
 
-  private @Nullable ActorRef<ValidatorActor.Request> judgeOf(Validate asked) {
-    return judges
+  /**
+   * Applies the configuration of a topic. The duplicate shortcut is off where copies count towards
+   * scores (P3), and where the id function is application code, which may block an event loop.
+   */
+  void configure(String topic, TopicConfig config, boolean joined) {
+    MessageIdFunction ids = config.messageId();
+    boolean builtIn = ids.equals(MessageIdFunction.ORIGIN) || ids.equals(MessageIdFunction.CONTENT);
+    var score =
+        Objects.requireNonNullElse(config.score(), pubSub.settings().router().score().topic());
+    if (joined && builtIn && !score.expectsDeliveries()) {
+      filteredTopics.put(topic, ids);
+    } else {
+      filteredTopics.remove(topic);
+    }
+    if (!joined || !config.validated()) {
+      validators.retire(topic, new ValidatorActor.Retire());
+    }
+  }
+
+  /**
+   * Returns true, and counts the message, if it is a copy of a recently delivered one. Thread-safe.
+   * The message caches the id that is computed here, which saves the router that work.
+   */
+  boolean dropIfDuplicate(GossipMessage message) {
+    MessageIdFunction ids = filteredTopics.get(message.topic());
+    var slots = recent;
+    if (ids == null || slots == null) {
+      return false;
+    }
+    Bytes id = message.id(ids);
+    boolean duplicate = new MessageKey(message.topic(), id).equals(slots.getAcquire(slotOf(id)));
+    if (duplicate) {
+      metrics.onEarlyDuplicate(message.topic());
+    }
+    return duplicate;
+  }
+
+  /**
+   * Starts the validation of a message.
+   *
+   * @param credit the credit of its RPC, retained during signature verification but not while the
+   *     application's validator runs
+   */
+  void validate(Validate request, Credit credit) {
+    var task = new Task(request, credit, request.runValidator() ? validatorOf(request) : null);
+    if (request.verifySignature()) {
+      credit.retain();
+      int author = Objects.hashCode(request.message().from());
+      lanes.get(Math.floorMod(author, lanes.size())).add(task);
+    } else {
+      runValidator(task);
+    }
+  }
+
+  /** Dispatches a received or locally published message to the subscribers of its topic. */
+  void deliver(Delivered delivered, boolean local) {
+    String topic = delivered.message().topic();
+    remember(topic, delivered.id());
+    TopicTable.Entry entry = pubSub.topics.get(topic);
+    long nowMs = tools.clock().nowMs();
+    long missed = 0;
+    for (PubSub.Sink sink : entry.sinks) {
+      missed += sink.deliver(delivered, local, nowMs);
+    }
+    boolean isPublic = entry.isPublic();
+    metrics.onDelivered(topic, local, isPublic);
+    metrics.onMissed(topic, missed);
+    PubSub.Tracer tracer = pubSub.tracer;
+    if (tracer != null && isPublic) {
+      tracer.onDelivered(delivered, local, missed);
+    }
+  }
+
+  /** Reports messages that were dropped without a validation result. */
+  void missed(String topic, int count) {
+    if (droppedAtShutdown == null) {
+      for (PubSub.Sink sink : pubSub.topics.get(topic).sinks) {
+        sink.missed(count);
+        metrics.onMissed(topic, count);
+      }
+    } else if (droppedAtShutdown.computeIfPresent(topic, (same, sum) -> sum + count) != null) {
+      tools.counters().count("close.undelivered", count);
+    }
+  }
+
+  void heartbeat() {
+    recent = null;
+  }
+
+  /** Starts to count missed messages for the log, because subscribers are about to complete. */
+  void beginShutdown(Set<String> topics) {
+    droppedAtShutdown =
+        topics.stream()
+            .filter(topic -> !topic.equals(PubSub.OVERLAY_TOPIC))
+            .filter(topic -> !pubSub.topics.get(topic).sinks.isEmpty())
+            .collect(Collectors.toMap(topic -> topic, topic -> 0L));
+  }
+
+  /** Discards the pending verifications, and logs the messages dropped during shutdown. */
+  void close() {
+    closed = true;
+    if (droppedAtShutdown != null) {
+      droppedAtShutdown.forEach(RouterMetrics::logDroppedAtClose);
+    }
+  }
+
+  private void remember(String topic, Bytes id) {
+    var slots = recent;
+    if (slots == null) {
+      slots = new AtomicReferenceArray<>(RECENT_SLOTS);
+      recent = slots;
+    }
+    slots.setRelease(slotOf(id), new MessageKey(topic, id));
+  }
+
+  private static int slotOf(Bytes id) {
+    return id.hashCode() & (RECENT_SLOTS - 1);
+  }
+
+  private @Nullable ActorRef<ValidatorActor.Request> validatorOf(Validate request) {
+    int maxConcurrent = pubSub.settings().maxConcurrentValidations();
+    return validators
         .child(
-            asked.message().topic(),
-            () -> ValidatorActor.create(settings.maxConcurrentValidations(), tools, locals.executor))
+            request.message().topic(),
+            () -> ValidatorActor.create(maxConcurrent, tools, pubSub.executor))
         .orElse(null);
   }
 
-  /** The topic has no validator any more. */
-  void leave(String topic) {
-    judges.retire(topic, new ValidatorActor.Retire());
-  }
-
-  /** Nobody waits for verdicts any more. */
-  void close() {
-    closed = true;
-  }
-
-  private void validate(Check check) {
-    Validate asked = check.asked();
-    long ticket = asked.ticket();
-    PubSub.TopicValidator validator = locals.topics.validator(asked.message().topic());
-    if (!asked.runValidator() || validator == null) {
-      answers.accept(ValidationResult.ACCEPT, ticket);
-      return;
+  private void runValidator(Task task) {
+    Validate request = task.request();
+    long ticket = request.ticket();
+    PubSub.TopicValidator validator =
+        request.runValidator() ? pubSub.topics.get(request.message().topic()).validator : null;
+    if (validator == null) {
+      results.accept(ValidationResult.ACCEPT, ticket);
+    } else if (task.validator() == null) { // only with more validated topics than max-topics
+      results.accept(ValidationResult.IGNORE, ticket);
+    } else {
+      task.validator()
+          .tell(
+              new ValidatorActor.ValidateMessage(
+                  request, validator, result -> results.accept(result, ticket)));
     }
-    if (check.judge() == null) { // which would take more topics than can be used
-      answers.accept(ValidationResult.IGNORE, ticket);
-      return;
-    }
-    check
-        .judge()
-        .tell(
-            new ValidatorActor.ValidateMessage(asked, validator, verdict -> answers.accept(verdict, ticket)));
   }
 
-  private record Check(
-      Validate asked, Credit credit, @Nullable ActorRef<ValidatorActor.Request> judge) {}
-
-  private final class Lane implements Runnable {
+  /** Verifies signatures one at a time. An author always uses the same lane, which keeps order. */
+  private final class VerifierLane {
     private final MessageVerifier verifier = new MessageVerifier();
-    private final Deque<Check> waiting = new ArrayDeque<>();
-    private boolean running;
+    private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
+    private final DrainLoop loop = new DrainLoop(this::verifyBatch);
 
-    void add(Check check) {
-      synchronized (this) {
-        waiting.add(check);
-        if (running) {
-          return;
-        }
-        running = true;
-      }
-      cpu.execute(this);
+    void add(Task task) {
+      tasks.add(task);
+      loop.signalYielding(dispatcher);
     }
 
-    /** What is thrown stops this run, never the lane. */
-    @Override
-    public void run() {
-      boolean more = true;
+    private void verifyBatch() {
       try {
-        more = verifySome();
+        for (int i = 0; i < VERIFY_BATCH && !closed && !tasks.isEmpty(); i++) {
+          verify(tasks.remove());
+        }
       } finally {
-        if (more) {
-          cpu.execute(this);
+        if (closed) {
+          tasks.clear();
+        } else if (!tasks.isEmpty()) {
+          loop.signalYielding(dispatcher);
         }
       }
     }
 
-    private boolean verifySome() {
-      for (int i = 0; i < BATCH; i++) {
-        Check next = next();
-        if (next == null) {
-          return false;
+    private void verify(Task task) {
+      try {
+        if (verifier.verify(task.request().message())) {
+          runValidator(task);
+        } else {
+          results.accept(ValidationResult.FORGED, task.request().ticket());
         }
-        try {
-          if (verifier.verify(next.asked().message())) {
-            validate(next);
-          } else {
-            answers.accept(ValidationResult.FORGED, next.asked().ticket());
-          }
-        } finally {
-          next.credit().release();
-        }
+      } finally {
+        task.credit().release();
       }
-      return true;
-    }
-
-    private synchronized @Nullable Check next() {
-      if (closed) {
-        waiting.clear();
-      }
-      Check next = waiting.poll();
-      running = next != null;
-      return next;
     }
   }
 }

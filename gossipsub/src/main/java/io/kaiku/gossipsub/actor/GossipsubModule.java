@@ -2,13 +2,12 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubCommand;
-import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.node.protocol.MachineActor;
+import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Tools;
@@ -19,32 +18,24 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gossipsub for one peer: runs the router as an actor and keeps what local users want of it, so
- * that a router that was restarted goes on where its predecessor ended. An instance serves one
- * peer.
+ * Runs the gossipsub router of one peer as an actor. The application's state is kept in {@link
+ * PubSub}, so a restarted router continues where its predecessor stopped.
  */
 public final class GossipsubModule implements ProtocolModule<GossipsubModule.Request> {
-
-  /** What the actor is told; users go through {@link #pubSub}. */
+  /** A message to the actor. Applications use {@link #pubSub} instead. */
   public sealed interface Request {}
 
-  /** A new incarnation begins. */
-  record Begin() implements Request {}
+  /** Starts a new incarnation. */
+  record Start() implements Request {}
 
-  /** Local users want something else than before. */
+  /** Signals that {@link PubSub} has changes or publishes for the router. */
   record Wake() implements Request {}
 
-  /** It is time to join and to leave topics. */
-  record Move() implements Request {}
+  /** Passes a command to the router. It is not repeated after a crash. */
+  record Execute(GossipsubCommand command, Runnable onDequeued) implements Request {}
 
-  /** A verdict on a message of one incarnation. */
-  record Judged(long incarnation, long ticket, ValidationResult verdict) implements Request {}
-
-  /** A command of a user that no later router needs. */
-  record Pass(GossipsubCommand command, Runnable taken) implements Request {}
-
-  /** The peer stops. */
-  record Farewell(Runnable flushed) implements Request {}
+  /** Starts an orderly shutdown. */
+  record Shutdown(Runnable flushed) implements Request {}
 
   private final GossipsubSettings settings;
   private @Nullable PubSub pubSub;
@@ -53,9 +44,12 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
     this.settings = settings;
   }
 
-  /** The topics of the peer that was started with this module. */
+  /** Returns the publish-subscribe API of the peer that was started with this module. */
   public PubSub pubSub(PeerHandle peer) {
-    return pubSub(peer.tools(), peer.self().identity());
+    PubSub result = pubSub(peer.tools(), peer.self().identity());
+    // A router that is being restarted when the peer stops never receives Shutdown.
+    var unused = peer.stopped().whenComplete((done, failure) -> result.terminate());
+    return result;
   }
 
   @Override
@@ -70,24 +64,22 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
 
   @Override
   public Behavior<Request> behavior(ProtocolContext context) {
-    PubSub locals = pubSub(context.tools(), context.self().identity());
-    return MachineActor.<Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>create(
-        Request.class,
-        context,
-        (actor, driver) -> new GossipsubShell(settings, context, locals, actor, driver));
+    PubSub shared = pubSub(context.tools(), context.self().identity());
+    return Incarnation.<Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>behavior(
+        Request.class, context, incarnation -> new GossipsubShell(shared, incarnation));
   }
 
   @Override
   public Optional<Request> farewell(Runnable flushed) {
-    return Optional.of(new Farewell(flushed));
+    return Optional.of(new Shutdown(flushed));
   }
 
   private synchronized PubSub pubSub(Tools tools, Identity identity) {
     if (pubSub == null) {
-      Executor users = task -> Thread.ofVirtual().name("kaiku-gossipsub").start(task);
-      pubSub = new PubSub(settings, identity, tools, users);
+      Executor callbacks = task -> Thread.ofVirtual().name("kaiku-gossipsub").start(task);
+      pubSub = new PubSub(settings, identity, tools, callbacks);
     }
-    if (!pubSub.areOf(tools)) {
+    if (!pubSub.belongsTo(tools)) {
       throw new IllegalStateException(
           "this gossipsub module serves another peer: give every peer a module of its own");
     }

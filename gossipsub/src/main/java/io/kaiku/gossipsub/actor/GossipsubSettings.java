@@ -5,9 +5,9 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubConfig;
 import io.kaiku.gossipsub.core.GossipsubConfig.GossipParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
 import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
+import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
@@ -28,7 +28,6 @@ import java.util.Locale;
  * @param rpcCeilingBytes how far topics with larger payloads may raise that limit
  * @param maxWaiting how many messages of ours may be on their way
  * @param maxWaitingBytes what their payload may take, in bytes
- * @param minAckTimeoutMs the least time that a publisher waits for an acknowledgement
  * @param verifiers how many signatures are verified at a time
  * @param maxConcurrentValidations how many messages of one topic its validator judges at a time
  * @param direct the addresses of direct peers
@@ -41,7 +40,6 @@ public record GossipsubSettings(
     int rpcCeilingBytes,
     int maxWaiting,
     long maxWaitingBytes,
-    long minAckTimeoutMs,
     int verifiers,
     int maxConcurrentValidations,
     List<Multiaddr> direct,
@@ -77,6 +75,7 @@ public record GossipsubSettings(
             + maxWaiting
             + " and "
             + maxWaitingBytes);
+    long minAckTimeoutMs = router.timing().minAckTimeoutMs();
     require(
         minAckTimeoutMs >= 1,
         "publish.min-ack-timeout must be at least 1 ms, not " + minAckTimeoutMs);
@@ -136,7 +135,8 @@ public record GossipsubSettings(
             config.getDuration("timing.fanout-ttl").toMillis(),
             config.getDuration("timing.seen-ttl").toMillis(),
             config.getDuration("timing.prune-backoff").toMillis(),
-            config.getDuration("timing.unsubscribe-backoff").toMillis());
+            config.getDuration("timing.unsubscribe-backoff").toMillis(),
+            config.getDuration("publish.min-ack-timeout").toMillis());
     var peer =
         new PeerLimits(
             config.getInt("limits.peer.max-topics"),
@@ -181,7 +181,6 @@ public record GossipsubSettings(
             : maxRpcBytes,
         config.getInt("publish.max-waiting"),
         share(config.getBytes("publish.max-waiting-bytes")),
-        config.getDuration("publish.min-ack-timeout").toMillis(),
         config.getString("validation.verifiers").equals("auto")
             ? Math.clamp(Runtime.getRuntime().availableProcessors(), 1, 8)
             : config.getInt("validation.verifiers"),

@@ -1,12 +1,14 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.gossipsub.core.Gossipsub.RetainedState;
 import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
-import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
 import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.Score;
-import io.kaiku.gossipsub.core.SeenMessages;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
@@ -27,155 +29,148 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The topics of one peer. Everything that is asked for holds until it is taken back, whether the
- * router is restarted meanwhile or not. Thread-safe; nothing blocks.
+ * The publish-subscribe API of one peer. Subscriptions, configuration, validators and publishes are
+ * kept here and survive a restart of the router: a new router reads them, so nothing depends on a
+ * message to an actor that may be restarting. Thread-safe; only {@link #publish} blocks.
  *
- * <p>Topics are named by 1 to {@code kaiku.gossipsub.limits.peer.max-topic-bytes} bytes of UTF-8;
- * other names are refused with {@link IllegalArgumentException}.
- *
- * <p>It stands between local users and the router of the moment, which is woken when they want
- * something else. Nothing depends on a message to an actor that may be restarting: a router that
- * begins finds everything here.
+ * <p>A topic name has 1 to {@code kaiku.gossipsub.limits.peer.max-topic-bytes} bytes of UTF-8.
+ * Other names are rejected with {@link IllegalArgumentException}.
  */
 public final class PubSub {
-  /**
-   * The topic in which peers may tell of themselves: it is none of those that users have, and takes
-   * the place of none.
-   */
+  /** The topic of the overlay monitor. It is not listed, and does not count towards limits. */
   public static final String OVERLAY_TOPIC = "kaiku.overlay";
 
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
-  private static final long NANOS_PER_MILLI = 1_000_000;
+  /** The most partial messages that may wait in the router's mailbox. */
+  private static final int MAX_QUEUED_PARTIALS = 1_024;
 
-  /** Partial messages that wait for the router. */
-  private static final int MAX_PARTS = 1_024;
-
-  private final GossipsubSettings settings;
-  private final MessageAuthor author;
-  private final Tools tools;
+  // Shared with the current router incarnation.
   final Executor executor;
   final TopicTable topics;
-  final PublishQueue publications;
-  final DataCentreAcks beyond;
+  final TopicWatchers watchers;
+  final PublishQueue publishQueue;
   final LongAdder duplicates = new LongAdder();
-
-  /** What the application thinks of peers, and what the router did at its last heartbeat. */
-  final Map<PeerId, Double> rated = new ConcurrentHashMap<>();
-
+  final Map<PeerId, Double> appScores = new ConcurrentHashMap<>();
   volatile Map<PeerId, Score> scores = Map.of();
-
-  /** Reads the state of any topic from the current router. */
-  volatile Function<String, TopicState> routerView = TopicState::alone;
-
-  /** Passed from each router to its successor; null until the first one has started. */
-  volatile @Nullable SeenMessages seen;
-
-  private final Map<String, BiConsumer<PeerId, Extension.Partial>> partTakers =
-      new ConcurrentHashMap<>();
-  private volatile Semaphore partRoom = new Semaphore(MAX_PARTS);
-
-  /** Whether publishes that nobody hears wait for peers. */
-  volatile boolean expecting;
-
-  /** Whether topics are to be left as soon as everything is published. */
+  volatile Supplier<Map<String, Boolean>> dataCentres = Map::of;
+  volatile @Nullable RetainedState retained;
+  volatile @Nullable Tracer tracer;
+  volatile boolean expectingPeers;
   volatile boolean draining;
 
-  private final AtomicBoolean woken = new AtomicBoolean();
-  private final AtomicLong incarnations = new AtomicLong();
-  private final Set<Runnable> atEnd = ConcurrentHashMap.newKeySet();
-  private volatile @Nullable ActorRef<GossipsubModule.Request> router;
+  private final GossipsubSettings settings;
+  private final Tools tools;
+  private final MessageAuthor author;
+  private final TopicCounters counters = new TopicCounters();
+  private final Map<String, BiConsumer<PeerId, Extension.Partial>> partialHandlers =
+      new ConcurrentHashMap<>();
+  private final Set<Runnable> readyCancellations = ConcurrentHashMap.newKeySet();
+  private final AtomicBoolean wakePending = new AtomicBoolean();
+  private final AtomicBoolean terminated = new AtomicBoolean();
+  private final AtomicReference<@Nullable GossipsubShell> router = new AtomicReference<>();
+  private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
   private volatile boolean stopped;
 
   /**
-   * Takes the messages of a topic, in the order in which the router delivers them. Called in the
-   * actor of the router: it must neither block nor throw.
+   * Receives the messages of a topic in delivery order. It is called in the router's actor, so it
+   * must neither block nor throw.
    */
   public interface Sink {
     /**
-     * Takes a message.
+     * Receives a message.
      *
-     * @param own whether this peer published it
-     * @return how many messages are lost by it, because there is no room for them
+     * @param local whether this peer published the message
+     * @return the number of messages that the sink dropped because it was full
      */
-    long deliver(GossipsubEvent.Delivered message, boolean own, long nowMs);
+    long deliver(Delivered message, boolean local, long nowMs);
 
     /** Reports that messages were dropped at this position before they could be validated. */
     void missed(long count);
 
-    /** No more messages come. */
+    /** Signals that no more messages follow. */
     void complete();
   }
 
   /**
-   * Judges the messages of a topic before they are delivered and forwarded (gossipsub v1.1,
-   * "Extended Validators"); signatures are verified before.
+   * Validates the messages of a topic after signature verification, before they are delivered and
+   * forwarded (gossipsub v1.1, "Extended Validators").
    */
   @FunctionalInterface
   public interface TopicValidator {
     /**
-     * Judges one message; run on a thread of its own, so it may block. Several are judged at a time
-     * ({@code kaiku.gossipsub.validation.max-concurrent}), and the messages of each author are
-     * delivered in arrival order. A failure counts as {@link ValidationResult#IGNORE}; a verdict
-     * that takes more than 30 s comes too late.
+     * Validates one message. Each call has its own thread and may block; up to {@code
+     * kaiku.gossipsub.validation.max-concurrent} calls run at a time. The messages of each author
+     * are still delivered in arrival order. A failure counts as {@link ValidationResult#IGNORE},
+     * and the validation times out after 30 s.
      */
-    CompletionStage<ValidationResult> validate(GossipsubEvent.Validate message);
+    CompletionStage<ValidationResult> validate(Validate message);
   }
 
-  /**
-   * Sees every message but those of topics that name their subscribers, in the actor of the router:
-   * it must be quick, and not throw.
-   */
+  /** Selects and observes traced messages, except in topics with a subscriber allow-list. */
   public interface Tracer {
     /**
-     * Whether whoever gets the next message of ours in a topic is asked to note its way; called by
-     * who publishes.
+     * Returns whether to mark the next local message as traced. Called on the publishing thread.
      *
-     * @param wished whether its publisher wishes it
+     * @param requested whether the publisher has asked for a trace
      */
-    boolean shouldTrace(String topic, boolean wished);
+    boolean shouldTrace(String topic, boolean requested);
 
     /**
-     * A message has come, or was published.
-     *
-     * @param own whether this peer published it
-     * @param missed how many messages our subscribers lost by it
+     * Observes a traced message, whether received or published. Called in the router's actor, so it
+     * must neither block nor throw.
      */
-    void onDelivered(GossipsubEvent.Delivered message, boolean own, long missed);
+    default void onDelivered(Delivered message) {}
+
+    /** Observes any message. */
+    default void onDelivered(Delivered message, boolean local, long missed) {
+      if (message.message().isTraced()) {
+        onDelivered(message);
+      }
+    }
   }
 
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
-    this.author = MessageAuthor.of(identity, tools.clock().nowMs() * NANOS_PER_MILLI);
-    this.beyond = new DataCentreAcks(tools.clock()::nowMs, settings.minAckTimeoutMs());
     this.settings = settings;
     this.tools = tools;
     this.executor = executor;
-    this.topics = new TopicTable(settings, executor, this::wake);
-    this.publications =
+    this.author = MessageAuthor.of(identity, TimeUnit.MILLISECONDS.toNanos(tools.clock().nowMs()));
+    this.topics = new TopicTable(settings, this::wakeRouter);
+    this.watchers = new TopicWatchers(executor);
+    this.publishQueue =
         new PublishQueue(
-            settings.maxWaiting(), settings.maxWaitingBytes(), tools, executor, this::wake);
+            settings.maxWaiting(), settings.maxWaitingBytes(), executor, this::wakeRouter);
+  }
+
+  public GossipsubSettings settings() {
+    return settings;
+  }
+
+  /** Returns the configuration of topics that have none of their own. */
+  public TopicConfig defaults() {
+    return settings.router().topicDefaults();
   }
 
   /**
-   * Sets the rules of a topic, which all its peers must agree on; without it {@code
-   * kaiku.gossipsub.topic} holds. Best done before it is joined: it counts for messages that come
-   * from now on. {@link TopicConfig#validated} follows from {@link #registerValidator}.
+   * Sets the configuration of a topic, on which all its peers must agree. It applies to messages
+   * that arrive from now on, so set it before joining. {@link TopicConfig#validated} is derived
+   * from {@link #registerValidator}.
    *
-   * @throws IllegalArgumentException if messages may be larger than what the peer reads
+   * @throws IllegalArgumentException if the messages could exceed the RPC size limit, or if the
+   *     signature policy is unsafe in this network
    */
   public void configure(String topic, TopicConfig config) {
     if (config.maxDataBytes() > settings.rpcCeilingBytes() - GossipsubSettings.ENVELOPE_BYTES) {
@@ -193,186 +188,183 @@ public final class PubSub {
     topics.configure(checkName(topic), config);
   }
 
-  /** Releases the rules of a topic; the defaults apply to its next use. */
+  /** Releases the configuration of a topic; the defaults apply to its next use. */
   public void unconfigure(String topic) {
     topics.unconfigure(topic);
   }
 
-  /** How it is configured. */
-  public GossipsubSettings settings() {
-    return settings;
-  }
-
-  /** The rules that hold for a topic. */
+  /** Returns the configuration that applies to a topic. */
   public TopicConfig topicConfig(String topic) {
-    return Objects.requireNonNullElse(topics.wanted(topic).config(), defaults());
-  }
-
-  /** The connected peers whose score was not zero at the last heartbeat. */
-  public Map<PeerId, Score> scores() {
-    return scores;
-  }
-
-  /** How many copies have come of messages that were here already. */
-  public long duplicates() {
-    return duplicates.sum();
-  }
-
-  /** Adds to the score of a peer, connected or not, until it is rated anew (P5). */
-  public synchronized void setAppScore(PeerId peer, double score) {
-    if (!Double.isFinite(score)) {
-      throw new IllegalArgumentException("a score is a finite number, not " + score);
-    }
-    rated.compute(peer, (same, before) -> score == 0 ? null : score);
-    var now = router;
-    if (now != null) {
-      now.tell(new GossipsubModule.Pass(new GossipsubCommand.SetAppScore(peer, score), () -> {}));
-    }
-  }
-
-  /** Says how to find the other data centres of the network, and whether each is connected. */
-  public void setDataCentres(Supplier<Map<String, Boolean>> known) {
-    beyond.known = known;
+    return Objects.requireNonNullElse(topics.desired(topic).config(), defaults());
   }
 
   /**
-   * Joins a topic and exchanges partial messages in it, until the registration is closed.
+   * Sets the validator of a topic until the registration is closed.
    *
-   * @param taker called in the actor of the router: it must neither block nor throw
-   */
-  public Registration exchangeParts(String topic, BiConsumer<PeerId, Extension.Partial> taker) {
-    configure(topic, topicConfig(topic).withPartial(true));
-    if (partTakers.putIfAbsent(topic, taker) != null) {
-      throw new IllegalStateException("its parts are taken already: close that exchange first");
-    }
-    Registration joined = join(topic, null);
-    return () -> {
-      if (partTakers.remove(topic, taker)) {
-        joined.close();
-        configure(topic, topicConfig(topic).withPartial(false));
-      }
-    };
-  }
-
-  /** Sends a partial message; false if too many wait for the router, or there is none. */
-  public boolean sendPart(PeerId to, Extension.Partial part) {
-    var now = router;
-    Semaphore room = partRoom;
-    if (now == null || !room.tryAcquire()) {
-      return false;
-    }
-    now.tell(new GossipsubModule.Pass(new GossipsubCommand.SendPartial(to, part), room::release));
-    return true;
-  }
-
-  /** The rules of topics that are not configured. */
-  public TopicConfig defaults() {
-    return settings.router().topicDefaults();
-  }
-
-  /**
-   * Sets the validator of a topic, until the registration is closed.
-   *
-   * @throws IllegalStateException if it has one
+   * @throws IllegalStateException if the topic already has one
    */
   public Registration registerValidator(String topic, TopicValidator validator) {
-    return topics.validate(checkName(topic), validator);
+    return topics.registerValidator(checkName(topic), validator);
   }
 
   /**
-   * Joins a topic, whose messages are forwarded to others, until the registration is closed.
+   * Joins a topic until the registration is closed.
    *
-   * @param sink takes them; null: nobody here does
+   * @param sink receives the messages; if null, they are only forwarded
+   * @throws IllegalStateException if too many topics are joined
    */
   public Registration join(String topic, @Nullable Sink sink) {
     return topics.join(checkName(topic), sink);
   }
 
   /**
-   * Publishes to a topic, joined or not: to its subscribers here, and to the peers that subscribe
-   * to it. Where there is none, the message is kept for 10 s for the first that comes.
+   * Signs a message on the calling thread, and publishes it to the local and remote subscribers of
+   * a topic, which need not be joined. Without remote subscribers, it is kept for 10 s for the
+   * first one.
    *
-   * @param maxBlockMs for how long the caller may be blocked while {@code kaiku.gossipsub.publish}
-   *     has no room for more; negative: it is not, and the message waits for its turn
-   * @return who has it, as soon as every peer has confirmed it that does not lag behind; fails with
-   *     {@link io.kaiku.gossipsub.actor.PublishException}
+   * @param maxBlockMs how long to block while the limits of {@code kaiku.gossipsub.publish} are
+   *     reached. If negative, the message is queued regardless, and the caller must bound the
+   *     number of its outstanding publishes.
+   * @return completes when every peer that does not lag behind has acknowledged the message; fails
+   *     with {@link PublishException}
    */
   public CompletionStage<PublishResult> publish(String topic, Bytes data, long maxBlockMs) {
-    return publications.publish(write(topic, data, false), maxBlockMs);
+    return publishQueue.publish(createMessage(topic, data, false), maxBlockMs);
   }
 
-  /** {@link #publish} that does not block, of messages that the router is handed together. */
-  public List<CompletionStage<PublishResult>> publishAll(String topic, List<Bytes> all) {
-    return publications.publishAll(all.stream().map(data -> write(topic, data, false)).toList());
+  /** Publishes messages consecutively, without blocking. */
+  public List<CompletionStage<PublishResult>> publishAll(String topic, List<Bytes> payloads) {
+    return publishQueue.publishAll(
+        payloads.stream().map(data -> createMessage(topic, data, false)).toList());
   }
 
-  /** {@link #publish} that does not block, of a message that the {@link Tracer} is to trace. */
+  /** Publishes a message without blocking, and asks the {@link Tracer} to trace it. */
   public CompletionStage<PublishResult> publishTraced(String topic, Bytes data) {
-    return publications.publish(write(topic, data, true), -1);
+    return publishQueue.publish(createMessage(topic, data, true), -1);
   }
 
   /**
-   * Says whether further peers are expected, as while a peer looks for its network: then a publish
-   * that nobody hears waits for them, up to 10 s, instead of being answered at once.
+   * Sets whether more peers are expected, as during bootstrapping. While they are, a publish to a
+   * topic without remote subscribers waits up to 10 s for one instead of completing at once.
    */
   public void expectPeers(boolean expected) {
-    expecting = expected;
-    wake();
+    expectingPeers = expected;
+    wakeRouter();
+  }
+
+  /** Sets the source of the other data centres, and of whether each has a connected peer. */
+  public void setDataCentres(Supplier<Map<String, Boolean>> source) {
+    dataCentres = source;
   }
 
   /**
-   * Ends in order: publishes what waits, then leaves every topic. Publishing goes on.
+   * Sends the queued publishes, then leaves every topic. Publishing remains possible.
    *
-   * @return completes when nothing waits to be sent; never fails
+   * @return completes when no publish is in progress; never fails
    */
   public CompletionStage<Void> drain() {
     draining = true;
-    wake();
-    return publications.idle();
-  }
-
-  /** Sets who sees every message; there is one at most. */
-  public void setTracer(Tracer witness) {
-    topics.witness = witness;
+    wakeRouter();
+    return publishQueue.whenIdle();
   }
 
   /**
-   * The topics that we take part in, but for {@link #OVERLAY_TOPIC} and those that name their
-   * subscribers.
+   * Joins a topic and exchanges partial messages in it until the registration is closed.
+   *
+   * @param handler called in the router's actor, so it must neither block nor throw
    */
+  public Registration exchangeParts(String topic, BiConsumer<PeerId, Extension.Partial> handler) {
+    configure(topic, topicConfig(topic).withPartial(true));
+    if (partialHandlers.putIfAbsent(topic, handler) != null) {
+      throw new IllegalStateException(
+          "the topic already has a handler for partial messages: close that exchange first");
+    }
+    Registration joined = join(topic, null);
+    return () -> {
+      if (partialHandlers.remove(topic, handler)) {
+        joined.close();
+        configure(topic, topicConfig(topic).withPartial(false));
+      }
+    };
+  }
+
+  /** Sends a partial message. Returns false if too many are queued, or no router is running. */
+  public boolean sendPart(PeerId to, Extension.Partial part) {
+    Semaphore permits = partialPermits;
+    return permits.tryAcquire()
+        && execute(new GossipsubCommand.SendPartial(to, part), permits::release);
+  }
+
+  /** Returns the scores of connected peers at the last heartbeat, without those that were zero. */
+  public Map<PeerId, Score> scores() {
+    return scores;
+  }
+
+  /** Sets the application-specific score (P5) of a peer, which need not be connected. */
+  public synchronized void setAppScore(PeerId peer, double score) {
+    if (!Double.isFinite(score)) {
+      throw new IllegalArgumentException("a score must be a finite number, not " + score);
+    }
+    appScores.compute(peer, (same, previous) -> score == 0 ? null : score);
+    execute(new GossipsubCommand.SetAppScore(peer, score), () -> {});
+  }
+
+  /** Returns the number of duplicate messages received since the peer started. */
+  public long duplicates() {
+    return duplicates.sum();
+  }
+
+  public TopicCounters counters() {
+    return counters;
+  }
+
+  /** Sets the tracer, replacing the previous one. */
+  public void setTracer(Tracer tracer) {
+    this.tracer = tracer;
+  }
+
+  /** Returns the joined topics, except {@link #OVERLAY_TOPIC} and those with an allow-list. */
   public List<String> joinedTopics() {
-    return topics.joined();
+    return topics.publicNames().stream()
+        .filter(topic -> !topic.equals(OVERLAY_TOPIC) && state(topic).joined())
+        .toList();
   }
 
   /** Returns the current state of a topic, whether or not this peer uses it. */
   public TopicState state(String topic) {
-    TopicState tracked = topics.tracked(checkName(topic));
-    return tracked != null ? tracked : routerView.apply(topic);
+    TopicState cached = watchers.get(checkName(topic));
+    if (cached != null) {
+      return cached;
+    }
+    GossipsubShell current = router.get();
+    return current == null ? TopicState.empty(topic) : current.stateOf(topic);
   }
 
   /**
-   * Tells of the state of a topic, the present one first, until the registration is closed; runs on
-   * a thread that the observer may block, and skips states that are outdated then.
+   * Reports the current state of a topic and each change, until the registration is closed. The
+   * observer may block; it then skips the states that were superseded meanwhile.
    */
   public Registration watch(String topic, Consumer<TopicState> observer) {
-    return topics.watch(state(topic), observer);
+    Registration watching = watchers.watch(state(topic), observer);
+    topics.markChanged(topic); // the state may have changed before the observer was registered
+    return watching;
   }
 
   /**
-   * Completes when at least so many connected peers subscribe to a topic and, if we joined it, our
-   * mesh has as many of them as it needs: it does not grow to all peers of a topic.
+   * Waits until a topic has at least {@code peers} connected subscribers and, if it is joined,
+   * until its mesh has that many or D_low of them.
    *
-   * @return fails with {@link TimeoutException} after {@code deadlineMs}, and with {@link
-   *     java.util.concurrent.CancellationException} when the peer stops
+   * @return fails with {@link TimeoutException} after {@code timeoutMs}, and with {@link
+   *     CancellationException} when the peer stops
    */
-  public CompletionStage<TopicState> ready(String topic, int peers, long deadlineMs) {
-    CompletableFuture<TopicState> ready = new CompletableFuture<>();
-    Runnable end =
+  public CompletionStage<TopicState> ready(String topic, int peers, long timeoutMs) {
+    var ready = new CompletableFuture<TopicState>();
+    Runnable cancel =
         () -> ready.completeExceptionally(new CancellationException("the peer has stopped"));
-    atEnd.add(end);
+    readyCancellations.add(cancel);
     if (stopped) {
-      atEnd.remove(end);
-      end.run();
+      readyCancellations.remove(cancel);
+      cancel.run();
       return ready.minimalCompletionStage();
     }
     Registration watching =
@@ -383,99 +375,32 @@ public final class PubSub {
                 ready.complete(state);
               }
             });
-    Registration alarm =
-        tools
-            .alarms()
-            .in(
-                deadlineMs,
-                () -> executor.execute(() -> ready.completeExceptionally(late(topic, peers))));
+    Runnable timeOut = () -> ready.completeExceptionally(notReady(topic, peers));
+    Registration timer = tools.alarms().in(timeoutMs, () -> executor.execute(timeOut));
     return ready
         .whenComplete(
-            (state, late) -> {
-              atEnd.remove(end);
-              alarm.close();
+            (state, failure) -> {
+              readyCancellations.remove(cancel);
+              timer.close();
               watching.close();
             })
         .minimalCompletionStage();
   }
 
-  /** The router may not have heard yet that we join the topic. */
   private boolean isReady(TopicState state, int peers) {
     long direct = settings.router().direct().stream().filter(state.peers()::contains).count();
     long mesh = Math.min(peers - direct, settings.router().mesh().dLow());
-    boolean joined = state.joined() || topics.wanted(state.topic()).joined();
+    // The router may not have applied a join yet.
+    boolean joined = state.joined() || topics.desired(state.topic()).joined();
     return state.peers().size() >= peers && (!joined || state.meshPeers().size() >= mesh);
   }
 
-  private TimeoutException late(String topic, int peers) {
+  private TimeoutException notReady(String topic, int peers) {
     TopicState state = state(topic);
     String mesh =
         state.joined() ? state.meshPeers().size() + " are in its mesh" : "it is not joined";
     String subscribers = state.peers().size() + " connected peers subscribe to " + topic;
     return new TimeoutException(subscribers + ", of " + peers + " wanted, and " + mesh);
-  }
-
-  /** Whether these are the tools of the same peer. */
-  @SuppressWarnings("ReferenceEquality") // every peer has a clock of its own
-  boolean areOf(Tools other) {
-    return tools.clock() == other.clock();
-  }
-
-  /** A router begins, of several that follow one another; which one it is. */
-  long begin(ActorRef<GossipsubModule.Request> self) {
-    partRoom = new Semaphore(MAX_PARTS);
-    router = self;
-    return incarnations.incrementAndGet();
-  }
-
-  /** A router has ended: until the next one begins nobody is known. */
-  void lost(long incarnation) {
-    if (incarnation == incarnations.get()) {
-      router = null;
-      routerView = TopicState::alone;
-      topics.routerLost();
-    }
-  }
-
-  /** The router has seen that it was woken: a later change wakes it again. */
-  void awake() {
-    woken.set(false);
-  }
-
-  /** No more messages come, and nobody else. */
-  void complete() {
-    stopped = true;
-    topics.complete();
-    atEnd.forEach(executor::execute);
-  }
-
-  /** The peer is gone. */
-  void ended() {
-    int unsent = publications.end();
-    if (unsent > 0) {
-      tools.counters().count("close.unsent", unsent);
-      LOG.warn("the peer has stopped before {} published events were sent", unsent);
-    }
-    complete();
-  }
-
-  void partReceived(PeerId from, Extension.Partial part) {
-    partTakers.getOrDefault(part.topic(), (peer, late) -> {}).accept(from, part);
-  }
-
-  /** Who publishes signs, beside the router. */
-  private GossipMessage write(String topic, Bytes data, boolean wished) {
-    return author.create(
-        checkName(topic), data, topicConfig(topic).policy(), topics.traces(topic, wished));
-  }
-
-  private void wake() {
-    if (woken.compareAndSet(false, true)) {
-      ActorRef<GossipsubModule.Request> now = router;
-      if (now != null) {
-        now.tell(new GossipsubModule.Wake());
-      }
-    }
   }
 
   /**
@@ -484,14 +409,116 @@ public final class PubSub {
    * @throws IllegalArgumentException if it is not
    */
   public String checkName(String topic) {
-    PeerLimits limits = settings.router().limits().peer();
+    var limits = settings.router().limits().peer();
     if (!limits.isTopicName(topic)) {
       throw new IllegalArgumentException(
-          "a topic is named by 1 to "
+          "a topic name must have 1 to "
               + limits.maxTopicBytes()
               + " bytes of UTF-8: choose another name, or change"
               + " kaiku.gossipsub.limits.peer.max-topic-bytes");
     }
     return topic;
+  }
+
+  @SuppressWarnings("ReferenceEquality") // every peer has its own clock instance
+  boolean belongsTo(Tools peer) {
+    return tools.clock() == peer.clock();
+  }
+
+  void attach(GossipsubShell shell) {
+    partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
+    router.set(shell);
+  }
+
+  void detach(GossipsubShell shell) {
+    if (router.compareAndSet(shell, null)) {
+      watchers.reset();
+    }
+  }
+
+  /** Lets the next change send another {@link GossipsubModule.Wake}. */
+  void clearWakeFlag() {
+    wakePending.set(false);
+  }
+
+  /** Completes the future of a publish with the router's result, unless it is already complete. */
+  void completePublish(GossipsubEvent result) {
+    switch (result) {
+      case GossipsubEvent.Published(long token, PublishResult published) -> {
+        if (publishQueue.complete(token, published)) {
+          counters.of(published.topic()).succeeded.increment();
+        }
+      }
+      case GossipsubEvent.PublishRejected(long token, String reason) ->
+          publishQueue.fail(token, topic -> new PublishException.Rejected(topic, reason));
+      case GossipsubEvent.PublishLost(long token, SendOutcome cause) ->
+          publishQueue.fail(token, topic -> lost(topic, cause));
+      default -> throw new IllegalArgumentException("not the result of a publish: " + result);
+    }
+  }
+
+  /** Counts a lost message. A disconnect fails a publish only while the peer is stopping. */
+  private PublishException lost(String topic, SendOutcome cause) {
+    tools.counters().count("publish.lost");
+    return cause == SendOutcome.DISCONNECTED
+        ? new PublishException.Stopping(topic)
+        : new PublishException.Lost(cause == SendOutcome.EXPIRED);
+  }
+
+  void onPartial(PeerId from, Extension.Partial part) {
+    partialHandlers.getOrDefault(part.topic(), (peer, ignored) -> {}).accept(from, part);
+  }
+
+  /** Completes all sinks, and cancels the pending {@link #ready} calls. */
+  void completeSubscribers() {
+    stopped = true;
+    topics.completeSinks();
+    readyCancellations.forEach(executor::execute);
+  }
+
+  /** Ends everything that is still in progress after the last router has stopped. Idempotent. */
+  void terminate() {
+    if (terminated.getAndSet(true)) {
+      return;
+    }
+    RetainedState state = retained;
+    if (state != null) {
+      state.publishes().abort().forEach(this::completePublish);
+    }
+    int unsent = publishQueue.abort();
+    if (unsent > 0) {
+      tools.counters().count("close.unsent", unsent);
+      LOG.warn("the peer has stopped before {} published events were sent", unsent);
+    }
+    completeSubscribers();
+  }
+
+  private GossipMessage createMessage(String topic, Bytes data, boolean traceRequested) {
+    TopicTable.Entry entry = topics.get(checkName(topic));
+    Tracer current = tracer;
+    boolean traced =
+        current != null && entry.isPublic() && current.shouldTrace(topic, traceRequested);
+    return author.create(
+        topic, data, Objects.requireNonNullElse(entry.config, defaults()).policy(), traced);
+  }
+
+  /** Sends a command to the router. If none is running, calls {@code onDequeued} and fails. */
+  private boolean execute(GossipsubCommand command, Runnable onDequeued) {
+    GossipsubShell current = router.get();
+    if (current == null) {
+      onDequeued.run();
+      return false;
+    }
+    current.self.tell(new GossipsubModule.Execute(command, onDequeued));
+    return true;
+  }
+
+  private void wakeRouter() {
+    if (wakePending.compareAndSet(false, true)) {
+      GossipsubShell current = router.get();
+      if (current != null) {
+        current.self.tell(new GossipsubModule.Wake());
+      }
+    }
   }
 }

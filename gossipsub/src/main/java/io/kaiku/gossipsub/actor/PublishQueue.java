@@ -1,483 +1,218 @@
 package io.kaiku.gossipsub.actor;
 
-import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.protocol.CarrierEvent;
-import io.kaiku.node.protocol.Registration;
-import io.kaiku.node.protocol.Tools;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.Deque;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
-import java.util.Queue;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Every publish from the request to its answer: outside while there is no room, then in the lane of
- * its topic until the router takes it, then on its way until its peers have confirmed it or are
- * late. It outlives the router: what one router had written to nobody is given to the next.
- * Thread-safe, bounded.
+ * Passes publishes from application threads to the router, and completes their futures. It limits
+ * the number and size of the publishes that have no result yet, and blocks callers beyond that
+ * limit. It outlives the router. Thread-safe.
  */
-public final class PublishQueue {
-  /** How much longer a first peer is waited for than further ones, in milliseconds. */
-  private static final long LAST_CHANCE_MS = 1_000;
-
-  private static final Comparator<Publication> PUBLISH_ORDER =
-      Comparator.comparingLong(publication -> publication.token);
-
-  private final int maxWaiting;
-  private final long maxWaitingBytes;
-  private final Tools tools;
+final class PublishQueue {
+  private final int maxMessages;
+  private final long maxBytes;
   private final Executor executor;
-  private final Runnable wake;
+  private final Runnable wakeRouter;
 
-  /** Those that have room, by token, and what their payload takes. */
-  private final Map<Long, Publication> all = new LinkedHashMap<>();
+  /** The requests that exceed the limits, in arrival order. */
+  private final Deque<Request> blocked = new ArrayDeque<>();
 
-  private long bytes;
+  /** The requests within the limits, by token. */
+  private final Map<Long, Request> admitted = new LinkedHashMap<>();
 
-  private final Deque<Publication> outside = new ArrayDeque<>();
-  private final Map<String, Queue<Publication>> lanes = new LinkedHashMap<>();
-  private final Map<Bytes, List<Publication>> onTheirWay = new HashMap<>();
-  private final TreeSet<Publication> deadlines =
-      new TreeSet<>(
-          Comparator.<Publication>comparingLong(one -> one.deadlineMs)
-              .thenComparingLong(one -> one.token));
-  private final List<CompletableFuture<Void>> idle = new ArrayList<>();
+  /** The most recently admitted messages, which the router has not taken yet. */
+  private final List<GossipMessage> unsubmitted = new ArrayList<>();
 
-  private @Nullable Registration alarm;
-  private long alarmMs;
+  private final List<CompletableFuture<Void>> idleListeners = new ArrayList<>();
+  private long admittedBytes;
   private long lastToken;
-  private boolean stopping;
+  private boolean closed;
 
-  private static final class Publication {
-    final long token;
-    final String topic;
+  private static final class Request {
     final GossipMessage message;
-    final CompletableFuture<Void> entered = new CompletableFuture<>();
-    final CompletableFuture<PublishResult> answer = new CompletableFuture<>();
+    final CompletableFuture<Void> unblocked = new CompletableFuture<>();
+    final CompletableFuture<PublishResult> result = new CompletableFuture<>();
 
-    /** The id, since a router has handed it to peers. */
-    @Nullable Bytes id;
-
-    /** Peers of which nothing is heard yet. */
-    final Set<PeerId> open = new LinkedHashSet<>();
-
-    /** Those of them that are waited for. */
-    final Set<PeerId> awaited = new HashSet<>();
-
-    final List<PeerId> received = new ArrayList<>(4);
-    final List<PeerId> written = new ArrayList<>(0);
-
-    /** Data centres that it has reached through others, and those that it is expected to. */
-    final List<String> beyond = new ArrayList<>(0);
-
-    Set<String> expected = Set.of();
-
-    /** Why the last peer that lost the message did so; null if no peer has lost it. */
-    CarrierEvent.@Nullable Cause loss;
-
-    long deadlineMs;
-    boolean begun;
-    boolean lastChance;
-
-    Publication(long token, GossipMessage message) {
-      this.token = token;
-      this.topic = message.topic();
+    Request(GossipMessage message) {
       this.message = message;
     }
-
-    boolean isWritten() {
-      return !received.isEmpty() || !written.isEmpty();
-    }
-
-    /** Whether the message was dropped on the way to every peer that it was queued for. */
-    boolean isLost() {
-      return loss != null && open.isEmpty() && !isWritten() && beyond.isEmpty();
-    }
   }
 
   /**
-   * Nothing is being published.
+   * Creates an empty queue.
    *
-   * @param maxWaiting how many messages may be without an answer at a time
-   * @param maxWaitingBytes what their payload may take
-   * @param executor completes the answers, so that what users do then does not delay the router
-   * @param wake called on any thread when {@link #next} may have something
+   * @param maxBytes the limit for the sum of the payloads; a single message may exceed it
+   * @param executor completes the futures, so that application callbacks do not delay the router
+   * @param wakeRouter called on any thread when {@link #poll} has messages
    */
-  public PublishQueue(
-      int maxWaiting, long maxWaitingBytes, Tools tools, Executor executor, Runnable wake) {
-    this.maxWaiting = maxWaiting;
-    this.maxWaitingBytes = maxWaitingBytes;
-    this.tools = tools;
+  PublishQueue(int maxMessages, long maxBytes, Executor executor, Runnable wakeRouter) {
+    this.maxMessages = maxMessages;
+    this.maxBytes = maxBytes;
     this.executor = executor;
-    this.wake = wake;
+    this.wakeRouter = wakeRouter;
   }
 
-  /**
-   * Publishes a message; the answer fails with {@link PublishException}.
-   *
-   * @param maxBlockMs for how long the caller is blocked while there is no room; negative: it is
-   *     not, and the message waits for its turn, so that callers bound how many they have
-   */
-  public CompletionStage<PublishResult> publish(GossipMessage message, long maxBlockMs) {
-    Publication publication;
+  /** Queues a message; see {@link PubSub#publish}. */
+  CompletionStage<PublishResult> publish(GossipMessage message, long maxBlockMs) {
+    var request = new Request(message);
     synchronized (this) {
-      if (stopping) {
+      if (closed) {
         return CompletableFuture.failedFuture(new PublishException.Stopping(message.topic()));
       }
-      publication = new Publication(++lastToken, message);
-      outside.add(publication);
+      blocked.add(request);
       admit();
     }
-    if (maxBlockMs >= 0 && !hasEntered(publication, maxBlockMs) && withdraw(publication)) {
+    if (maxBlockMs >= 0 && !awaitUnblocked(request, maxBlockMs) && cancelIfBlocked(request)) {
       return CompletableFuture.failedFuture(
-          new PublishException.QueueFull(maxWaiting, maxWaitingBytes, maxBlockMs));
+          new PublishException.QueueFull(maxMessages, maxBytes, maxBlockMs));
     }
-    return publication.answer.minimalCompletionStage();
+    return request.result.minimalCompletionStage();
   }
 
-  /** Publishes messages with nothing between them; they wait for their turn. */
-  public synchronized List<CompletionStage<PublishResult>> publishAll(
-      List<GossipMessage> messages) {
+  /** Queues messages consecutively, without blocking. */
+  synchronized List<CompletionStage<PublishResult>> publishAll(List<GossipMessage> messages) {
     return messages.stream().map(message -> publish(message, -1)).toList();
   }
 
-  /**
-   * What the router should do next; null: nothing now.
-   *
-   * @param hasRoom whether the peers of a topic take more
-   */
-  public synchronized @Nullable GossipsubCommand next(Predicate<String> hasRoom) {
-    for (var lane : lanes.entrySet()) {
-      if (hasRoom.test(lane.getKey())) {
-        return next(lane.getKey(), lane.getValue());
-      }
+  /** Returns the messages that were admitted since the last call, or null if there are none. */
+  synchronized @Nullable Publish poll() {
+    if (unsubmitted.isEmpty()) {
+      return null;
     }
-    return null;
+    var command = new Publish(lastToken - unsubmitted.size() + 1, List.copyOf(unsubmitted));
+    unsubmitted.clear();
+    return command;
   }
 
-  /** Whether something waits for the router. */
-  public synchronized boolean isWaiting() {
-    return !lanes.isEmpty();
+  /** Returns all admitted messages, because a crashed router may have lost some that it polled. */
+  synchronized List<Publish> pollAll() {
+    unsubmitted.clear();
+    return admitted.entrySet().stream()
+        .map(entry -> new Publish(entry.getKey(), entry.getValue().message))
+        .toList();
   }
 
-  /** Each topic in its turn. */
-  private GossipsubCommand next(String topic, Queue<Publication> lane) {
-    lanes.remove(topic);
-    Publication first = lane.remove();
-    if (!lane.isEmpty()) {
-      lanes.put(topic, lane);
-    }
-    Bytes id = first.id;
-    if (id != null) {
-      return new GossipsubCommand.Resend(first.token, id, first.message);
-    }
-    boolean again = first.begun;
-    first.begun = true;
-    return new GossipsubCommand.Publish(first.token, first.message, again);
+  /** Returns whether a command from {@link #pollAll} still has no result. */
+  synchronized boolean isUnfinished(Publish command) {
+    return admitted.containsKey(command.firstToken());
   }
 
-  /**
-   * The router has handed a message to peers.
-   *
-   * @param patienceMs how long the news that a peer has it may take, in milliseconds; 0: it is not
-   *     waited for
-   * @param beyond data centres whose word is waited for, too, and for how long
-   */
-  public synchronized void published(
-      long token,
-      Bytes id,
-      List<PeerId> peers,
-      ToLongFunction<PeerId> patienceMs,
-      Map<String, Long> beyond) {
-    Publication publication = all.get(token);
-    if (publication == null) {
-      return;
+  synchronized boolean hasUnsubmitted() {
+    return !unsubmitted.isEmpty();
+  }
+
+  /** Completes a publish. Returns false if it already has a result. */
+  synchronized boolean complete(long token, PublishResult result) {
+    Request request = remove(token);
+    if (request != null) {
+      executor.execute(() -> request.result.complete(result));
     }
-    publication.id = id;
-    publication.loss = null;
-    publication.expected = beyond.keySet();
-    long longestMs = beyond.isEmpty() ? 0 : Collections.max(beyond.values());
-    for (PeerId peer : peers) {
-      publication.open.add(peer);
-      long peerMs = patienceMs.applyAsLong(peer);
-      if (peerMs > 0) {
-        publication.awaited.add(peer);
-        longestMs = Math.max(longestMs, peerMs);
-      }
-    }
-    if (publication.awaited.isEmpty()) {
-      answer(publication);
-    } else {
-      onTheirWay.computeIfAbsent(id, first -> new ArrayList<>(1)).add(publication);
-      publication.deadlineMs = nowMs() + longestMs;
-      deadlines.add(publication);
-      arm();
+    return request != null;
+  }
+
+  /** Fails a publish with an exception for its topic, unless it already has a result. */
+  synchronized void fail(long token, Function<String, PublishException> failure) {
+    Request request = remove(token);
+    if (request != null) {
+      fail(request, failure.apply(request.message.topic()));
     }
   }
 
-  /** The router refused a message. */
-  public synchronized void refused(long token, String remedy) {
-    Publication publication = all.get(token);
-    if (publication != null) {
-      leave(publication);
-      fail(publication, new PublishException.Rejected(publication.topic, remedy));
+  /** Returns a future that completes when no publish is in progress. */
+  synchronized CompletionStage<Void> whenIdle() {
+    var idle = new CompletableFuture<Void>();
+    idleListeners.add(idle);
+    notifyIfIdle();
+    return idle;
+  }
+
+  /** Rejects the blocked publishes and all later ones. */
+  synchronized void close() {
+    closed = true;
+    for (Request request : blocked) {
+      request.unblocked.complete(null);
+      fail(request, new PublishException.Stopping(request.message.topic()));
     }
+    blocked.clear();
   }
 
-  /** What became of a message on its way to a peer; messages of several topics may share an id. */
-  public synchronized void carried(Bytes id, PeerId peer, CarrierEvent what) {
-    for (Publication publication : onTheirWay.getOrDefault(id, List.of())) {
-      if (publication.open.remove(peer)) {
-        settled(publication, peer, what);
-        return;
-      }
-    }
+  /** Closes the queue, fails the admitted publishes, and returns their number. */
+  synchronized int abort() {
+    close();
+    unsubmitted.clear();
+    List<Long> tokens = List.copyOf(admitted.keySet());
+    tokens.forEach(token -> fail(token, PublishException.Stopping::new));
+    return tokens.size();
   }
 
-  /** A message has entered a data centre through others. */
-  public synchronized void reached(Bytes id, String dataCentre) {
-    for (Publication publication : List.copyOf(onTheirWay.getOrDefault(id, List.of()))) {
-      publication.beyond.add(dataCentre);
-      if (publication.awaited.isEmpty() && publication.beyond.containsAll(publication.expected)) {
-        answer(publication);
-      }
-    }
-  }
-
-  private void settled(Publication publication, PeerId peer, CarrierEvent what) {
-    switch (what) {
-      case CarrierEvent.Received received -> publication.received.add(peer);
-      case CarrierEvent.Written written -> publication.written.add(peer);
-      // It was cancelled because the peer has said that it has it.
-      case CarrierEvent.Lost lost when lost.cause() == CarrierEvent.Cause.CANCELLED ->
-          publication.received.add(peer);
-      case CarrierEvent.Lost lost -> publication.loss = lost.cause();
-    }
-    publication.awaited.remove(peer);
-    if (!publication.awaited.isEmpty()) {
-      return;
-    }
-    boolean lost = publication.isLost();
-    if (lost && publication.loss == CarrierEvent.Cause.DISCONNECTED && !stopping) {
-      forget(publication);
-      enqueue(publication);
-      wake.run();
-    } else if (lost || publication.beyond.containsAll(publication.expected)) {
-      answer(publication);
-    }
-  }
-
-  /** Lanes are sorted by token, so a message that is sent again regains its original position. */
-  private void enqueue(Publication publication) {
-    lanes
-        .computeIfAbsent(publication.topic, first -> new PriorityQueue<>(PUBLISH_ORDER))
-        .add(publication);
-  }
-
-  /**
-   * A router begins, whose predecessor is gone with its queues: what was written to somebody is
-   * answered as it is, everything else is published from the beginning.
-   */
-  public synchronized void begin() {
-    lanes.clear();
-    onTheirWay.clear();
-    deadlines.clear();
-    for (Publication publication : List.copyOf(all.values())) {
-      if (publication.isWritten()) {
-        answer(publication);
-      } else {
-        publication.id = null;
-        publication.open.clear();
-        publication.awaited.clear();
-        enqueue(publication);
-      }
-    }
-  }
-
-  /** Completes when everything that is published by now, and what comes meanwhile, is answered. */
-  public synchronized CompletionStage<Void> idle() {
-    CompletableFuture<Void> stage = new CompletableFuture<>();
-    idle.add(stage);
-    tellIdle();
-    return stage;
-  }
-
-  /** No more is taken; what had no room yet is refused. */
-  public synchronized void stop() {
-    stopping = true;
-    for (Publication late : outside) {
-      late.entered.complete(null);
-      fail(late, new PublishException.Stopping(late.topic));
-    }
-    outside.clear();
-  }
-
-  /** The peer is gone: everything is answered as it is; how many had been sent to nobody. */
-  public synchronized int end() {
-    stop();
-    int unsent = 0;
-    for (Publication publication : List.copyOf(all.values())) {
-      if (publication.id == null || publication.isLost()) {
-        unsent++;
-        leave(publication);
-        fail(publication, new PublishException.Stopping(publication.topic));
-      } else {
-        answer(publication);
-      }
-    }
-    return unsent;
-  }
-
-  /** How many publishes are not answered yet. */
-  public synchronized int size() {
-    return all.size();
-  }
-
-  /** Lets in, in their order, those for which there is room. */
   private void admit() {
-    boolean any = false;
-    for (Publication next = outside.peek(); next != null && fits(next); next = outside.peek()) {
-      outside.remove();
-      all.put(next.token, next);
-      bytes += next.message.data().size();
-      enqueue(next);
-      next.entered.complete(null);
-      any = true;
+    long before = lastToken;
+    while (!blocked.isEmpty() && fits(blocked.element().message)) {
+      Request request = blocked.remove();
+      admitted.put(++lastToken, request);
+      admittedBytes += request.message.data().size();
+      unsubmitted.add(request.message);
+      request.unblocked.complete(null);
     }
-    if (any) {
-      wake.run();
+    if (lastToken != before) {
+      wakeRouter.run();
     }
   }
 
-  private boolean fits(Publication next) {
-    return all.isEmpty()
-        || (all.size() < maxWaiting && bytes + next.message.data().size() <= maxWaitingBytes);
+  private boolean fits(GossipMessage message) {
+    return admitted.isEmpty()
+        || (admitted.size() < maxMessages && admittedBytes + message.data().size() <= maxBytes);
   }
 
-  private static boolean hasEntered(Publication publication, long maxBlockMs) {
+  private static boolean awaitUnblocked(Request request, long maxBlockMs) {
     try {
-      publication.entered.get(maxBlockMs, TimeUnit.MILLISECONDS);
+      request.unblocked.get(maxBlockMs, TimeUnit.MILLISECONDS);
       return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return false;
-    } catch (ExecutionException | TimeoutException late) {
+    } catch (ExecutionException | TimeoutException e) {
       return false;
     }
   }
 
-  /** Whether it still was outside. */
-  private synchronized boolean withdraw(Publication publication) {
-    return outside.remove(publication);
+  private synchronized boolean cancelIfBlocked(Request request) {
+    return blocked.remove(request);
   }
 
-  private void answer(Publication publication) {
-    leave(publication);
-    Bytes id = publication.id;
-    if (publication.isLost()) {
-      tools.counters().count("publish.lost");
-      fail(
-          publication,
-          publication.loss == CarrierEvent.Cause.DISCONNECTED
-              ? new PublishException.Stopping(publication.topic)
-              : new PublishException.Lost(publication.loss == CarrierEvent.Cause.EXPIRED));
-    } else if (id != null) {
-      List<PeerId> sent = new ArrayList<>(publication.written);
-      sent.addAll(publication.open);
-      var published =
-          new PublishResult(publication.topic, id, publication.received, sent, publication.beyond);
-      executor.execute(() -> publication.answer.complete(published));
+  private @Nullable Request remove(long token) {
+    Request request = admitted.remove(token);
+    if (request != null) {
+      admittedBytes -= request.message.data().size();
+      admit();
+      notifyIfIdle();
     }
+    return request;
   }
 
-  private void fail(Publication publication, PublishException why) {
-    executor.execute(() -> publication.answer.completeExceptionally(why));
+  private void fail(Request request, PublishException failure) {
+    executor.execute(() -> request.result.completeExceptionally(failure));
   }
 
-  private void leave(Publication publication) {
-    all.remove(publication.token);
-    bytes -= publication.message.data().size();
-    forget(publication);
-    admit();
-    tellIdle();
-  }
-
-  /** It is on its way no more. */
-  private void forget(Publication publication) {
-    deadlines.remove(publication);
-    if (publication.id != null) {
-      onTheirWay.computeIfPresent(
-          publication.id,
-          (id, same) -> {
-            same.remove(publication);
-            return same.isEmpty() ? null : same;
-          });
+  private void notifyIfIdle() {
+    if (admitted.isEmpty() && blocked.isEmpty()) {
+      idleListeners.forEach(idle -> executor.execute(() -> idle.complete(null)));
+      idleListeners.clear();
     }
-  }
-
-  private void tellIdle() {
-    if (all.isEmpty() && outside.isEmpty()) {
-      idle.forEach(stage -> executor.execute(() -> stage.complete(null)));
-      idle.clear();
-    }
-  }
-
-  /** Sets the alarm for the first deadline. */
-  private void arm() {
-    if (deadlines.isEmpty()) {
-      return;
-    }
-    long firstMs = deadlines.first().deadlineMs;
-    if (alarm == null || firstMs < alarmMs) {
-      if (alarm != null) {
-        alarm.close();
-      }
-      alarmMs = firstMs;
-      alarm = tools.alarms().in(Math.max(1, firstMs - nowMs()), this::rang);
-    }
-  }
-
-  private synchronized void rang() {
-    alarm = null;
-    long nowMs = nowMs();
-    while (!deadlines.isEmpty() && deadlines.first().deadlineMs - nowMs <= 0) {
-      Publication due = deadlines.first();
-      if (due.isWritten() || due.lastChance) {
-        answer(due);
-      } else {
-        deadlines.remove(due);
-        due.lastChance = true;
-        due.deadlineMs = nowMs + LAST_CHANCE_MS;
-        deadlines.add(due);
-      }
-    }
-    arm();
-  }
-
-  private long nowMs() {
-    return tools.clock().nowMs();
   }
 }

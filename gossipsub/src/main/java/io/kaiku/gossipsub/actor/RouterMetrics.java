@@ -44,7 +44,7 @@ final class RouterMetrics
 
   final LongConsumer heartbeatNanos = Metrics.timer("gossipsub.heartbeat.duration", Map.of());
 
-  private final PeerId self;
+  private final TopicCounters topicCounters;
   private final Tools tools;
   private final Map<String, String> tags;
   private final List<Counters> all = new ArrayList<>();
@@ -63,8 +63,8 @@ final class RouterMetrics
   private final Counters penalties;
   private final Consumer<Map<String, Double>> below;
 
-  RouterMetrics(PeerId self, Tools tools, LongAdder allDuplicates) {
-    this.self = self;
+  RouterMetrics(PeerId self, Tools tools, TopicCounters topicCounters, LongAdder allDuplicates) {
+    this.topicCounters = topicCounters;
     this.tools = tools;
     this.tags = Map.of("peer", Metrics.peerTag(self));
     this.received = by("topic", "message.received");
@@ -109,25 +109,38 @@ final class RouterMetrics
     }
   }
 
-  void delivered(GossipsubEvent.Delivered event) {
-    String topic = event.message().topic();
-    if (event.from().equals(self)) {
+  void onDelivered(String topic, boolean local, boolean isPublic) {
+    TopicCounters.Counts counts = topicCounters.of(topic);
+    if (counts.isPublic != isPublic) {
+      counts.isPublic = isPublic;
+    }
+    if (local) {
+      counts.published.increment();
       published.count(topic);
     } else {
+      counts.received.increment();
       received.count(topic);
       delivered.count(topic);
     }
   }
 
+  /** Records messages that local subscribers have lost. */
+  void onMissed(String topic, long count) {
+    if (count > 0) {
+      topicCounters.of(topic).addMissed(count);
+      tools.counters().count("subscriber.missed", count);
+    }
+  }
+
   /** A copy that the router has not seen; on any thread. */
-  void sifted(String topic) {
+  void onEarlyDuplicate(String topic) {
     rpcsIn.count("publish");
     duplicates.count(topic);
     tools.counters().count("refused.duplicate");
   }
 
   /** Records a local message that was dropped because no remote peer subscribed to its topic. */
-  void unclaimed(String topic) {
+  void onUnclaimed(String topic) {
     if (topic.equals(PubSub.OVERLAY_TOPIC)) {
       return;
     }
@@ -154,7 +167,7 @@ final class RouterMetrics
     }
   }
 
-  void refused(GossipsubEvent.Dropped event) {
+  void onDropped(GossipsubEvent.Dropped event) {
     String topic = event.topic();
     tools.counters().count(REFUSED.getOrDefault(event.reason(), "refused"), event.count());
     switch (event.reason()) {
@@ -217,7 +230,7 @@ final class RouterMetrics
   }
 
   /** Each heartbeat. */
-  void scored(Map<PeerId, Score> scores, ScoreParams.Thresholds thresholds) {
+  void onScores(Map<PeerId, Score> scores, ScoreParams.Thresholds thresholds) {
     Map<String, Double> counts =
         new HashMap<>(
             Map.of(

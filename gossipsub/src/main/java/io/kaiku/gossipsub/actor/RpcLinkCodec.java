@@ -9,6 +9,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.LinkCodec;
+import io.kaiku.node.carrier.LinkCodec.Frame;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** RPCs on links; of what is published the publisher is told the fate. */
@@ -16,11 +18,11 @@ final class RpcLinkCodec implements LinkCodec<Rpc> {
   private final RpcCodec codec;
 
   private final String dataCentre;
-  private final DuplicateFilter sieve;
+  private final Predicate<GossipMessage> dropIfDuplicate;
 
-  RpcLinkCodec(int maxRpcBytes, String dataCentre, DuplicateFilter sieve) {
+  RpcLinkCodec(int maxRpcBytes, String dataCentre, Predicate<GossipMessage> dropIfDuplicate) {
     this.dataCentre = dataCentre;
-    this.sieve = sieve;
+    this.dropIfDuplicate = dropIfDuplicate;
     this.codec = new RpcCodec(maxRpcBytes);
   }
 
@@ -29,7 +31,7 @@ final class RpcLinkCodec implements LinkCodec<Rpc> {
       throws MalformedException {
     Rpc rpc = codec.decode(message);
     GossipMessage only = rpc.singleMessage();
-    return only != null && sieve.holdsBack(only) ? null : rpc;
+    return only != null && dropIfDuplicate.test(only) ? null : rpc;
   }
 
   @Override

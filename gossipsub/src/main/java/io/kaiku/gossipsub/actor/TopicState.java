@@ -23,7 +23,7 @@ public record TopicState(
   }
 
   /** A topic that we have not joined and without peers. */
-  static TopicState alone(String topic) {
+  static TopicState empty(String topic) {
     return new TopicState(topic, false, List.of(), List.of(), List.of());
   }
 }

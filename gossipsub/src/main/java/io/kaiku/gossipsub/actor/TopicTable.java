@@ -2,335 +2,186 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.actor.PubSub.Sink;
 import io.kaiku.gossipsub.actor.PubSub.TopicValidator;
-import io.kaiku.gossipsub.actor.PubSub.Tracer;
-import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.TopicConfig;
-import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Registration;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * What local users want of topics. It outlives the router, which is told the difference to what it
- * knows. Thread-safe, bounded.
+ * The topics as the application wants them: their configuration, validator and subscribers. It
+ * outlives the router, to which {@link TopicReconciler} applies the changes. Thread-safe.
  */
 final class TopicTable {
-  private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
-
-  /** What the fields around a topic's name take where it is announced, at most. */
-  private static final int ANNOUNCED_BYTES = 10;
-
-  private static final Tracer NOBODY =
-      new Tracer() {
-        @Override
-        public boolean shouldTrace(String topic, boolean wished) {
-          return false;
-        }
-
-        @Override
-        public void onDelivered(Delivered message, boolean own, long missed) {}
-      };
-
-  volatile Tracer witness = NOBODY;
+  /** The most that the protobuf fields around a topic name add to a subscription, in bytes. */
+  private static final int SUBSCRIPTION_OVERHEAD_BYTES = 10;
 
   private final GossipsubSettings settings;
-  private final TopicConfig defaults;
-  private final Executor executor;
-  private final Runnable wake;
+  private final Runnable wakeRouter;
+  private final Entry absent = new Entry();
   private final Map<String, Entry> entries = new LinkedHashMap<>();
   private final Set<String> changed = new LinkedHashSet<>();
-
-  /** Topics whose state somebody watches. */
-  private final Set<String> watched = ConcurrentHashMap.newKeySet();
-
   private int joinedTopics;
   private long announcedBytes;
-  private boolean complete;
+  private boolean completed;
 
-  private static final class Entry {
+  /** One topic. Any thread may read it; it is changed only under the lock of the table. */
+  static final class Entry {
     final List<Sink> sinks = new CopyOnWriteArrayList<>();
+    volatile @Nullable TopicConfig config;
+    volatile @Nullable TopicValidator validator;
+    private int joins;
 
-    final List<Watcher> watchers = new ArrayList<>(1);
-    @Nullable TopicConfig config;
-    @Nullable TopicValidator validator;
-    int joins;
-    TopicState state;
-
-    Entry(TopicState state) {
-      this.state = state;
-    }
-
-    /** Whether its subscribers are no secret. */
-    boolean isOpen() {
-      return config == null || config.access().subscribers() == null;
-    }
-
-    boolean isTracked() {
-      return state.joined() || !watchers.isEmpty();
-    }
-
-    boolean isWanted() {
-      return joins > 0 || config != null || validator != null || !watchers.isEmpty();
+    /** Returns whether the topic has no subscriber allow-list, so it may be traced and listed. */
+    boolean isPublic() {
+      TopicConfig current = config;
+      return current == null || current.access().subscribers() == null;
     }
   }
 
   /**
-   * What the router should know of a topic.
+   * The state that the router should have for a topic.
    *
-   * @param config null: the defaults
+   * @param config null for the defaults
    */
-  record Wanted(@Nullable TopicConfig config, boolean joined) {
-    static final Wanted NOTHING = new Wanted(null, false);
+  record Desired(@Nullable TopicConfig config, boolean joined) {
+    static final Desired NONE = new Desired(null, false);
   }
 
   /**
-   * Nobody wants anything yet.
+   * Creates an empty table.
    *
-   * @param wake called when the router should know something else than before
+   * @param wakeRouter called when {@link #pollChanged} has topics
    */
-  TopicTable(GossipsubSettings settings, Executor executor, Runnable wake) {
+  TopicTable(GossipsubSettings settings, Runnable wakeRouter) {
     this.settings = settings;
-    this.defaults = settings.router().topicDefaults();
-    this.executor = executor;
-    this.wake = wake;
+    this.wakeRouter = wakeRouter;
   }
 
-  /** Topics that were changed since the last call. */
-  synchronized List<String> takeChanged() {
-    if (changed.isEmpty()) {
-      return List.of();
-    }
-    List<String> names = new ArrayList<>(changed);
-    changed.clear();
-    return names;
+  /** Returns the entry of a topic, or an empty one if the topic is not in use. */
+  synchronized Entry get(String topic) {
+    return entries.getOrDefault(topic, absent);
   }
 
-  /** All topics. */
+  synchronized Desired desired(String topic) {
+    Entry entry = get(topic);
+    boolean validated = entry.validator != null;
+    TopicConfig config =
+        entry.config == null && validated ? settings.router().topicDefaults() : entry.config;
+    return new Desired(config == null ? null : config.withValidation(validated), entry.joins > 0);
+  }
+
   synchronized List<String> names() {
     return List.copyOf(entries.keySet());
   }
 
-  synchronized Wanted wanted(String topic) {
-    Entry entry = entries.get(topic);
-    if (entry == null) {
-      return Wanted.NOTHING;
+  /** Returns the topics in use that have no subscriber allow-list. */
+  synchronized List<String> publicNames() {
+    return entries.keySet().stream().filter(topic -> get(topic).isPublic()).toList();
+  }
+
+  /** Returns the topics that have changed since the last call. */
+  synchronized List<String> pollChanged() {
+    List<String> names = List.copyOf(changed);
+    changed.clear();
+    return names;
+  }
+
+  /** Schedules a topic for reconciliation, and removes its entry if it is no longer in use. */
+  synchronized void markChanged(String topic) {
+    Entry entry = get(topic);
+    if (entry.joins == 0 && entry.config == null && entry.validator == null) {
+      entries.remove(topic);
     }
-    boolean validated = entry.validator != null;
-    TopicConfig config = entry.config == null && validated ? defaults : entry.config;
-    return new Wanted(config == null ? null : config.withValidation(validated), entry.joins > 0);
+    changed.add(topic);
+    wakeRouter.run();
   }
 
   synchronized void configure(String topic, TopicConfig config) {
-    entry(topic).config = config;
-    change(topic);
+    getOrCreate(topic).config = config;
+    markChanged(topic);
   }
 
   synchronized void unconfigure(String topic) {
-    Entry entry = entries.get(topic);
-    if (entry != null && entry.config != null) {
+    Entry entry = get(topic);
+    if (entry.config != null) {
       entry.config = null;
-      left(topic, entry);
+      markChanged(topic);
     }
   }
 
-  synchronized @Nullable TopicValidator validator(String topic) {
-    Entry entry = entries.get(topic);
-    return entry == null ? null : entry.validator;
-  }
-
-  synchronized Registration validate(String topic, TopicValidator validator) {
-    Entry entry = entry(topic);
+  synchronized Registration registerValidator(String topic, TopicValidator validator) {
+    Entry entry = getOrCreate(topic);
     if (entry.validator != null) {
       throw new IllegalStateException(
-          topic + " has a validator: close its registration before another is set");
+          topic + " already has a validator: close its registration before setting another");
     }
     entry.validator = validator;
-    change(topic);
-    return once(
-        () -> {
-          entry.validator = null;
-          left(topic, entry);
-        });
+    return register(topic, () -> entry.validator = null);
   }
 
-  /** Joins a topic for a sink, which is there before the router can see that it is joined. */
+  /** Joins a topic. The sink is in place before the router can see that the topic is joined. */
   synchronized Registration join(String topic, @Nullable Sink sink) {
-    if (!wanted(topic).joined()) {
-      reserveSlot(topic);
+    if (get(topic).joins == 0) {
+      checkLimits(topic);
+      account(topic, 1);
     }
-    Entry entry = entry(topic);
+    Entry entry = getOrCreate(topic);
     entry.joins++;
-    change(topic);
     if (sink != null) {
       entry.sinks.add(sink);
-      if (complete) {
+      if (completed) {
         sink.complete();
       }
     }
-    return once(
+    return register(
+        topic,
         () -> {
           if (--entry.joins == 0) {
-            releaseSlot(topic);
+            account(topic, -1);
           }
           entry.sinks.remove(sink);
-          left(topic, entry);
         });
   }
 
-  /** Hands a message to those who joined its topic; only in the actor of the router. */
-  void deliver(Delivered delivered, boolean own, long nowMs, Counters counters) {
-    Entry entry;
-    synchronized (this) {
-      entry = entries.get(delivered.message().topic());
-    }
-    long missed = 0;
-    if (entry != null) {
-      for (Sink sink : entry.sinks) {
-        missed += sink.deliver(delivered, own, nowMs);
-      }
-    }
-    if (missed > 0) {
-      counters.count("subscriber.missed", missed);
-    }
-    if (entry == null || entry.isOpen()) {
-      witness.onDelivered(delivered, own, missed);
-    }
-  }
-
-  /** Reports dropped messages to the subscribers of a topic; only in the actor of the router. */
-  void missed(String topic, long count, Counters counters) {
-    for (Sink sink : sinksOf(topic)) {
-      sink.missed(count);
-      counters.count("subscriber.missed", count);
-    }
-  }
-
-  /** Returns whether the application subscribes to a topic. */
-  boolean hasSubscribers(String topic) {
-    return !topic.equals(PubSub.OVERLAY_TOPIC) && !sinksOf(topic).isEmpty();
-  }
-
-  private synchronized List<Sink> sinksOf(String topic) {
-    Entry entry = entries.get(topic);
-    return entry == null ? List.of() : entry.sinks;
-  }
-
-  /** Whether the next message of ours in a topic is to be traced. */
-  boolean traces(String topic, boolean wished) {
-    Entry entry;
-    synchronized (this) {
-      entry = entries.get(topic);
-    }
-    return (entry == null || entry.isOpen()) && witness.shouldTrace(topic, wished);
-  }
-
-  /** Those that we joined, and that are no secret. */
-  synchronized List<String> joined() {
-    return entries.values().stream()
-        .filter(entry -> entry.state.joined() && entry.isOpen())
-        .map(entry -> entry.state.topic())
-        .filter(topic -> !topic.equals(PubSub.OVERLAY_TOPIC))
-        .toList();
-  }
-
-  /**
-   * Returns the state of a topic that is joined or watched; null for others, which is not kept
-   * current.
-   */
-  synchronized @Nullable TopicState tracked(String topic) {
-    Entry entry = entries.get(topic);
-    return entry != null && entry.isTracked() ? entry.state : null;
-  }
-
-  /** Watches the state of a topic, beginning with the present one. */
-  synchronized Registration watch(TopicState current, Consumer<TopicState> observer) {
-    String topic = current.topic();
-    Entry entry = entry(topic);
-    if (!entry.isTracked()) {
-      entry.state = current;
-    }
-    Watcher watcher = new Watcher(observer, executor);
-    entry.watchers.add(watcher);
-    watched.add(topic);
-    change(topic);
-    watcher.tell(entry.state);
-    return once(
-        () -> {
-          entry.watchers.remove(watcher);
-          if (entry.watchers.isEmpty()) {
-            watched.remove(topic);
-          }
-          left(topic, entry);
-        });
-  }
-
-  /** Topics whose state somebody watches; a live view. */
-  Set<String> watched() {
-    return watched;
-  }
-
-  /** The router tells of a topic. */
-  synchronized void told(TopicState state) {
-    Entry entry = entries.get(state.topic());
-    if (entry != null && !entry.state.equals(state)) {
-      entry.state = state;
-      entry.watchers.forEach(watcher -> watcher.tell(state));
-    }
-  }
-
-  /** The router is gone, and with it what it knew. */
-  synchronized void routerLost() {
-    entries.forEach((topic, entry) -> told(TopicState.alone(topic)));
-  }
-
-  /** No more messages come; who subscribes later is told so at once. */
-  synchronized void complete() {
-    complete = true;
+  /** Completes all sinks, including those that join later. */
+  synchronized void completeSinks() {
+    completed = true;
     entries.values().forEach(entry -> entry.sinks.forEach(Sink::complete));
   }
 
-  private Entry entry(String topic) {
-    return entries.computeIfAbsent(topic, first -> new Entry(TopicState.alone(topic)));
+  private Entry getOrCreate(String topic) {
+    return entries.computeIfAbsent(topic, unused -> new Entry());
   }
 
-  /** Only joined topics count towards the limits, because only they are announced to peers. */
-  private void reserveSlot(String topic) {
-    int most = settings.router().limits().peer().maxTopics();
-    if (joinedTopics + slots(topic) > most) {
+  /** Checks that another topic may be joined. Only joined topics are announced, and so limited. */
+  private void checkLimits(String topic) {
+    int maxTopics = settings.router().limits().peer().maxTopics();
+    if (joinedTopics + slots(topic) > maxTopics) {
       throw new IllegalStateException(
-          most
-              + " topics are in use, and other peers need not know more of one: leave some, or"
+          maxTopics
+              + " topics are in use, which is the most that remote peers record: leave some, or"
               + " raise kaiku.gossipsub.limits.peer.max-topics at every peer");
     }
-    long mostBytes = settings.maxAnnouncedBytes();
-    if (announcedBytes + announcedBytes(topic) > mostBytes) {
+    long maxBytes = settings.maxAnnouncedBytes();
+    if (announcedBytes + announcedBytes(topic) > maxBytes) {
       throw new IllegalStateException(
-          "the names of all topics in use take more than "
-              + mostBytes
-              + " bytes, and every new peer is told them: choose shorter names, leave some topics,"
+          "the names of the joined topics exceed the "
+              + maxBytes
+              + " bytes that can be sent to a new peer: choose shorter names, leave some topics,"
               + " or raise kaiku.gossipsub.limits.max-rpc-bytes at every peer");
     }
-    joinedTopics += slots(topic);
-    announcedBytes += announcedBytes(topic);
   }
 
-  private void releaseSlot(String topic) {
-    joinedTopics -= slots(topic);
-    announcedBytes -= announcedBytes(topic);
+  private void account(String topic, int sign) {
+    joinedTopics += sign * slots(topic);
+    announcedBytes += (long) sign * announcedBytes(topic);
   }
 
   private static int slots(String topic) {
@@ -338,81 +189,20 @@ final class TopicTable {
   }
 
   private static int announcedBytes(String topic) {
-    return ANNOUNCED_BYTES + topic.getBytes(StandardCharsets.UTF_8).length;
+    return SUBSCRIPTION_OVERHEAD_BYTES + topic.getBytes(StandardCharsets.UTF_8).length;
   }
 
-  private void change(String topic) {
-    changed.add(topic);
-    wake.run();
-  }
-
-  private void left(String topic, Entry entry) {
-    change(topic);
-    if (!entry.isWanted()) {
-      entries.remove(topic, entry);
-    }
-  }
-
-  private Registration once(Runnable undo) {
+  /** Marks a topic as changed, and returns a registration that undoes the change once. */
+  private Registration register(String topic, Runnable undo) {
+    markChanged(topic);
     AtomicBoolean open = new AtomicBoolean(true);
     return () -> {
       if (open.compareAndSet(true, false)) {
         synchronized (this) {
           undo.run();
+          markChanged(topic);
         }
       }
     };
-  }
-
-  /**
-   * Tells one observer the state of a topic, on threads of its own and one state at a time; of
-   * states that follow one another faster than it takes them, it is told the last. Thread-safe.
-   */
-  private static final class Watcher {
-    private final Consumer<TopicState> observer;
-    private final Executor executor;
-    private final AtomicReference<@Nullable TopicState> latest = new AtomicReference<>();
-    private final AtomicBoolean running = new AtomicBoolean();
-
-    Watcher(Consumer<TopicState> observer, Executor executor) {
-      this.observer = observer;
-      this.executor = executor;
-    }
-
-    /** Tells it of a state; does not wait. */
-    void tell(TopicState state) {
-      latest.set(state);
-      run();
-    }
-
-    private void run() {
-      if (latest.get() != null && running.compareAndSet(false, true)) {
-        executor.execute(this::drain);
-      }
-    }
-
-    /** Each state gets a new thread, so that no thread state passes from one call to the next. */
-    private void drain() {
-      try {
-        TopicState next = latest.getAndSet(null);
-        if (next != null) {
-          observe(next);
-        }
-      } finally {
-        running.set(false);
-      }
-      run();
-    }
-
-    private void observe(TopicState state) {
-      try {
-        observer.accept(state);
-      } catch (RuntimeException | Error thrown) {
-        LOG.atWarn()
-            .addKeyValue("topic", state.topic())
-            .setCause(thrown)
-            .log("an observer of the topic {} failed", state.topic());
-      }
-    }
   }
 }

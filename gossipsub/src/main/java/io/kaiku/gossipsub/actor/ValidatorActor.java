@@ -37,7 +37,8 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
    *
    * @param answer takes the verdict; called in the actor
    */
-  record ValidateMessage(Validate message, PubSub.TopicValidator validator, Consumer<ValidationResult> answer)
+  record ValidateMessage(
+      Validate message, PubSub.TopicValidator validator, Consumer<ValidationResult> answer)
       implements Request {}
 
   /** The topic has no validator any more: end when all is judged. */

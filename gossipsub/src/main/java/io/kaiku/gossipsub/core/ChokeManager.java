@@ -117,7 +117,9 @@ final class ChokeManager {
     }
     if (traffic.large && near.size() > wanted) {
       // By lot, not by speed: the fastest are close, and would feed one another in a circle.
-      context.shufflePrefix(near, near.size()).sort(Comparator.comparingInt(ChokeManager::claim).reversed());
+      context
+          .shufflePrefix(near, near.size())
+          .sort(Comparator.comparingInt(ChokeManager::claim).reversed());
     }
     for (int i = 0; i < near.size(); i++) {
       Member member = near.get(i);

@@ -1,125 +1,123 @@
-package io.kaiku.gossipsub.actor;
+package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Function;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The data centres that our messages reach only through others, and whose word a publish waits for:
- * those that have answered in its topic before, and at first those to which we have no connection.
- * One that lags is not waited for, so it slows nobody else. Only in the actor of the router.
+ * Decides which remote data centres a publish waits for, and for how long. It covers data centres
+ * that a message reaches only through other peers, and that acknowledge it with {@code Reached}.
+ *
+ * <p>A publish waits for a data centre that has acknowledged in the topic before, or that has no
+ * connection to this peer. It does not wait for one that lags behind.
  */
 final class DataCentreAcks {
-  /** The longest wait for an answer, and for how long a data centre that was late counts so. */
-  private static final long PATIENCE_MS = 1_000;
+  /** The longest adaptive timeout, and how long a data centre is skipped after a late response. */
+  private static final long MAX_TIMEOUT_MS = 1_000;
 
-  /** Peers choose their labels; further ones are neither waited for nor named. */
+  private static final long REFRESH_MS = 100;
+
+  /** Remote peers choose their labels, so further ones are neither awaited nor reported. */
   private static final int MAX_DATA_CENTRES = 32;
 
   private static final int MAX_TOPICS = 10_000;
 
-  /** The other data centres of the network, and whether there is a connection to each. */
-  volatile Supplier<Map<String, Boolean>> known = Map::of;
-
-  private final LongSupplier clock;
   private final long minTimeoutMs;
 
   /** By topic and data centre. */
-  private final LinkedHashMap<String, Map<String, Answers>> topics = new LinkedHashMap<>();
+  private final LinkedHashMap<String, Map<String, Estimator>> topics = new LinkedHashMap<>();
 
-  private Map<String, Boolean> connected = Map.of();
-  private long lookedMs;
+  private final Map<String, Boolean> connected = new LinkedHashMap<>();
+  private long refreshedMs;
 
-  /** How a data centre answers, judged by one message at a time. */
-  private final class Answers {
+  /** Estimates the response time of one data centre from one sampled message at a time. */
+  private final class Estimator {
     private @Nullable Bytes sample;
     private long sentMs;
-    private long usualMs = PATIENCE_MS;
+    private long smoothedMs = MAX_TIMEOUT_MS;
     private long lateUntilMs = Long.MIN_VALUE;
 
-    /** How long the answer to a message that is sent now is waited for. */
-    long sent(Bytes id, long nowMs) {
+    /** Returns the timeout for a message that is sent now, or 0 if the data centre lags. */
+    long onSent(Bytes id, long nowMs) {
       if (sample == null) {
         sample = id;
         sentMs = nowMs;
       }
-      return nowMs < lateUntilMs || nowMs - sentMs >= patienceMs() ? 0 : patienceMs();
+      return nowMs < lateUntilMs || nowMs - sentMs >= timeoutMs() ? 0 : timeoutMs();
     }
 
-    /** Follows a shorter time at once and a longer one slowly, as receipts do. */
-    void answered(Bytes id, long nowMs) {
-      long tookMs = Math.min(PATIENCE_MS, nowMs - sentMs);
-      boolean late = sample != null && tookMs >= patienceMs();
+    /** Adopts a shorter response time at once, and a longer one gradually. */
+    void onAck(Bytes id, long nowMs) {
+      long elapsedMs = Math.min(MAX_TIMEOUT_MS, nowMs - sentMs);
+      boolean late = sample != null && elapsedMs >= timeoutMs();
       if (late || id.equals(sample)) {
         sample = null;
-        usualMs = Math.min(tookMs, usualMs + (tookMs - usualMs) / 16);
-        lateUntilMs = late ? nowMs + PATIENCE_MS : lateUntilMs;
+        smoothedMs = Math.min(elapsedMs, smoothedMs + (elapsedMs - smoothedMs) / 16);
+        lateUntilMs = late ? nowMs + MAX_TIMEOUT_MS : lateUntilMs;
       }
     }
 
-    private long patienceMs() {
-      return Math.min(Math.max(minTimeoutMs, PATIENCE_MS), minTimeoutMs + 2 * usualMs);
+    private long timeoutMs() {
+      return Math.min(Math.max(minTimeoutMs, MAX_TIMEOUT_MS), minTimeoutMs + 2 * smoothedMs);
     }
   }
 
-  DataCentreAcks(LongSupplier clock, long minTimeoutMs) {
+  DataCentreAcks(long minTimeoutMs) {
     this.minTimeoutMs = minTimeoutMs;
-    this.clock = clock;
   }
 
-  /** Those to wait for after a message was handed to these peers, and for how many milliseconds. */
-  Map<String, Long> expected(
-      String topic, Bytes id, List<PeerId> peers, Function<PeerId, String> dataCentreOf) {
-    long nowMs = clock.getAsLong();
-    if (nowMs - lookedMs >= PATIENCE_MS / 10) {
-      lookedMs = nowMs;
-      connected =
-          known.get().entrySet().stream()
-              .limit(MAX_DATA_CENTRES)
-              .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
+  /** Records that a message was sent to some peers, and returns the timeouts by data centre. */
+  Map<String, Long> onSent(
+      String topic, Bytes id, List<Neighbour> peers, LinkStatus links, long nowMs) {
+    if (nowMs - refreshedMs >= REFRESH_MS) {
+      refreshedMs = nowMs;
+      connected.clear();
+      links.dataCentres().entrySet().stream()
+          .limit(MAX_DATA_CENTRES)
+          .forEach(known -> connected.put(known.getKey(), known.getValue()));
     }
-    if (connected.isEmpty()) {
-      return Map.of();
-    }
-    Set<String> others = new HashSet<>(connected.keySet());
-    peers.forEach(peer -> others.remove(dataCentreOf.apply(peer)));
-    Map<String, Answers> answers = of(topic);
-    Map<String, Long> expected = new HashMap<>();
-    for (String other : others) {
-      if (answers.containsKey(other) || !connected.getOrDefault(other, true)) {
-        long patienceMs = answers.computeIfAbsent(other, first -> new Answers()).sent(id, nowMs);
-        if (patienceMs > 0) {
-          expected.put(other, patienceMs);
+    return connected.isEmpty() ? Collections.emptyMap() : timeouts(topic, id, peers, nowMs);
+  }
+
+  private Map<String, Long> timeouts(String topic, Bytes id, List<Neighbour> peers, long nowMs) {
+    Set<String> indirect = new LinkedHashSet<>(connected.keySet());
+    peers.forEach(peer -> indirect.remove(peer.dataCentre));
+    Map<String, Estimator> estimators = estimatorsOf(topic);
+    Map<String, Long> timeouts = new LinkedHashMap<>();
+    for (String dataCentre : indirect) {
+      if (estimators.containsKey(dataCentre) || !connected.getOrDefault(dataCentre, true)) {
+        long timeoutMs =
+            estimators.computeIfAbsent(dataCentre, unused -> new Estimator()).onSent(id, nowMs);
+        if (timeoutMs > 0) {
+          timeouts.put(dataCentre, timeoutMs);
         }
       }
     }
-    return expected;
+    return timeouts;
   }
 
-  /** A data centre has answered; whether it is one that the network is known to have. */
-  boolean reached(String topic, Bytes id, String dataCentre) {
-    if (connected.containsKey(dataCentre)) {
-      of(topic).computeIfAbsent(dataCentre, first -> new Answers()).answered(id, clock.getAsLong());
+  /** Records an acknowledgement. Returns false if the data centre is not known to exist. */
+  boolean onAck(String topic, Bytes id, String dataCentre, long nowMs) {
+    if (!connected.containsKey(dataCentre)) {
+      return false;
     }
-    return connected.containsKey(dataCentre);
+    estimatorsOf(topic).computeIfAbsent(dataCentre, unused -> new Estimator()).onAck(id, nowMs);
+    return true;
   }
 
-  private Map<String, Answers> of(String topic) {
+  private Map<String, Estimator> estimatorsOf(String topic) {
     if (topics.size() > MAX_TOPICS) {
       topics.pollFirstEntry();
     }
-    Map<String, Answers> answers = topics.computeIfAbsent(topic, first -> new HashMap<>(2));
-    answers.keySet().retainAll(connected.keySet());
-    return answers;
+    Map<String, Estimator> estimators = topics.computeIfAbsent(topic, unused -> new HashMap<>(2));
+    estimators.keySet().retainAll(connected.keySet());
+    return estimators;
   }
 }

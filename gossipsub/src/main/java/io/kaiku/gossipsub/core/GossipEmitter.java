@@ -149,13 +149,18 @@ final class GossipEmitter {
         context.peers.select(topic.peers, peer -> !peer.remote && outside.test(peer));
     List<Neighbour> told =
         new ArrayList<>(
-            context.shufflePrefix(near, Math.max(params.dLazy(), (int) (params.factor() * near.size()))));
+            context.shufflePrefix(
+                near, Math.max(params.dLazy(), (int) (params.factor() * near.size()))));
     if (!topic.bridges.isEmpty()) {
       int here =
-          context.peers.select(topic.peers, peer -> !peer.remote && !peer.dataCentre.isEmpty()).size();
+          context
+              .peers
+              .select(topic.peers, peer -> !peer.remote && !peer.dataCentre.isEmpty())
+              .size();
       if (context.random.nextInt(1 + here) == 0) {
         told.addAll(
-            context.randomPeers(topic, topic.bridges.size(), peer -> peer.remote && outside.test(peer)));
+            context.randomPeers(
+                topic, topic.bridges.size(), peer -> peer.remote && outside.test(peer)));
       }
     }
     for (Neighbour peer : told) {
@@ -175,7 +180,8 @@ final class GossipEmitter {
   }
 
   private boolean listens(LocalTopic topic, Neighbour peer) {
-    return peer.meetsThreshold(context.thresholds.gossip()) && !partials.requestsPartial(topic, peer);
+    return peer.meetsThreshold(context.thresholds.gossip())
+        && !partials.requestsPartial(topic, peer);
   }
 
   /** Peers who cannot be told all are told different stretches, each in its order. */

@@ -60,23 +60,44 @@ public final class Gossipsub
   private boolean beating;
   private long improvedMs;
 
-  /** A router without peers and topics. */
+  /** The state that a router passes to its successor after a crash. */
+  public static final class RetainedState {
+    final DataCentreAcks dataCentreAcks;
+    private final SeenMessages seen;
+    private final PublishTracker publishes = new PublishTracker();
+
+    RetainedState(GossipsubConfig config, long salt) {
+      this.seen = new SeenMessages(config, salt);
+      this.dataCentreAcks = new DataCentreAcks(config.timing().minAckTimeoutMs());
+    }
+
+    public SeenMessages seen() {
+      return seen;
+    }
+
+    public PublishTracker publishes() {
+      return publishes;
+    }
+  }
+
+  /** Creates a router without peers and topics. */
   public Gossipsub(PeerId self, GossipsubConfig config, LinkStatus links, RandomGenerator random) {
     this(self, config, links, random, null);
   }
 
   /**
-   * Creates a router that does not deliver again what its predecessor has delivered.
+   * Creates a router that replaces a crashed one. It does not deliver messages again, and continues
+   * the unfinished publishes after {@link GossipsubCommand.ResumePublishing}.
    *
-   * @param seen the {@link #seen} of the predecessor; null if there is none
+   * @param inherited the {@link #retained} state of the predecessor; null if there is none
    */
   public Gossipsub(
       PeerId self,
       GossipsubConfig config,
       LinkStatus links,
       RandomGenerator random,
-      @Nullable SeenMessages seen) {
-    this.context = new RouterContext(self, config, links, random, seen);
+      @Nullable RetainedState inherited) {
+    this.context = new RouterContext(self, config, links, random, inherited);
     this.partials = new PartialMessages(context);
     this.gossip = new GossipEmitter(context, partials);
     this.iwants = new IWantScheduler(context);
@@ -84,7 +105,7 @@ public final class Gossipsub
     this.feeds = new ChokeManager(context, mesh);
     this.routes = new MessageForwarder(context, gossip, partials);
     this.subscriptions = new SubscriptionHandler(context, mesh, partials);
-    this.publisher = new Publisher(context, routes);
+    this.publisher = new Publisher(context, routes, inherited != null);
     this.intake = new MessageHandler(context, iwants, routes, feeds);
   }
 
@@ -110,6 +131,7 @@ public final class Gossipsub
     context.nowMs = nowMs;
     context.out.begin(out);
     beginToBeat();
+    publisher.beginStep();
     switch (in) {
       case In.Received(var from, var rpc) -> received(from, rpc);
       case In.Do(var command) -> asked(command);
@@ -120,13 +142,14 @@ public final class Gossipsub
     }
     if (!context.topics.changed().isEmpty()) {
       for (LocalTopic topic : context.topics.changed()) {
-        publisher.changed(topic);
+        publisher.sendHeld(topic);
         feeds.updateFeeds(topic);
       }
       gossip.gossipToGrafted();
       context.topics.reportChanges(context.out);
     }
     context.out.flush();
+    publisher.endStep();
   }
 
   /** Returns whether the router has joined a topic. */
@@ -151,12 +174,6 @@ public final class Gossipsub
     return NeighbourTable.ids(context.peers.select(numbers, peer -> true));
   }
 
-  /** Those of them to whom a message of ours would be pushed now. */
-  public List<PeerId> firstHopOf(String topic) {
-    LocalTopic local = context.topics.get(topic);
-    return local == null ? peersOf(topic) : NeighbourTable.ids(routes.firstHop(local));
-  }
-
   /** Those of them that exchange partial messages with us. */
   public List<PeerId> partialPeersOf(String topic) {
     LocalTopic local = context.topics.get(topic);
@@ -164,34 +181,6 @@ public final class Gossipsub
         ? List.of()
         : NeighbourTable.ids(
             context.peers.select(local.peers, peer -> partials.supportsPartial(local, peer)));
-  }
-
-  /**
-   * Those who count on us alone for the message of an RPC: the peers of our data centre if it comes
-   * from another, and the bridges that its publisher has left to us.
-   */
-  public List<PeerId> dependentsOf(PeerId sender, Rpc rpc) {
-    GossipMessage message = rpc.singleMessage();
-    if (message == null || context.config.dataCentre().isEmpty()) {
-      return List.of();
-    }
-    Neighbour from = context.peers.get(sender);
-    LocalTopic topic = context.topics.joined(message.topic());
-    if (from == null || topic == null) {
-      return List.of();
-    }
-    if (from.remote) {
-      return NeighbourTable.ids(context.peers.select(topic.peers, peer -> !peer.remote));
-    }
-    return rpc.served().startsWith(from.mark)
-        ? NeighbourTable.ids(routes.unservedBridges(topic, rpc.served()))
-        : List.of();
-  }
-
-  /** The data centre of a connected peer; empty if it has named none. */
-  public String dataCentreOf(PeerId peer) {
-    Neighbour neighbour = context.peers.get(peer);
-    return neighbour != null ? neighbour.dataCentre : "";
   }
 
   /** The scores of the connected peers that have any. */
@@ -205,30 +194,29 @@ public final class Gossipsub
     return scores;
   }
 
-  /** Returns the high-water marks, which should outlive the process. */
-  public HighWaterMarks replays() {
-    return context.seen.replays;
-  }
-
-  /** Returns the duplicate suppression state, to be passed to a successor. */
-  public SeenMessages seen() {
-    return context.seen;
+  /** Returns the state to pass to a successor. */
+  public RetainedState retained() {
+    return context.retained;
   }
 
   private void asked(GossipsubCommand command) {
     switch (command) {
       case GossipsubCommand.CompleteValidation(var ticket, var verdict) ->
           intake.completeValidation(ticket, verdict);
-      case GossipsubCommand.Publish publish -> publisher.publish(publish, context.nowMs);
-      case GossipsubCommand.Resend resend -> publisher.resend(resend, context.nowMs);
-      case GossipsubCommand.Expect(var company) -> publisher.expect(company, context.nowMs);
+      case GossipsubCommand.Publish publish -> publisher.publish(publish);
+      case GossipsubCommand.SendCompleted send -> publisher.onSendCompleted(send);
+      case GossipsubCommand.ExpectPeers(boolean expected) -> publisher.expectPeers(expected);
+      case GossipsubCommand.AwaitFlush() -> publisher.awaitFlush();
+      case GossipsubCommand.ResumePublishing() -> publisher.resume();
+      case GossipsubCommand.FinishPublishing() -> publisher.finish();
       case GossipsubCommand.SendPartial(var to, var part) -> partials.send(to, part);
       case GossipsubCommand.Configure(var topic, var config) ->
           subscriptions.configure(topic, config);
       case GossipsubCommand.Release(var topic) -> context.topics.release(topic);
       case GossipsubCommand.Subscribe(var topics) -> subscriptions.subscribe(topics);
       case GossipsubCommand.Unsubscribe(var topics) -> subscriptions.unsubscribe(topics);
-      case GossipsubCommand.ResendSubscriptions(var peer) -> subscriptions.resendSubscriptions(peer);
+      case GossipsubCommand.ResendSubscriptions(var peer) ->
+          subscriptions.resendSubscriptions(peer);
       case GossipsubCommand.UnsubscribeAll() -> {
         intake.shutDown();
         subscriptions.unsubscribeAll();
@@ -275,6 +263,7 @@ public final class Gossipsub
     for (Extension extension : rpc.extensions()) {
       extended(from, extension);
     }
+    routes.applyBackpressure(from, rpc);
   }
 
   private void met(Neighbour peer, Extension.Hello hello) {
@@ -331,6 +320,9 @@ public final class Gossipsub
     switch (timer) {
       case HEARTBEAT -> heartbeat(context.nowMs);
       case SEND_SUBSCRIPTIONS -> context.peers.all().forEach(subscriptions::sendSubscriptions);
+      case FLUSH -> publisher.onFlushTimer();
+      case FLUSH_RETRY -> publisher.onRetryTimer();
+      case ACK_TIMEOUT -> publisher.onAckTimer();
       case REPAIR -> {
         context.repairScheduled = false;
         gossip.flush();
@@ -357,7 +349,7 @@ public final class Gossipsub
         routes.maintainFanout(topic);
       }
     }
-    publisher.heartbeat(nowMs);
+    publisher.heartbeat();
     gossip.heartbeat();
     context.topics.expire(nowMs);
     context.out.after(timing.heartbeatMs(), GossipsubTimer.HEARTBEAT);

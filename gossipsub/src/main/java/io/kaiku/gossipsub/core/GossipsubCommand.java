@@ -6,86 +6,107 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
-/** What the local user asks of the router. */
+/** An input to the router from the local peer. */
 public sealed interface GossipsubCommand {
-  /** Sets the rules of a topic; they hold for messages that come from now on. */
+  /** Sets the configuration of a topic. It applies to messages that arrive from now on. */
   record Configure(String topic, TopicConfig config) implements GossipsubCommand {}
 
   /**
-   * Releases the rules of a topic that is not joined. They still protect its cached and pending
-   * messages until the topic expires or is used again.
+   * Releases the configuration of a topic that is not joined. It still protects the cached and
+   * pending messages of the topic until the topic expires or is used again.
    */
   record Release(String topic) implements GossipsubCommand {}
 
-  /**
-   * Joins topics: their messages are delivered and forwarded from now on. Other peers are told of
-   * all of them at once.
-   */
+  /** Joins topics, and announces them together. Their messages are delivered and forwarded. */
   record Subscribe(List<String> topics) implements GossipsubCommand {}
 
   /** Leaves topics. */
   record Unsubscribe(List<String> topics) implements GossipsubCommand {}
 
   /**
-   * Leaves all topics because the peer is about to stop: others are told, and not pruned, so that
-   * they take it into their meshes again as soon as it is back.
+   * Leaves all topics because the peer is about to stop. No PRUNE is sent, because its back-off
+   * would keep this peer out of the meshes after a restart.
    */
   record UnsubscribeAll() implements GossipsubCommand {}
 
   /**
-   * Publishes to a topic, joined or not: it is delivered here if we joined, and sent to the peers
-   * of the topic. {@link GossipsubEvent.Published} or {@link GossipsubEvent.PublishRejected}
-   * answers it; where no peer is there yet, when one comes or {@link Expect} says that none does.
+   * Queues messages for publishing; their topics need not be joined. Each has exactly one result:
+   * {@link GossipsubEvent.Published}, {@link GossipsubEvent.PublishRejected} or {@link
+   * GossipsubEvent.PublishLost}. A message whose token is still in progress is ignored.
    *
-   * @param token handed back in the answer
-   * @param again whether a former router has delivered it here already
+   * @param firstToken identifies the first message in its result; the following messages have
+   *     consecutive tokens. The messages of a topic are sent in token order.
    */
-  record Publish(long token, GossipMessage message, boolean again) implements GossipsubCommand {}
+  record Publish(long firstToken, List<GossipMessage> messages) implements GossipsubCommand {
+    public Publish(long token, GossipMessage message) {
+      this(token, List.of(message));
+    }
+
+    public Publish(long token, GossipMessage message, boolean unused) {
+      this(token, message);
+    }
+  }
+
+  /** Reports what became of a published message in the send queue of one peer. */
+  record SendCompleted(PeerId peer, Bytes id, SendOutcome outcome) implements GossipsubCommand {}
+
+  /** The outcome of sending one message to one peer. */
+  enum SendOutcome {
+    /** The peer has acknowledged the message, or has declined it with IDONTWANT. */
+    ACKNOWLEDGED,
+    /** The message was written, but no acknowledgement will follow. */
+    WRITTEN,
+    /** The connection closed before the message was written. */
+    DISCONNECTED,
+    /** The message was dropped from a full send queue. */
+    OVERFLOW,
+    /** The message expired in the send queue. */
+    EXPIRED
+  }
 
   /**
-   * Sends a message of ours again, whose peers have all gone before they had it; answered as {@link
-   * Publish}.
+   * Sets whether more peers are expected to connect, as during bootstrapping. While they are, the
+   * result of a publish to a topic without remote subscribers waits for the first subscriber.
    */
-  record Resend(long token, Bytes id, GossipMessage message) implements GossipsubCommand {}
+  record ExpectPeers(boolean expected) implements GossipsubCommand {}
 
-  /** Who may still come to hear what nobody has heard; so long its publish is not answered. */
-  record Expect(Company company) implements GossipsubCommand {}
+  /** Requests one {@link GossipsubEvent.Flushed} as soon as no publish waits for room. */
+  record AwaitFlush() implements GossipsubCommand {}
 
-  /** Who is there beside the peers that are known to speak gossipsub. */
-  enum Company {
-    /** Nobody: a publish is answered at once. */
-    NOBODY,
-    /** Others are connected: the first publishes to a topic wait for who has just subscribed. */
-    SOMEBODY,
-    /** We are about to meet our network: publishes wait for it. */
-    NETWORK
-  }
+  /**
+   * Continues the publishes of a crashed predecessor. A router with inherited state publishes
+   * nothing until then, so that its topics and their allow-lists can be configured first.
+   */
+  record ResumePublishing() implements GossipsubCommand {}
+
+  /** Sends all queued publishes regardless of room, and disables resends: the peer is stopping. */
+  record FinishPublishing() implements GossipsubCommand {}
 
   /**
    * Answers a {@link GossipsubEvent.Validate}.
    *
-   * @param ticket that of the event; one that is not waiting any more is ignored
+   * @param ticket the ticket of that event; it is ignored if the message is no longer pending
    */
-  record CompleteValidation(long ticket, ValidationResult verdict) implements GossipsubCommand {}
+  record CompleteValidation(long ticket, ValidationResult result) implements GossipsubCommand {}
 
-  /** What the application thinks of a peer, P5; it holds until it is set to zero. */
-  record SetAppScore(PeerId peer, double score) implements GossipsubCommand {}
-
-  /** Sends a partial message to a peer that takes such. */
-  record SendPartial(PeerId to, Extension.Partial part) implements GossipsubCommand {}
-
-  /** Tell a peer once more which topics we have joined. */
-  record ResendSubscriptions(PeerId peer) implements GossipsubCommand {}
-
-  /** What becomes of a message (gossipsub v1.1, "Extended Validators"). */
+  /** The result of validating a message (gossipsub v1.1, "Extended Validators"). */
   enum ValidationResult {
-    /** It is delivered and forwarded. */
+    /** The message is delivered and forwarded. */
     ACCEPT,
-    /** It is dropped, and whoever sent it should have known. */
+    /** The message is dropped, and the peers that sent it are penalised. */
     REJECT,
-    /** It is dropped, and nobody is to blame. */
+    /** The message is dropped without a penalty. */
     IGNORE,
-    /** Its signature does not hold, so nothing in it is true, its id included. */
+    /** The signature is invalid, so no field can be trusted and the id is not marked as seen. */
     FORGED
   }
+
+  /** Sets the application-specific score of a peer (P5), which applies until it is set to zero. */
+  record SetAppScore(PeerId peer, double score) implements GossipsubCommand {}
+
+  /** Sends a partial message to a peer that supports them. */
+  record SendPartial(PeerId to, Extension.Partial part) implements GossipsubCommand {}
+
+  /** Sends the local subscriptions to a peer again. */
+  record ResendSubscriptions(PeerId peer) implements GossipsubCommand {}
 }

@@ -60,7 +60,8 @@ public record GossipsubConfig(
    * @param factor to which share of those peers we gossip, if that is more
    * @param historyLength for how many heartbeats messages are kept to be asked for
    * @param historyGossip for how many heartbeats we gossip about a message
-   * @param largeMessageBytes from which size of payload copies are avoided, by IDONTWANT and by choking
+   * @param largeMessageBytes from which size of payload copies are avoided, by IDONTWANT and by
+   *     choking
    * @param dEager how many Kaiku peers of the mesh push large messages to us
    * @param peerExchange whether a peer that finds our mesh full is told of others
    */
@@ -93,13 +94,15 @@ public record GossipsubConfig(
    * @param seenTtlMs how long a message is recognised as seen
    * @param pruneBackoffMs how long not to graft after a PRUNE
    * @param unsubscribeBackoffMs the same after we left the topic
+   * @param minAckTimeoutMs the least time that a publish waits for an acknowledgement
    */
   public record Timing(
       long heartbeatMs,
       long fanoutTtlMs,
       long seenTtlMs,
       long pruneBackoffMs,
-      long unsubscribeBackoffMs) {
+      long unsubscribeBackoffMs,
+      long minAckTimeoutMs) {
     public Timing {
       require(heartbeatMs >= 1, "1 <= heartbeatMs", heartbeatMs);
       require(fanoutTtlMs >= heartbeatMs, "heartbeatMs <= fanoutTtlMs", fanoutTtlMs);

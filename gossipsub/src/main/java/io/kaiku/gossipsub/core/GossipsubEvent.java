@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -7,18 +8,17 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
-/** What the router tells its local user. */
+/** An output of the router for the local peer. */
 public sealed interface GossipsubEvent {
   /**
-   * A message waits for its verdict, which comes back as {@link
-   * GossipsubCommand.CompleteValidation}; until then it is neither delivered nor forwarded.
-   * Verdicts may come in any order; one that takes more than 30 s comes too late. Where the
-   * application validates, acceptances take effect in arrival order.
+   * Requests the validation of a message, which is neither delivered nor forwarded until {@link
+   * GossipsubCommand.CompleteValidation} arrives. Results may arrive in any order, and time out
+   * after 30 s. In topics with a validator, acceptances take effect in arrival order.
    *
-   * @param from the peer that sent it first, not its author
-   * @param verifySignature whether signature and author are still to be checked, which is done by
-   *     {@link io.kaiku.gossipsub.core.rpc.MessageVerifier}
-   * @param runValidator whether the application is to judge it
+   * @param from the peer that forwarded the message first, which need not be its author
+   * @param verifySignature whether {@link io.kaiku.gossipsub.core.rpc.MessageVerifier} must check
+   *     the signature and the author
+   * @param runValidator whether the application's validator must be called
    */
   record Validate(
       long ticket,
@@ -30,112 +30,114 @@ public sealed interface GossipsubEvent {
       implements GossipsubEvent {}
 
   /**
-   * A message of a joined topic, or one of our own, once.
+   * Delivers a valid message of a joined topic, or a locally published one, at most once.
    *
-   * @param from the peer that sent it first, not its author; ourselves for our own
+   * @param from the peer that forwarded the message first; the local peer for its own messages
    */
   record Delivered(Bytes id, GossipMessage message, PeerId from) implements GossipsubEvent {}
 
   /**
    * Received messages were dropped without a validation result: the validation queue was full, the
-   * validator timed out, or the router has retired. They are not authenticated, and a copy from
+   * validator timed out, or the peer is stopping. They are not authenticated, and a copy from
    * another peer may still be delivered later.
    */
   record Missed(String topic, int count) implements GossipsubEvent {}
 
   /**
-   * A message was published.
-   *
-   * @param peers to whom it was handed; none: nobody was there, and who subscribes to the topic
-   *     within 10 s is still given it
+   * A publish has succeeded. If the result names no peer, the topic had no remote subscriber, and
+   * the message is kept for 10 s for the first one.
    */
-  record Published(long token, Bytes id, String topic, List<PeerId> peers)
-      implements GossipsubEvent {}
+  record Published(long token, PublishResult result) implements GossipsubEvent {}
 
-  /** A local message that no peer subscribed to in time was dropped from the pending queue. */
+  /** A message cannot be published; {@code reason} gives the cause and the remedy. */
+  record PublishRejected(long token, String reason) implements GossipsubEvent {}
+
+  /** A message was dropped from every send queue; {@code cause} is that of the last drop. */
+  record PublishLost(long token, SendOutcome cause) implements GossipsubEvent {}
+
+  /** No publish is waiting for room; answers {@link GossipsubCommand.AwaitFlush}. */
+  record Flushed() implements GossipsubEvent {}
+
+  /** A published message was discarded because no remote peer subscribed to its topic in time. */
   record Unclaimed(String topic) implements GossipsubEvent {}
 
-  /** A message cannot be published; {@code remedy} says why and what to do. */
-  record PublishRejected(long token, String topic, String reason) implements GossipsubEvent {}
-
   /**
-   * The peers of a topic that we joined or published to have changed.
+   * The subscribers or the mesh of a topic that this peer uses have changed.
    *
-   * @param peers connected peers that subscribe to it
-   * @param meshPeers those of them in our mesh
+   * @param peers the number of connected subscribers
+   * @param meshPeers the number of those in the mesh
    */
   record TopicChanged(String topic, int peers, int meshPeers) implements GossipsubEvent {}
 
-  /**
-   * A peer that pruned us names others; their signed records are still to be verified. Bounded.
-   *
-   * @param from who names them
-   */
+  /** A PRUNE has offered a bounded number of other peers. Their signed records are unverified. */
   record PeersExchanged(PeerId from, String topic, List<Rpc.PeerInfo> peers)
       implements GossipsubEvent {}
 
-  /** A peer has a message: what is queued of it for that peer need not be written. */
+  /** A peer already has a message, so the copy in its send queue can be cancelled. */
   record IDontWantReceived(PeerId from, Bytes id) implements GossipsubEvent {}
 
-  /** A message of ours has entered a data centre through others. */
-  record Reached(String topic, Bytes id, String dataCentre) implements GossipsubEvent {}
+  /**
+   * A peer that depends on this one for the RPC being handled has a full send queue. The sender of
+   * the RPC should be slowed down until that queue has room, so that a burst is not lost.
+   */
+  record Backpressure(PeerId busyPeer) implements GossipsubEvent {}
 
-  /** A partial message, of a topic that takes such. */
+  /** A partial message has arrived in a topic that has them enabled. */
   record PartialReceived(PeerId from, Extension.Partial part) implements GossipsubEvent {}
 
-  /** Something of a peer was not taken; {@code topic} is empty unless it is one of ours. */
+  /** Input from a peer was dropped. {@code topic} is empty unless this peer uses the topic. */
   record Dropped(PeerId from, DropReason reason, int count, String topic)
       implements GossipsubEvent {}
 
-  /** Why something of a peer was not taken. */
+  /** The reason for dropping input from a peer. The names appear in metrics and must not change. */
   enum DropReason {
-    /** A message that we had. */
+    /** The message has been seen, or is being validated. */
     DUPLICATE,
-    /** A message of a topic that we have not joined. */
+    /** The topic of the message is not joined. */
     NOT_JOINED,
-    /** A message that says it is ours. */
+    /** The message names the local peer as its author. */
     OUR_OWN,
-    /** A message whose fields the signature policy of its topic does not allow. */
+    /** The message violates the signature policy of its topic. */
     POLICY,
-    /** A message whose author may not publish to its topic. */
+    /** The author is not on the topic's publisher allow-list. */
     NO_PUBLISHER,
-    /** A message with more payload than its topic carries. */
+    /** The payload exceeds the limit of the topic. */
     TOO_LARGE,
-    /** A message that its author has numbered below what we took long ago. */
+    /** The sequence number is at or below the author's high-water mark. */
     REPLAYED,
-    /** A message that was left out by lot, while too many wait for a verdict. */
+    /** The peer gater dropped the message because the validation queue is overloaded. */
     THROTTLED,
-    /** More IDONTWANT than a peer may send between two heartbeats, in ids. */
+    /** The peer sent more IDONTWANT ids than the limit per heartbeat. */
     IDONTWANT_FLOOD,
-    /** A message without an id. */
+    /** The message id function failed, or returned an empty or overlong id. */
     NO_ID,
-    /** A message for which there was no place to wait for its verdict. */
+    /** The validation queue is full. */
     QUEUE_FULL,
-    /** A message whose verdict took too long. */
+    /** The validation timed out. */
     VERDICT_LATE,
-    /** A message whose signature does not hold. */
+    /** The signature is invalid. */
     FORGED,
-    /** A message that was judged invalid. */
+    /** The validator rejected the message. */
     REJECTED,
-    /** A message that was judged to be ignored. */
+    /** The validator ignored the message. */
     IGNORED,
-    /** A topic name that is empty or too long. */
+    /** A topic name is empty or too long. */
     TOPIC_NAME,
-    /** A subscription to a topic that we do not use, beyond what is remembered of a peer. */
+    /** The peer subscribed to more topics that this peer does not use than are recorded. */
     TOPIC_LIMIT,
-    /** More GRAFTs and changes of our topics than a peer may send between two heartbeats. */
+    /** The peer sent more GRAFTs and subscription changes than the limit per heartbeat. */
     CHURN,
-    /** A GRAFT during back-off. */
+    /** The peer sent a GRAFT during a back-off. */
     EARLY_GRAFT,
-    /** More IHAVE than a peer may send between two heartbeats, in ids. */
+    /** The peer sent more IHAVE ids than the limit per heartbeat. */
     IHAVE_FLOOD,
-    /** More IWANT than a peer may send between two heartbeats, in ids. */
+    /** The peer sent more IWANT ids than the limit per heartbeat. */
     IWANT_FLOOD,
-    /** A message that was announced to us, asked for, and not sent in time. */
+    /** The peer announced a message with IHAVE but did not answer the IWANT in time. */
     BROKEN_PROMISE,
-    /** An RPC of a peer whose score is below the graylist threshold. */
+    /** The score of the peer is below the graylist threshold, so its RPC was not processed. */
     GRAYLISTED,
-    /** An RPC of a peer that is not connected any more. */
+    /** The RPC came from a peer that is no longer connected. */
     UNKNOWN_PEER
   }
 }

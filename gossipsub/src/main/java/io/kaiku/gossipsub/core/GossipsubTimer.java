@@ -2,11 +2,16 @@ package io.kaiku.gossipsub.core;
 
 /** The timers of the router. */
 public enum GossipsubTimer {
-  /** Meshes are mended, gossip is sent, caches move on (gossipsub v1.0, "Heartbeat"). */
+  /** Maintains meshes, emits gossip and shifts the caches (gossipsub v1.0, "Heartbeat"). */
   HEARTBEAT,
-  /** Messages that were not pushed are announced, and those that have not come are asked for. */
+  /** Sends IHAVE for messages that were not pushed, and IWANT for those that are overdue. */
   REPAIR,
-
-  /** New peers that have said nothing of their topics are told of ours. */
-  SEND_SUBSCRIPTIONS
+  /** Sends the local subscriptions to new peers that have not sent theirs. */
+  SEND_SUBSCRIPTIONS,
+  /** Continues to publish after the inputs that are already waiting. Its delay is zero. */
+  FLUSH,
+  /** Checks whether full send queues have room again. */
+  FLUSH_RETRY,
+  /** Completes the publishes whose acknowledgements are overdue. */
+  ACK_TIMEOUT
 }

@@ -139,7 +139,8 @@ final class IWantScheduler {
     }
     while (!promises.isEmpty() && promises.element().dueMs - context.nowMs <= 0) {
       Promise promise = promises.remove();
-      if (promise.news == promise.peer.newMessages && misses(promise.offer.topic, promise.offer.id)) {
+      if (promise.news == promise.peer.newMessages
+          && misses(promise.offer.topic, promise.offer.id)) {
         context.reportDrop(promise.peer.id, DropReason.BROKEN_PROMISE, 1, promise.offer.topic.name);
         context.scorer.addPenalty(promise.peer, 1);
       }

@@ -2,15 +2,50 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
 
-/** What the router looks up of its connected peers: the shell knows it, or the simulator. */
+/**
+ * The state of the links to connected peers, which the router looks up when it needs it. The actor
+ * implements this on its send queues, and simulations on their network models. The defaults
+ * describe links that are never full and do not acknowledge messages.
+ */
 public interface LinkStatus {
-  /** The round trip in milliseconds; 0 if it is not known yet. */
+  /** Returns the round-trip time to a peer in milliseconds, or 0 if it has not been measured. */
   long roundTripMs(PeerId peer);
 
-  /** Whether a peer stands still, or takes so little that messages to it are dropped. */
+  /** Returns whether a peer has stalled, or reads so slowly that messages to it are dropped. */
   boolean isSlow(PeerId peer);
 
-  /** The envelope of its signed peer record; empty if it has shown none. */
+  /** Returns the envelope of a peer's signed record, or no bytes if it has not sent one. */
   Bytes signedRecord(PeerId peer);
+
+  /** Returns whether the send queue of a peer is full but is about to have room. */
+  default boolean isBusy(PeerId peer) {
+    return false;
+  }
+
+  /** Returns whether a batch of messages may be queued for these peers now. */
+  default boolean hasRoom(List<PeerId> peers) {
+    return true;
+  }
+
+  /**
+   * Returns how many milliseconds to wait for the {@link GossipsubCommand.SendCompleted} of a
+   * message that is sent to a peer now, or 0 if the peer lags behind and is not waited for.
+   */
+  default long ackTimeoutMs(PeerId peer) {
+    return 0;
+  }
+
+  /** Returns whether any peer is connected, even one that is not known to speak gossipsub. */
+  default boolean hasConnections() {
+    return false;
+  }
+
+  /** Returns the other data centres of the network, and whether each has a connected peer. */
+  default Map<String, Boolean> dataCentres() {
+    return Collections.emptyMap();
+  }
 }

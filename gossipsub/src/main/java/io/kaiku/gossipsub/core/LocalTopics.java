@@ -50,7 +50,7 @@ final class LocalTopics {
     ChokeManager.@Nullable TopicStats stats;
 
     /** Messages of ours that nobody was there for, the oldest first; kept by {@link Publisher}. */
-    final Deque<Publisher.Unheard> unheard = new ArrayDeque<>(0);
+    final Deque<Publisher.HeldMessage> held = new ArrayDeque<>(0);
 
     final long createdMs;
     TopicConfig config;
@@ -156,7 +156,7 @@ final class LocalTopics {
     long ttlMs = config.timing().fanoutTtlMs();
     for (Iterator<LocalTopic> all = topics.values().iterator(); all.hasNext(); ) {
       LocalTopic topic = all.next();
-      if (!topic.joined && topic.unheard.isEmpty() && nowMs - topic.lastUsedMs > ttlMs) {
+      if (!topic.joined && topic.held.isEmpty() && nowMs - topic.lastUsedMs > ttlMs) {
         all.remove();
         if (topic.released) {
           configured.remove(topic.name);

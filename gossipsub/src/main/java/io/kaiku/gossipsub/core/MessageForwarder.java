@@ -8,6 +8,7 @@ import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.kernel.bytes.Bytes;
@@ -117,7 +118,8 @@ final class MessageForwarder {
     boolean enters = !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
     boolean firstHand = from != null && served.startsWith(from.mark);
     if (enters) {
-      pushed.addAll(context.peers.select(topic.peers, lacks.and(peer -> isOursToServe(peer, served))));
+      pushed.addAll(
+          context.peers.select(topic.peers, lacks.and(peer -> isOursToServe(peer, served))));
     }
     if (enters || firstHand) {
       for (Neighbour bridge : unservedBridges(topic, served)) {
@@ -136,7 +138,8 @@ final class MessageForwarder {
         boolean hasEntered = peer.remote && entry.served.contains(peer.dataCentreMark);
         boolean eager =
             !declined
-                && (!peer.kaiku || isPushed(member.outboundPush, entry.served, peer.mark, hasEntered));
+                && (!peer.kaiku
+                    || isPushed(member.outboundPush, entry.served, peer.mark, hasEntered));
         if (eager) {
           pushed.add(peer);
         } else if (peer.kaiku) {
@@ -161,12 +164,34 @@ final class MessageForwarder {
     }
   }
 
+  /**
+   * Reports the full send queues among the peers that depend on this one alone for the message of
+   * an RPC. These are the peers of the local data centre if the message comes from another one, and
+   * otherwise the bridges that its publisher has left to this peer.
+   */
+  void applyBackpressure(Neighbour from, Rpc rpc) {
+    GossipMessage message = dataCentre.isEmpty() ? null : rpc.singleMessage();
+    LocalTopic topic = message == null ? null : context.topics.joined(message.topic());
+    if (topic == null || (!from.remote && !rpc.served().startsWith(from.mark))) {
+      return;
+    }
+    List<Neighbour> dependents =
+        from.remote
+            ? context.peers.select(topic.peers, peer -> !peer.remote)
+            : unservedBridges(topic, rpc.served());
+    for (Neighbour peer : dependents) {
+      if (context.links.isBusy(peer.id)) {
+        context.out.emit(new GossipsubEvent.Backpressure(peer.id));
+      }
+    }
+  }
+
   private boolean isOursToServe(Neighbour peer, Served served) {
     return peer.dataCentre.equals(dataCentre) && !served.contains(peer.mark);
   }
 
   /** The bridges into data centres that are not served. */
-  List<Neighbour> unservedBridges(LocalTopic topic, Served served) {
+  private List<Neighbour> unservedBridges(LocalTopic topic, Served served) {
     List<Neighbour> targets = new ArrayList<>();
     for (Bridge bridge : bridges(topic)) {
       if (!served.contains(bridge.primary.dataCentreMark)) {
@@ -265,7 +290,8 @@ final class MessageForwarder {
   }
 
   private boolean takes(LocalTopic topic, Neighbour peer) {
-    return peer.meetsThreshold(context.thresholds.publish()) && !partials.requestsPartial(topic, peer);
+    return peer.meetsThreshold(context.thresholds.publish())
+        && !partials.requestsPartial(topic, peer);
   }
 
   /**
@@ -333,7 +359,10 @@ final class MessageForwarder {
   private void passBack(Entry entry, String reached) {
     Neighbour before = context.peers.get(entry.from);
     if (entry.from.equals(context.self)) {
-      context.out.emit(new GossipsubEvent.Reached(entry.message.topic(), entry.id, reached));
+      if (context.retained.dataCentreAcks.onAck(
+          entry.message.topic(), entry.id, reached, context.nowMs)) {
+        context.retained.publishes().onReached(entry.id, reached);
+      }
     } else if (before != null && before.kaiku) {
       context.out.send(
           before.id,

@@ -29,7 +29,7 @@ final class MessageHandler {
   /** Validators of honest peers may disagree; about a signature nobody does. */
   private static final int INVALID_A_FORGERY = 20;
 
-  private final HighWaterMarks replays;
+  private final SeenMessages seen;
   private final RouterContext context;
   private final IWantScheduler repair;
   private final MessageForwarder routes;
@@ -41,7 +41,7 @@ final class MessageHandler {
   MessageHandler(
       RouterContext context, IWantScheduler repair, MessageForwarder routes, ChokeManager feeds) {
     this.context = context;
-    this.replays = context.seen.replays;
+    this.seen = context.retained.seen();
     this.repair = repair;
     this.routes = routes;
     this.feeds = feeds;
@@ -106,7 +106,7 @@ final class MessageHandler {
     if (context.validationQueue.addSourceIfPending(from.id, id, message)) {
       return DropReason.DUPLICATE;
     }
-    if (replays.covers(message, context.nowMs)) {
+    if (seen.isReplay(message, context.nowMs)) {
       return DropReason.REPLAYED;
     }
     boolean waits = topic.config.needsValidation();
@@ -186,7 +186,7 @@ final class MessageHandler {
     // A variant with the same id may have been accepted, and evicted, while this one waited.
     boolean isNew =
         verdict != ValidationResult.FORGED
-            && !replays.covers(pending.message(), context.nowMs)
+            && !seen.isReplay(pending.message(), context.nowMs)
             && topic.seen.add(pending.id(), context.nowMs);
     switch (verdict) {
       case ACCEPT -> {
@@ -248,7 +248,7 @@ final class MessageHandler {
     Neighbour first = context.peers.get(entry.from);
     context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
     context.cache.put(entry);
-    replays.record(topic.name, entry.message, topic.seen.newest());
+    seen.recordSeqno(topic.name, entry.message, topic.seen.newest());
     routes.forward(topic, entry, first, sources);
     if (first != null) {
       context.scorer.markFirstDelivery(first, topic);

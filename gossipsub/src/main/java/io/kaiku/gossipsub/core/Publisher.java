@@ -1,206 +1,393 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.gossipsub.core.GossipsubCommand.Company;
+import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
+import io.kaiku.gossipsub.core.GossipsubCommand.SendCompleted;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
+import io.kaiku.gossipsub.core.MessageCache.Entry;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
-import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.PublishTracker.Publication;
+import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.id.PeerId;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
-/** Publishes our own messages, and keeps those that nobody is there for until somebody comes. */
+/**
+ * Publishes local messages: takes them from the {@link PublishTracker} while the send queues have
+ * room, checks them, delivers them locally and sends them to the first hop. A message whose topic
+ * has no remote subscriber is held for the first one.
+ */
 final class Publisher {
-  /** How long a message of ours that nobody was there for is kept for the first who comes. */
-  private static final long UNHEARD_TTL_MS = 10_000;
+  /** The most that is sent after one check for room. This much fits into a queue that has room. */
+  private static final int MAX_BATCH_MESSAGES = 64;
 
-  /** How long the first publish to a topic waits for its first peer if others are connected. */
-  private static final long FIRST_PEER_MS = 1_000;
+  private static final int MAX_BATCH_BYTES = 512 << 10;
+
+  /** How often full queues are polled, because no event reports that a peer has stalled. */
+  private static final long RETRY_MS = 100;
+
+  /** How long a message is held for the first subscriber of its topic. */
+  private static final long HOLD_MS = 10_000;
+
+  /** How long results in a new topic wait for a subscription that may already be in transit. */
+  private static final long FIRST_SUBSCRIBER_MS = 1_000;
 
   private final RouterContext context;
-  private final MessageForwarder routes;
+  private final MessageForwarder forwarder;
+  private final PublishTracker tracker;
 
-  /** Topics with messages that nobody has heard. */
-  private final Set<LocalTopic> waiting = new LinkedHashSet<>();
+  /** The due times of the {@link GossipsubTimer#ACK_TIMEOUT} timers that have not fired. */
+  private final Queue<Long> ackTimersMs = new PriorityQueue<>(1);
 
-  private Company company = Company.NOBODY;
-  private long unheardBytes;
+  private final Set<LocalTopic> topicsWithHeld = new LinkedHashSet<>();
+  private long heldBytes;
+  private boolean expectingPeers;
+  private boolean hasConnections;
+  private boolean paused;
+  private boolean blocked;
+  private boolean flushScheduled;
+  private boolean retryScheduled;
+  private boolean flushAwaited;
+  private boolean resultsEmitted;
 
-  /** A message of ours on its way to a first peer. */
-  static final class Unheard {
-    private final long token;
-    private final MessageCache.Entry entry;
-    private final long sinceMs;
-    private boolean answered;
+  /** A message that waits for the first remote subscriber of its topic. */
+  static final class HeldMessage {
+    private final Entry entry;
+    private final long heldSinceMs;
 
-    Unheard(long token, MessageCache.Entry entry, long sinceMs) {
-      this.token = token;
+    /** Null once the publish has been completed without a subscriber. */
+    private @Nullable Publication publication;
+
+    private HeldMessage(Publication publication, Entry entry, long heldSinceMs) {
+      this.publication = publication;
       this.entry = entry;
-      this.sinceMs = sinceMs;
+      this.heldSinceMs = heldSinceMs;
     }
   }
 
-  Publisher(RouterContext context, MessageForwarder routes) {
+  /**
+   * Creates the publisher of one router.
+   *
+   * @param paused whether nothing is sent before {@link #resume}
+   */
+  Publisher(RouterContext context, MessageForwarder forwarder, boolean paused) {
     this.context = context;
-    this.routes = routes;
+    this.forwarder = forwarder;
+    this.tracker = context.retained.publishes();
+    this.paused = paused;
   }
 
-  void publish(GossipsubCommand.Publish command, long nowMs) {
-    GossipMessage message = command.message();
-    String name = message.topic();
-    LocalTopic topic = context.topics.use(name, nowMs);
-    if (topic.createdMs == nowMs) {
+  void publish(Publish command) {
+    long token = command.firstToken();
+    for (GossipMessage message : command.messages()) {
+      tracker.add(token++, message);
+    }
+    flush();
+  }
+
+  void onSendCompleted(SendCompleted send) {
+    tracker.onSendCompleted(send.id(), send.peer(), send.outcome());
+    switch (send.outcome()) {
+      case ACKNOWLEDGED, WRITTEN -> {
+        if (blocked) {
+          flush();
+        }
+      }
+      // Losses are reported one by one. Flushing between them would overtake the later resends.
+      case DISCONNECTED -> scheduleFlush();
+      case OVERFLOW, EXPIRED -> {}
+    }
+  }
+
+  void resume() {
+    if (paused) {
+      paused = false;
+      tracker.recover();
+      flush();
+    }
+  }
+
+  void finish() {
+    tracker.beginFinishing();
+    flush();
+  }
+
+  void awaitFlush() {
+    flushAwaited = true;
+  }
+
+  void expectPeers(boolean expected) {
+    expectingPeers = expected;
+    hasConnections = context.links.hasConnections();
+    topicsWithHeld.forEach(this::completeHeld);
+  }
+
+  void onFlushTimer() {
+    flushScheduled = false;
+    flush();
+  }
+
+  void onRetryTimer() {
+    retryScheduled = false;
+    flush();
+  }
+
+  void onAckTimer() {
+    ackTimersMs.poll();
+    tracker.expire(context.nowMs);
+  }
+
+  /** Discards the results of the previous step, which the shell has reported by now. */
+  void beginStep() {
+    if (resultsEmitted) {
+      resultsEmitted = false;
+      tracker.results().clear();
+    }
+  }
+
+  /** Emits the results of this step, and sets a timer for the next deadline. */
+  void endStep() {
+    if (!tracker.results().isEmpty()) {
+      resultsEmitted = true;
+      tracker.results().forEach(context.out::emit);
+    }
+    if (paused) {
+      return;
+    }
+    long deadlineMs = tracker.nextDeadlineMs();
+    if (deadlineMs < (ackTimersMs.isEmpty() ? Long.MAX_VALUE : ackTimersMs.element())) {
+      ackTimersMs.add(deadlineMs);
+      context.out.after(Math.max(1, deadlineMs - context.nowMs), GossipsubTimer.ACK_TIMEOUT);
+    }
+    if (flushAwaited && !tracker.hasQueued()) {
+      flushAwaited = false;
+      context.out.emit(new GossipsubEvent.Flushed());
+    }
+  }
+
+  /** Sends one batch of queued messages, from the topics whose first hop has room. */
+  private void flush() {
+    blocked = false;
+    if (paused || !tracker.hasQueued()) {
+      return;
+    }
+    boolean unlimited = tracker.isFinishing();
+    Map<String, Boolean> room = new HashMap<>();
+    Predicate<String> hasRoom = topic -> unlimited || room.computeIfAbsent(topic, this::hasRoom);
+    int count = 0;
+    long bytes = 0;
+    for (Publication next = tracker.peek(hasRoom); next != null; next = tracker.peek(hasRoom)) {
+      bytes += next.message.data().size();
+      if (!unlimited && count > 0 && (count == MAX_BATCH_MESSAGES || bytes > MAX_BATCH_BYTES)) {
+        scheduleFlush();
+        return;
+      }
+      count++;
+      tracker.dequeue(next);
+      send(next);
+    }
+    blocked = tracker.hasQueued();
+    if (blocked && !retryScheduled) {
+      retryScheduled = true;
+      context.out.after(RETRY_MS, GossipsubTimer.FLUSH_RETRY);
+    }
+  }
+
+  private void scheduleFlush() {
+    if (!flushScheduled && tracker.hasQueued()) {
+      flushScheduled = true;
+      context.out.after(0, GossipsubTimer.FLUSH);
+    }
+  }
+
+  private boolean hasRoom(String topic) {
+    List<Neighbour> firstHop = forwarder.firstHop(use(topic));
+    if (firstHop.isEmpty() && !expectingPeers) {
+      hasConnections = context.links.hasConnections();
+    }
+    return context.links.hasRoom(NeighbourTable.ids(firstHop));
+  }
+
+  private LocalTopic use(String name) {
+    LocalTopic topic = context.topics.use(name, context.nowMs);
+    if (topic.createdMs == context.nowMs) {
       context.topics.markChanged(topic);
     }
-    int maxBytes = topic.config.maxDataBytes();
-    if (message.data().size() > maxBytes) {
-      refuse(
-          command,
-          "the payload has "
-              + message.data().size()
-              + " bytes, the topic carries "
-              + maxBytes
-              + ": split it or raise max-data-bytes");
+    return topic;
+  }
+
+  private void send(Publication publication) {
+    LocalTopic topic = use(publication.message.topic());
+    Bytes sentId = publication.id;
+    Entry entry =
+        sentId == null
+            ? accept(topic, publication)
+            : entryForResend(topic, sentId, publication.message);
+    if (entry == null) {
       return;
     }
-    if (!topic.config.access().mayPublish(context.self.bytes())) {
-      refuse(
-          command,
-          "this peer is not among the publishers of the topic: add "
-              + context.self
-              + " at all peers");
-      return;
+    List<Neighbour> targets = topic.held.isEmpty() ? forwarder.firstHop(topic) : List.of();
+    if (targets.isEmpty()) {
+      hold(topic, new HeldMessage(publication, entry, context.nowMs));
+    } else {
+      forwarder.publish(topic, entry, targets);
+      track(publication, entry, targets);
     }
-    if (!topic.config.policy().allows(message)) {
-      refuse(command, "the rules of the topic have changed meanwhile: publish it again");
-      return;
-    }
-    Bytes id = topic.config.idOf(message);
+  }
+
+  /** Checks, caches and locally delivers a message. Returns null if it was rejected. */
+  private @Nullable Entry accept(LocalTopic topic, Publication publication) {
+    GossipMessage message = publication.message;
+    String violation = violationOf(topic.config, message);
+    Bytes id = violation == null ? topic.config.idOf(message) : null;
     if (id == null) {
-      refuse(command, "the topic's id function gives this message no id: mend the function");
-      return;
+      tracker.reject(
+          publication,
+          Objects.requireNonNullElse(
+              violation,
+              "the topic's id function failed or returned an invalid id: return 1 to 256 bytes"));
+      return null;
     }
-    if (!topic.seen.add(id, nowMs) && !command.again()) {
-      refuse(
-          command,
+    if (!topic.seen.add(id, context.nowMs) && !publication.deliveredLocally) {
+      tracker.reject(
+          publication,
           "a message with the same id was published or received before: make payloads differ, or"
               + " sign them");
-      return;
+      return null;
     }
-    var entry = new MessageCache.Entry(id, message, context.self, Extension.Served.EMPTY, nowMs);
-    context.cache.put(entry);
-    if (!command.again()) {
+    if (!publication.deliveredLocally) {
+      publication.deliveredLocally = true;
       context.out.emit(new GossipsubEvent.Delivered(id, message, context.self));
     }
-    offer(topic, new Unheard(command.token(), entry, nowMs));
+    return cache(id, message);
   }
 
-  void resend(GossipsubCommand.Resend command, long nowMs) {
-    LocalTopic topic = context.topics.use(command.message().topic(), nowMs);
+  /** Returns why a topic does not allow a local message, with the remedy, or null if it does. */
+  private @Nullable String violationOf(TopicConfig config, GossipMessage message) {
+    if (message.data().size() > config.maxDataBytes()) {
+      return "the payload has "
+          + message.data().size()
+          + " bytes, but the topic allows "
+          + config.maxDataBytes()
+          + ": split it or raise max-data-bytes";
+    }
+    if (!config.access().mayPublish(context.self.bytes())) {
+      return "this peer is not among the publishers of the topic: add "
+          + context.self
+          + " at all peers";
+    }
+    return config.policy().allows(message)
+        ? null
+        : "the signature policy of the topic changed while the message was queued: publish it"
+            + " again";
+  }
+
+  /** Returns the cache entry of a message. A send queue may hold it longer than the cache does. */
+  private Entry entryForResend(LocalTopic topic, Bytes id, GossipMessage message) {
     context.topics.markChanged(topic);
-    MessageCache.Entry entry = context.cache.get(topic.name, command.id());
-    if (entry == null) { // send queues hold a message for longer than the cache does
-      entry =
-          new MessageCache.Entry(
-              command.id(), command.message(), context.self, Extension.Served.EMPTY, nowMs);
-      context.cache.put(entry);
+    Entry cached = context.cache.get(topic.name, id);
+    return cached != null ? cached : cache(id, message);
+  }
+
+  private Entry cache(Bytes id, GossipMessage message) {
+    var entry = new Entry(id, message, context.self, Served.EMPTY, context.nowMs);
+    context.cache.put(entry);
+    return entry;
+  }
+
+  private void track(Publication publication, Entry entry, List<Neighbour> targets) {
+    Map<String, Long> dataCentreTimeouts =
+        context.retained.dataCentreAcks.onSent(
+            entry.message.topic(), entry.id, targets, context.links, context.nowMs);
+    tracker.onSent(
+        publication,
+        entry.id,
+        NeighbourTable.ids(targets),
+        context.links::ackTimeoutMs,
+        dataCentreTimeouts,
+        context.nowMs);
+  }
+
+  /** Sends the held messages of a topic if it has a remote subscriber now. */
+  void sendHeld(LocalTopic topic) {
+    List<Neighbour> targets = topic.held.isEmpty() ? List.of() : forwarder.firstHop(topic);
+    while (!targets.isEmpty() && !topic.held.isEmpty()) {
+      HeldMessage held = removeOldest(topic);
+      forwarder.publish(topic, held.entry, targets);
+      trackHeld(held, targets);
     }
-    offer(topic, new Unheard(command.token(), entry, nowMs));
   }
 
-  /** Says for whom publishes that nobody hears wait. */
-  void expect(Company now, long nowMs) {
-    company = now;
-    waiting.forEach(topic -> answerInVain(topic, nowMs));
-  }
-
-  /** Gives what nobody has heard to the peers of the topic, if there are some now. */
-  void changed(LocalTopic topic) {
-    List<Neighbour> targets = topic.unheard.isEmpty() ? List.of() : routes.firstHop(topic);
-    while (!targets.isEmpty() && !topic.unheard.isEmpty()) {
-      send(topic, forgetFirst(topic), targets);
-    }
-  }
-
-  /** Gives up what nobody came for in time. */
-  void heartbeat(long nowMs) {
-    for (LocalTopic topic : List.copyOf(waiting)) {
-      changed(topic);
-      while (!topic.unheard.isEmpty() && nowMs - topic.unheard.element().sinceMs > UNHEARD_TTL_MS) {
-        answer(topic, forgetFirst(topic), List.of());
+  /** Discards the held messages that have expired. */
+  void heartbeat() {
+    for (LocalTopic topic : List.copyOf(topicsWithHeld)) {
+      sendHeld(topic);
+      while (!topic.held.isEmpty() && context.nowMs - topic.held.element().heldSinceMs > HOLD_MS) {
+        trackHeld(removeOldest(topic), List.of());
         context.out.emit(new GossipsubEvent.Unclaimed(topic.name));
       }
-      answerInVain(topic, nowMs);
+      completeHeld(topic);
     }
   }
 
-  /** Answers those that wait for nobody any more; they are still kept. */
-  private void answerInVain(LocalTopic topic, long nowMs) {
-    boolean expected =
-        switch (company) {
-          case NOBODY -> false;
-          case SOMEBODY -> nowMs - topic.createdMs < FIRST_PEER_MS;
-          case NETWORK -> true;
-        };
-    if (!expected) {
-      topic.unheard.forEach(one -> answer(topic, one, List.of()));
+  private void hold(LocalTopic topic, HeldMessage held) {
+    topic.held.add(held);
+    topicsWithHeld.add(topic);
+    heldBytes += held.entry.message.encodedSize();
+    completeHeld(topic);
+    while (heldBytes > context.config.limits().maxPendingBytes()) {
+      evictOldest(topicsWithHeld.iterator().next());
     }
   }
 
-  private void offer(LocalTopic topic, Unheard message) {
-    List<Neighbour> targets = topic.unheard.isEmpty() ? routes.firstHop(topic) : List.of();
-    if (!targets.isEmpty()) {
-      send(topic, message, targets);
+  /** Completes the publishes of held messages unless a subscriber is expected. They stay held. */
+  private void completeHeld(LocalTopic topic) {
+    if (expectingPeers
+        || (hasConnections && context.nowMs - topic.createdMs < FIRST_SUBSCRIBER_MS)) {
       return;
     }
-    topic.unheard.add(message);
-    waiting.add(topic);
-    unheardBytes += message.entry.message.encodedSize();
-    answerInVain(topic, message.sinceMs);
-    while (unheardBytes > context.config.limits().maxPendingBytes()) {
-      evictOldest(waiting.iterator().next());
+    // Incomplete publishes are always the newest, so the scan stops at the first complete one.
+    topic.held.reversed().stream()
+        .takeWhile(held -> held.publication != null)
+        .toList()
+        .reversed()
+        .forEach(held -> trackHeld(held, List.of()));
+  }
+
+  private void trackHeld(HeldMessage held, List<Neighbour> targets) {
+    if (held.publication != null) {
+      track(held.publication, held.entry, targets);
+      held.publication = null;
     }
   }
 
-  /** Drops a pending message before its time; a publish that is still waiting for a peer fails. */
+  /** Discards a held message early. Its publish fails if it has not been completed. */
   private void evictOldest(LocalTopic topic) {
-    Unheard oldest = forgetFirst(topic);
-    context.out.emit(
-        oldest.answered
-            ? new GossipsubEvent.Unclaimed(topic.name)
-            : new GossipsubEvent.PublishRejected(
-                oldest.token,
-                topic.name,
-                "the buffer for messages that wait for a first subscriber is full: wait until the"
-                    + " topic is ready, or raise kaiku.gossipsub.limits.max-pending-bytes"));
-  }
-
-  private Unheard forgetFirst(LocalTopic topic) {
-    Unheard first = topic.unheard.remove();
-    unheardBytes -= first.entry.message.encodedSize();
-    if (topic.unheard.isEmpty()) {
-      waiting.remove(topic);
-    }
-    return first;
-  }
-
-  private void send(LocalTopic topic, Unheard message, List<Neighbour> targets) {
-    routes.publish(topic, message.entry, targets);
-    answer(topic, message, NeighbourTable.ids(targets));
-  }
-
-  private void answer(LocalTopic topic, Unheard message, List<PeerId> peers) {
-    if (!message.answered) {
-      message.answered = true;
-      context.out.emit(
-          new GossipsubEvent.Published(message.token, message.entry.id, topic.name, peers));
+    Publication incomplete = removeOldest(topic).publication;
+    if (incomplete == null) {
+      context.out.emit(new GossipsubEvent.Unclaimed(topic.name));
+    } else {
+      tracker.reject(
+          incomplete,
+          "the buffer for messages that wait for a first subscriber is full: wait until the"
+              + " topic is ready, or raise kaiku.gossipsub.limits.max-pending-bytes");
     }
   }
 
-  private void refuse(GossipsubCommand.Publish command, String remedy) {
-    context.out.emit(
-        new GossipsubEvent.PublishRejected(command.token(), command.message().topic(), remedy));
+  private HeldMessage removeOldest(LocalTopic topic) {
+    HeldMessage oldest = topic.held.remove();
+    heldBytes -= oldest.entry.message.encodedSize();
+    if (topic.held.isEmpty()) {
+      topicsWithHeld.remove(topic);
+    }
+    return oldest;
   }
 }

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.Gossipsub.RetainedState;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
@@ -24,7 +25,7 @@ final class RouterContext {
   final NeighbourTable peers = new NeighbourTable();
   final PeerScorer scorer;
   final RemoteTopics remoteTopics;
-  final SeenMessages seen;
+  final RetainedState retained;
   final LocalTopics topics;
   final MessageCache cache;
   final ValidationQueue validationQueue;
@@ -41,7 +42,7 @@ final class RouterContext {
       GossipsubConfig config,
       LinkStatus links,
       RandomGenerator random,
-      @Nullable SeenMessages inherited) {
+      @Nullable RetainedState inherited) {
     this.self = self;
     this.config = config;
     this.thresholds = config.score().thresholds();
@@ -52,8 +53,8 @@ final class RouterContext {
     this.scorer = new PeerScorer(config.score());
     this.remoteTopics =
         new RemoteTopics(limits.peer().maxTopics(), limits.maxRemoteTopicsBytes(), salt);
-    this.seen = inherited != null ? inherited : new SeenMessages(config, salt);
-    this.topics = new LocalTopics(config, peers, remoteTopics, seen);
+    this.retained = inherited != null ? inherited : new RetainedState(config, salt);
+    this.topics = new LocalTopics(config, peers, remoteTopics, retained.seen());
     this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
     this.validationQueue = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
   }

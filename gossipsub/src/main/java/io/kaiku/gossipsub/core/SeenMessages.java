@@ -8,27 +8,34 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
 
 /**
- * Rejects duplicates whose ids have left the {@link SeenCache}, by a high-water mark on the
- * sequence numbers of each author and topic.
+ * The duplicate suppression state of a peer: a {@link SeenCache} of message ids for each topic,
+ * backed by high-water marks on the sequence numbers of each author and topic. It outlives the
+ * router, so that a restarted router does not deliver a message again. Only one router may use it
+ * at a time.
  *
  * <p>A mark rises exactly when the cache drops a slice, to the highest number accepted in that
  * slice. Every accepted message is therefore either in the cache or at or below a mark, at any
- * message rate, and messages may arrive out of order for as long as the cache remembers.
+ * message rate, and messages may arrive out of order for as long as the cache retains their ids.
  *
  * <p>There is one mark per run: the numbers that share their upper 32 bits. An author whose clock
  * has gone back across a restart, or that draws random numbers as js-libp2p does, starts a new run.
  * Numbers below 2^32 are counters that start over with the process (nim-libp2p, py-libp2p). Their
- * marks expire together with the ids that they stand for, and are not stored.
+ * marks expire together with the ids that they replace, and are not stored.
  */
-public final class HighWaterMarks {
+public final class SeenMessages {
   /** Beyond this number of runs, the least recently used one is dropped. */
   private static final int MAX_MARKS = 16_384;
 
+  private final GossipsubConfig config;
+  private final long salt;
+  private final Map<String, SeenCache> caches = new LinkedHashMap<>();
   private final LinkedHashMap<Run, HighWater> runs = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** The highest accepted number of a run, as it is stored across restarts of a peer. */
+  /** The highest accepted sequence number of a run, as it is stored across restarts of a peer. */
   public record Mark(String topic, Bytes author, long seqno) {}
 
   private record Run(String topic, Bytes author, int upper) implements Comparable<Run> {
@@ -41,22 +48,22 @@ public final class HighWaterMarks {
     }
   }
 
-  /** The highest number of a run among the ids of one slice. */
-  private static final class Step {
+  /** The highest sequence number of a run among the ids of one slice. */
+  private static final class SliceMaximum {
     final Slice slice;
     long highest = -1;
 
-    Step(Slice slice) {
+    SliceMaximum(Slice slice) {
       this.slice = slice;
     }
   }
 
-  /** The state of one run; all numbers are lower halves. */
+  /** The state of one run. It holds only the lower 32 bits of sequence numbers. */
   private static final class HighWater {
     final boolean expires;
 
     /** At most one per slice of the cache, oldest first. */
-    final ArrayDeque<Step> steps = new ArrayDeque<>(1);
+    final ArrayDeque<SliceMaximum> maxima = new ArrayDeque<>(1);
 
     long mark = -1;
     long expiresMs = Long.MAX_VALUE;
@@ -68,11 +75,11 @@ public final class HighWaterMarks {
     /** Applies the slices that the cache has dropped, and returns the mark; -1 if there is none. */
     long advance(long nowMs) {
       expire(nowMs);
-      while (!steps.isEmpty() && steps.getFirst().slice.isDropped()) {
-        Step step = steps.removeFirst();
-        if (step.highest >= mark) {
-          mark = step.highest;
-          expiresMs = step.slice.expiresMs;
+      while (!maxima.isEmpty() && maxima.getFirst().slice.isDropped()) {
+        SliceMaximum maximum = maxima.removeFirst();
+        if (maximum.highest >= mark) {
+          mark = maximum.highest;
+          expiresMs = maximum.slice.expiresMs;
           expire(nowMs);
         }
       }
@@ -86,13 +93,16 @@ public final class HighWaterMarks {
     }
 
     long highest() {
-      return steps.stream().mapToLong(step -> step.highest).reduce(mark, Math::max);
+      return maxima.stream().mapToLong(maximum -> maximum.highest).reduce(mark, Math::max);
     }
   }
 
-  HighWaterMarks() {}
+  SeenMessages(GossipsubConfig config, long salt) {
+    this.config = config;
+    this.salt = salt;
+  }
 
-  /** Returns the highest accepted number of each run, except for counters. */
+  /** Returns the highest accepted sequence number of each run, except for counters. */
   public List<Mark> marks() {
     List<Mark> marks = new ArrayList<>();
     runs.forEach(
@@ -112,8 +122,15 @@ public final class HighWaterMarks {
     }
   }
 
-  /** Returns whether the number of the message is at or below the mark of its run. */
-  boolean covers(GossipMessage message, long nowMs) {
+  /** Returns the seen cache of a topic, creating it if necessary. */
+  SeenCache of(String topic) {
+    return caches.computeIfAbsent(
+        topic,
+        unused -> new SeenCache(config.timing().seenTtlMs(), config.limits().maxSeen(), salt));
+  }
+
+  /** Returns whether the sequence number of a message is at or below its high-water mark. */
+  boolean isReplay(GossipMessage message, long nowMs) {
     Bytes author = message.from();
     Bytes seqno = message.seqno();
     if (author == null || seqno == null) {
@@ -124,22 +141,31 @@ public final class HighWaterMarks {
   }
 
   /**
-   * Records an authenticated message that {@link #covers} has just let pass.
+   * Records the sequence number of an authenticated message that is not a {@linkplain #isReplay
+   * replay}.
    *
-   * @param slice the slice that holds its id
+   * @param slice the slice of the seen cache that holds the id of the message
    */
-  void record(String topic, GossipMessage message, Slice slice) {
+  void recordSeqno(String topic, GossipMessage message, Slice slice) {
     Bytes author = message.from();
     Bytes seqno = message.seqno();
     if (author == null || seqno == null) {
       return;
     }
-    ArrayDeque<Step> steps = run(topic, author, seqno.beInt(0)).steps;
-    if (steps.isEmpty() || steps.getLast().slice != slice) {
-      steps.add(new Step(slice));
+    ArrayDeque<SliceMaximum> maxima = run(topic, author, seqno.beInt(0)).maxima;
+    if (maxima.isEmpty() || maxima.getLast().slice != slice) {
+      maxima.add(new SliceMaximum(slice));
     }
-    Step step = steps.getLast();
-    step.highest = Math.max(step.highest, seqno.beU32(4));
+    SliceMaximum maximum = maxima.getLast();
+    maximum.highest = Math.max(maximum.highest, seqno.beU32(4));
+  }
+
+  /** Drops expired ids, and the empty caches of topics that are not in use. */
+  void expire(long nowMs, Predicate<String> inUse) {
+    caches.values().forEach(cache -> cache.expire(nowMs));
+    caches
+        .entrySet()
+        .removeIf(cache -> cache.getValue().size() == 0 && !inUse.test(cache.getKey()));
   }
 
   private HighWater run(String topic, Bytes author, int upper) {

@@ -114,7 +114,8 @@ final class SubscriptionHandler {
       for (Neighbour peer : context.peers.all()) {
         context.out.announce(
             List.of(peer),
-            subscriptions(others.stream().filter(topic -> topic.config.access().isMember(peer.id))));
+            subscriptions(
+                others.stream().filter(topic -> topic.config.access().isMember(peer.id))));
       }
     }
   }

@@ -88,7 +88,8 @@ final class ValidationQueue {
     }
     List<PeerId> sources = new ArrayList<>(2);
     sources.add(from);
-    var pending = new Pending(++lastTicket, came.receivedMs, id, message, came.served, pulled, sources);
+    var pending =
+        new Pending(++lastTicket, came.receivedMs, id, message, came.served, pulled, sources);
     byTicket.put(pending.ticket, pending);
     byId.computeIfAbsent(id, unused -> new ArrayList<>(1)).add(pending);
     account(pending, 1);

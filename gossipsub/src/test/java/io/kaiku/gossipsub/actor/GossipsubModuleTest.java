@@ -267,7 +267,7 @@ class GossipsubModuleTest {
     assertThatThrownBy(() -> few.join("d", null))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage(
-            "3 topics are in use, and other peers need not know more of one: leave some, or raise"
+            "3 topics are in use, which is the most that remote peers record: leave some, or raise"
                 + " kaiku.gossipsub.limits.peer.max-topics at every peer");
     assertThatThrownBy(() -> few.join("d", collector)).hasMessageContaining("3 topics");
     first.close();

@@ -47,7 +47,7 @@ class GossipsubSettingsTest {
     assertThat(router.gossip())
         .isEqualTo(new GossipsubConfig.GossipParams(false, 1, 0.5, 7, 4, 1_024, 2, true));
     assertThat(router.timing())
-        .isEqualTo(new GossipsubConfig.Timing(700, 2_000, 3_000, 5_000, 4_000));
+        .isEqualTo(new GossipsubConfig.Timing(700, 2_000, 3_000, 5_000, 4_000, 200));
     assertThat(router.limits().peer()).isEqualTo(new GossipsubConfig.PeerLimits(3, 4, 5, 6, 7));
     assertThat(router.limits().maxPending()).isEqualTo(1);
     assertThat(router.limits().maxPendingBytes()).isEqualTo(65_536);
@@ -76,12 +76,12 @@ class GossipsubSettingsTest {
                 settings.rpcCeilingBytes(),
                 7,
                 65_537,
-                5_000,
                 3,
                 9,
                 List.of(),
                 false,
                 settings.topic()));
+    assertThat(settings.router().timing().minAckTimeoutMs()).isEqualTo(5_000);
     assertThat(with().verifiers()).isBetween(1, 8);
   }
 

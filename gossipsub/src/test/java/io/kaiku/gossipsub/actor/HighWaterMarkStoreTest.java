@@ -3,7 +3,7 @@ package io.kaiku.gossipsub.actor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.Gossipsub;
-import io.kaiku.gossipsub.core.HighWaterMarks;
+import io.kaiku.gossipsub.core.SeenMessages;
 import io.kaiku.gossipsub.core.SpecDefaults;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.protocol.Notes;
@@ -17,24 +17,25 @@ import org.junit.jupiter.api.Test;
 class HighWaterMarkStoreTest implements Notes {
   private final Map<Bytes, Bytes> notes = new ConcurrentHashMap<>();
 
-  private static HighWaterMarks none() {
+  private static SeenMessages none() {
     return new Gossipsub(SimPeer.numbered(0), SpecDefaults.CONFIG, null, new SplittableRandom(1))
-        .replays();
+        .retained()
+        .seen();
   }
 
   @Test
   void theNextLifeFindsTheHighestMarks() {
-    HighWaterMarks before = none();
-    HighWaterMarks after = none();
+    SeenMessages before = none();
+    SeenMessages after = none();
     for (long seqno : new long[] {-7, -5}) {
-      before.restore(new HighWaterMarks.Mark("größe", SimPeer.numbered(1).bytes(), seqno));
+      before.restore(new SeenMessages.Mark("größe", SimPeer.numbered(1).bytes(), seqno));
       HighWaterMarkStore.write(this, before);
     }
     HighWaterMarkStore.read(this, after);
 
     assertThat(notes).hasSize(1);
     assertThat(after.marks())
-        .containsExactly(new HighWaterMarks.Mark("größe", SimPeer.numbered(1).bytes(), -5));
+        .containsExactly(new SeenMessages.Mark("größe", SimPeer.numbered(1).bytes(), -5));
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
@@ -70,11 +70,12 @@ class AtMostOnceTest {
 
   @Test
   void aRestartedRouterPublishesAnUnconfirmedMessageAgain() {
-    GossipMessage own =
-        router.publish(1, "t", Bytes.EMPTY).events(Delivered.class).getFirst().message();
+    router.links.ackTimeoutMs = 100;
+    router.withPeers("t", 1, 1).publish(1, "t", Bytes.EMPTY);
 
-    router =
-        router.restarted().withPeers("t", 1, 1).command(new GossipsubCommand.Publish(1, own, true));
+    router = router.restarted().withPeers("t", 1, 1);
+    assertThat(router.messageRecipients()).isEmpty();
+    router.command(new GossipsubCommand.ResumePublishing());
 
     assertThat(router.messageRecipients()).containsExactly(1);
     assertThat(router.events(Delivered.class)).isEmpty();
@@ -83,12 +84,12 @@ class AtMostOnceTest {
   @Test
   void releasesTheCacheOfALeftTopicWhenItsIdsHaveExpired() {
     assertThat(delivers(9, CLOCK)).isTrue();
-    SeenCache cache = router.gossipsub.seen().of("t");
+    SeenCache cache = router.gossipsub.retained().seen().of("t");
 
     router.command(new GossipsubCommand.Unsubscribe(List.of("t"))).heartbeats(135);
 
     assertThat(cache.size()).isZero();
-    assertThat(router.gossipsub.seen().of("t")).isNotSameAs(cache);
+    assertThat(router.gossipsub.retained().seen().of("t")).isNotSameAs(cache);
   }
 
   /** nim-libp2p counts from 1 at each start, py-libp2p from the Unix time in seconds. */
@@ -104,10 +105,10 @@ class AtMostOnceTest {
 
   @Test
   void neitherStoresNorRestoresMarksOfCounters() {
-    router.gossipsub.replays().restore(new HighWaterMarks.Mark("t", peer(9).bytes(), 500));
+    router.gossipsub.retained().seen().restore(new SeenMessages.Mark("t", peer(9).bytes(), 500));
 
     assertThat(delivers(9, 1)).isTrue();
-    assertThat(router.gossipsub.replays().marks()).isEmpty();
+    assertThat(router.gossipsub.retained().seen().marks()).isEmpty();
   }
 
   /** Each author's messages arrive shuffled in blocks of eight, among copies of earlier ones. */

@@ -143,7 +143,7 @@ class BrokenPathsSimTest {
       for (long ms = 0; ms < durationMs; ms += everyMs) {
         var message = author.create("t", payload, SignaturePolicy.STRICT_SIGN, false);
         publishedMs.put(message.id(MessageIdFunction.ORIGIN), net.nowMs());
-        net.command(net.peer(0), new GossipsubCommand.Publish(ms, message, false));
+        net.command(net.peer(0), new GossipsubCommand.Publish(ms, message));
         net.runForMs(everyMs);
       }
       long due = (long) publishedMs.size() * (ids.size() - (frozen < 0 ? 0 : 1));

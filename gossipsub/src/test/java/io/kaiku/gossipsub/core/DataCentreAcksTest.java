@@ -1,4 +1,4 @@
-package io.kaiku.gossipsub.actor;
+package io.kaiku.gossipsub.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,39 +8,40 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class DataCentreAcksTest {
+  private final DataCentreAcks acks = new DataCentreAcks(200);
+  private final TestLinkStatus links = new TestLinkStatus();
   private long nowMs = 1_000;
-  private final DataCentreAcks beyond = new DataCentreAcks(() -> nowMs, 200);
 
   DataCentreAcksTest() {
-    beyond.known = () -> Map.of("us", false, "ap", true);
+    links.dataCentres = Map.of("us", false, "ap", true);
   }
 
   private Map<String, Long> publish(String id) {
-    return beyond.expected("t", Bytes.utf8(id), List.of(), peer -> "");
+    return acks.onSent("t", Bytes.utf8(id), List.of(), links, nowMs);
   }
 
-  private void answer(long afterMs, String id) {
+  private void acknowledge(long afterMs, String id) {
     nowMs += afterMs;
-    assertThat(beyond.reached("t", Bytes.utf8(id), "us")).isTrue();
+    assertThat(acks.onAck("t", Bytes.utf8(id), "us", nowMs)).isTrue();
   }
 
   @Test
-  void oneThatNeverAnswersIsWaitedForOnce() {
+  void waitsOnceForADataCentreThatNeverAcknowledges() {
     assertThat(publish("a")).isEqualTo(Map.of("us", 1_000L));
     nowMs += 1_000;
     assertThat(publish("b")).isEmpty();
   }
 
   @Test
-  void oneThatAnswersLateIsNotWaitedForUntilItKeepsUpAgain() {
+  void skipsALateDataCentreUntilItKeepsUpAgain() {
     publish("a");
-    answer(20, "a");
+    acknowledge(20, "a");
     assertThat(publish("b")).isEqualTo(Map.of("us", 240L));
-    answer(700, "b");
+    acknowledge(700, "b");
     assertThat(publish("c")).isEmpty();
-    answer(700, "c");
+    acknowledge(700, "c");
     assertThat(publish("d")).isEmpty();
-    answer(20, "d");
+    acknowledge(20, "d");
     nowMs += 1_000;
     assertThat(publish("e")).isEqualTo(Map.of("us", 240L));
   }

@@ -3,9 +3,9 @@ package io.kaiku.gossipsub.core;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.gossipsub.core.GossipsubConfig.GossipParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
 import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
+import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import io.kaiku.gossipsub.core.ScoreParams.Thresholds;
 import java.util.stream.Stream;
@@ -30,12 +30,14 @@ class GossipsubConfigTest {
             "historyGossip <= historyLength",
             () -> new GossipParams(true, 6, 0.25, 3, 5, 1_024, 2, true)),
         wrong("1 <= historyGossip", () -> new GossipParams(true, 6, 0.25, 3, 0, 1_024, 2, true)),
-        wrong("1 <= heartbeatMs", () -> new Timing(0, 1, 1, 1_000, 1_000)),
-        wrong("fanoutTtlMs", () -> new Timing(1_000, 999, 120_000, 60_000, 10_000)),
-        wrong("seenTtlMs", () -> new Timing(1_000, 60_000, 999, 60_000, 10_000)),
-        wrong("<= 1 h", () -> new Timing(1_000, 60_000, 120_000, 3_600_001, 10_000)),
-        wrong("unsubscribeBackoffMs <=", () -> new Timing(1_000, 60_000, 120_000, 5_000, 10_000)),
-        wrong("1 s <=", () -> new Timing(1_000, 60_000, 120_000, 60_000, 999)),
+        wrong("1 <= heartbeatMs", () -> new Timing(0, 1, 1, 1_000, 1_000, 200)),
+        wrong("fanoutTtlMs", () -> new Timing(1_000, 999, 120_000, 60_000, 10_000, 200)),
+        wrong("seenTtlMs", () -> new Timing(1_000, 60_000, 999, 60_000, 10_000, 200)),
+        wrong("<= 1 h", () -> new Timing(1_000, 60_000, 120_000, 3_600_001, 10_000, 200)),
+        wrong(
+            "unsubscribeBackoffMs <=",
+            () -> new Timing(1_000, 60_000, 120_000, 5_000, 10_000, 200)),
+        wrong("1 s <=", () -> new Timing(1_000, 60_000, 120_000, 60_000, 999, 200)),
         wrong("maxPending", () -> pending(0, 1 << 20)),
         wrong("64 KiB <= maxPendingBytes", () -> pending(1, 65_535)),
         wrong("maxTopics", () -> new PeerLimits(0, 512, 10, 5_000, 3)),

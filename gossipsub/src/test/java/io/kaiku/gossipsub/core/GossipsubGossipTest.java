@@ -1,12 +1,12 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.control;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ids;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
 import static io.kaiku.gossipsub.core.TestRouter.iwant;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static io.kaiku.gossipsub.core.TestRouter.unsub;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -34,7 +34,7 @@ class GossipsubGossipTest {
 
   private Bytes publish(String data) {
     router.publish(1, "t", Bytes.utf8(data));
-    return router.events(Published.class).getFirst().id();
+    return router.events(Published.class).getFirst().result().id();
   }
 
   @Test

@@ -1,15 +1,17 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.signedBy;
 import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.gossipsub.core.GossipsubCommand.Company;
 import io.kaiku.gossipsub.core.GossipsubCommand.CompleteValidation;
 import io.kaiku.gossipsub.core.GossipsubCommand.Configure;
+import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
+import io.kaiku.gossipsub.core.GossipsubCommand.SendCompleted;
+import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
 import io.kaiku.gossipsub.core.GossipsubCommand.Unsubscribe;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
@@ -22,6 +24,7 @@ import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.machine.In;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -180,7 +183,8 @@ class GossipsubMessageTest {
   @Test
   void whatFindsNoPlaceToWaitIsCounted() {
     var limits =
-        new GossipsubConfig.RouterLimits(SpecDefaults.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
+        new GossipsubConfig.RouterLimits(
+            SpecDefaults.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
     var small = new TestRouter(SpecDefaults.with(limits, TopicConfig.signed()));
     small.join("t").withPeers("t", 1, 1);
     small.receive(1, rpcOf(signedBy(8, "t", "a")));
@@ -244,7 +248,10 @@ class GossipsubMessageTest {
   @Test
   void equalUnsignedPayloadsOfTwoTopicsAreTwoMessages() {
     for (String topic : new String[] {"t", "u"}) {
-      router.command(new Configure(topic, TopicConfig.unsigned())).join(topic).withPeers(topic, 1, 2);
+      router
+          .command(new Configure(topic, TopicConfig.unsigned()))
+          .join(topic)
+          .withPeers(topic, 1, 2);
       router.receive(1, rpcOf(GossipMessage.unsigned(topic, DATA)));
       assertThat(router.events(Delivered.class)).hasSize(1);
     }
@@ -264,15 +271,15 @@ class GossipsubMessageTest {
     router.join("t").withPeers("t", 1, 20).up(21).publish(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
-    assertThat(published.topic()).isEqualTo("t");
-    assertThat(published.peers()).hasSize(20).isEqualTo(router.recipients());
+    assertThat(published.result().topic()).isEqualTo("t");
+    assertThat(published.result().sent()).hasSize(20).isEqualTo(router.recipients());
     Rpc rpc = router.sentTo(1).getFirst();
     assertThat(rpc).isSameAs(router.sentTo(20).getFirst());
     assertThat(rpc.priority()).isEqualTo(Priority.PUBLISH);
     GossipMessage message = rpc.messages().getFirst();
     assertThat(message.from()).isEqualTo(TestRouter.SELF.bytes());
     assertThat(message.data()).isEqualTo(DATA);
-    assertThat(MessageIdFunction.ORIGIN.idOf(message)).isEqualTo(published.id());
+    assertThat(MessageIdFunction.ORIGIN.idOf(message)).isEqualTo(published.result().id());
     router.receive(3, rpcOf(message));
     assertThat(router.dropped(DropReason.OUR_OWN)).isEqualTo(1);
   }
@@ -280,7 +287,7 @@ class GossipsubMessageTest {
   @Test
   void withoutFloodPublishingItGoesToTheMesh() {
     meshOnly.join("t").withPeers("t", 1, 20).publish(5, "t", DATA);
-    assertThat(meshOnly.events(Published.class).getFirst().peers())
+    assertThat(meshOnly.events(Published.class).getFirst().result().sent())
         .hasSize(4)
         .containsExactlyInAnyOrderElementsOf(meshOnly.gossipsub.meshOf("t"));
   }
@@ -288,12 +295,12 @@ class GossipsubMessageTest {
   @Test
   void withoutFloodPublishingAndMembershipItGoesToTheSameFewForAWhile() {
     meshOnly.withPeers("t", 1, 20).publish(1, "t", DATA);
-    var first = meshOnly.events(Published.class).getFirst().peers();
+    var first = meshOnly.events(Published.class).getFirst().result().sent();
     assertThat(first).hasSize(6);
     meshOnly.heartbeats(59).publish(2, "t", DATA);
-    assertThat(meshOnly.events(Published.class).getFirst().peers()).isEqualTo(first);
+    assertThat(meshOnly.events(Published.class).getFirst().result().sent()).isEqualTo(first);
     meshOnly.down(first.getFirst().bytes().beInt(34)).publish(3, "t", DATA);
-    assertThat(meshOnly.events(Published.class).getFirst().peers())
+    assertThat(meshOnly.events(Published.class).getFirst().result().sent())
         .hasSize(6)
         .doesNotContain(first.getFirst())
         .containsAll(first.subList(1, 6));
@@ -304,9 +311,9 @@ class GossipsubMessageTest {
   @Test
   void aFanoutThatIsNotUsedIsForgotten() {
     meshOnly.withPeers("t", 1, 60).publish(1, "t", DATA);
-    var first = meshOnly.events(Published.class).getFirst().peers();
+    var first = meshOnly.events(Published.class).getFirst().result().sent();
     meshOnly.heartbeats(61).publish(2, "t", DATA);
-    assertThat(meshOnly.events(Published.class).getFirst().peers()).isNotEqualTo(first);
+    assertThat(meshOnly.events(Published.class).getFirst().result().sent()).isNotEqualTo(first);
   }
 
   @Test
@@ -314,10 +321,10 @@ class GossipsubMessageTest {
     router.join("t").publish(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
-    assertThat(published.peers()).isEmpty();
+    assertThat(published.result().sent()).isEmpty();
     Delivered delivered = router.events(Delivered.class).getFirst();
     assertThat(delivered.from()).isEqualTo(TestRouter.SELF);
-    assertThat(delivered.id()).isEqualTo(published.id());
+    assertThat(delivered.id()).isEqualTo(published.result().id());
     assertThat(router.recipients()).isEmpty();
   }
 
@@ -344,40 +351,70 @@ class GossipsubMessageTest {
 
   @Test
   void theFirstPublishToATopicWaitsForWhoHasJustSubscribed() {
-    router.command(new GossipsubCommand.Expect(Company.SOMEBODY)).publish(5, "t", DATA);
+    router.links.hasConnections = true;
+    router.publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
-    assertThat(router.heartbeats().events(Published.class).getFirst().peers()).isEmpty();
+    assertThat(router.heartbeats().events(Published.class).getFirst().result().sent()).isEmpty();
     assertThat(router.publish(6, "t", DATA).events(Published.class)).hasSize(1);
   }
 
   @Test
   void whileFurtherPeersAreExpectedTheAnswerWaitsForThem() {
-    router.command(new GossipsubCommand.Expect(Company.NETWORK)).publish(5, "t", DATA);
+    router.command(new GossipsubCommand.ExpectPeers(true)).publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
     router.up(1).receive(1, sub("t"));
-    assertThat(router.events(Published.class).getFirst().peers()).hasSize(1);
+    assertThat(router.events(Published.class).getFirst().result().sent()).hasSize(1);
 
     router.publish(6, "u", DATA);
     assertThat(router.events(Published.class)).isEmpty();
-    router.command(new GossipsubCommand.Expect(Company.NOBODY));
-    assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
+    router.command(new GossipsubCommand.ExpectPeers(false));
+    assertThat(router.events(Published.class).getFirst().result().sent()).isEmpty();
 
-    router.command(new GossipsubCommand.Expect(Company.NETWORK)).publish(7, "v", DATA).heartbeats(10);
+    router.command(new GossipsubCommand.ExpectPeers(true)).publish(7, "v", DATA).heartbeats(10);
     assertThat(router.events(Published.class)).isEmpty();
     assertThat(router.heartbeats().events(Published.class).getFirst().token()).isEqualTo(7);
   }
 
   @Test
   void aMessageWhosePeersWentBeforeTheyHadItIsSentAgain() {
+    router.links.ackTimeoutMs = 60_000;
     router.join("t").withPeers("t", 1, 1).publish(5, "t", DATA);
-    Bytes id = router.events(Published.class).getFirst().id();
-    GossipMessage message = router.events(Delivered.class).getFirst().message();
+    Bytes id = router.events(Delivered.class).getFirst().id();
     router.heartbeats(8); // the message cache has dropped it by now
-    router.down(1).command(new GossipsubCommand.Resend(5, id, message));
-    assertThat(router.events(Published.class).getFirst().peers()).isEmpty();
+    router.down(1).command(new SendCompleted(peer(1), id, SendOutcome.DISCONNECTED));
+    router.handle(new In.Fired<>(GossipsubTimer.FLUSH));
+    assertThat(router.events(Published.class).getFirst().result().sent()).isEmpty();
     assertThat(router.events(Delivered.class)).as("heard here before").isEmpty();
     router.up(2).receive(2, sub("t"));
     assertThat(router.sentTo(2).stream().flatMap(rpc -> rpc.messages().stream())).hasSize(1);
+  }
+
+  @Test
+  void reportsFlushedOnlyAfterAFullSendQueueHasRoom() {
+    router.withPeers("t", 1, 1).links.busy.add(peer(1));
+    router.publish(1, "t", DATA).command(new GossipsubCommand.AwaitFlush());
+    assertThat(router.effects).isEmpty();
+
+    router.links.busy.clear();
+    router.handle(new In.Fired<>(GossipsubTimer.FLUSH_RETRY));
+    assertThat(router.messageRecipients()).containsExactly(1);
+    assertThat(router.events(GossipsubEvent.Flushed.class)).hasSize(1);
+  }
+
+  @Test
+  void ignoresFullSendQueuesWhenThePeerStops() {
+    router.withPeers("t", 1, 1).links.busy.add(peer(1));
+    router.publish(1, "t", DATA).command(new GossipsubCommand.FinishPublishing());
+    assertThat(router.messageRecipients()).containsExactly(1);
+  }
+
+  @Test
+  void sendsAtMostHalfAMebibytePerCheckForRoom() {
+    GossipMessage large = GossipMessage.unsigned("t", Bytes.wrap(new byte[300_000]));
+    GossipMessage larger = GossipMessage.unsigned("t", Bytes.wrap(new byte[600_000]));
+    router.command(new Configure("t", TopicConfig.unsigned())).withPeers("t", 1, 1);
+    assertThat(router.command(new Publish(1, List.of(large, larger))).sentTo(1)).hasSize(1);
+    assertThat(router.handle(new In.Fired<>(GossipsubTimer.FLUSH)).sentTo(1)).hasSize(1);
   }
 
   @Test
@@ -391,7 +428,7 @@ class GossipsubMessageTest {
   void refusesAPublishThatIsEvictedWhileItWaitsForASubscriber() {
     TestRouter small = TestRouter.with("limits.max-pending-bytes = 1MiB", "");
     Bytes large = Bytes.wrap(new byte[600_000]);
-    small.command(new GossipsubCommand.Expect(Company.NETWORK)).publish(5, "t", large);
+    small.command(new GossipsubCommand.ExpectPeers(true)).publish(5, "t", large);
 
     small.publish(6, "t", large);
 

@@ -33,7 +33,7 @@ final class GossipsubNetwork {
   final Map<Bytes, BitSet> deliveries = new LinkedHashMap<>();
   final LongSummaryStatistics latencyMs = new LongSummaryStatistics();
   long duplicates;
-  long unheard;
+
   private final GossipsubConfig config;
   private final Map<Bytes, Long> publishedMs = new LinkedHashMap<>();
   private final Map<PeerId, MessageAuthor> authors = new LinkedHashMap<>();
@@ -74,8 +74,7 @@ final class GossipsubNetwork {
             published++,
             authors
                 .computeIfAbsent(net.peer(peer).id(), GossipsubNetwork::author)
-                .create(TOPIC, data, config.topicDefaults().policy(), false),
-            false));
+                .create(TOPIC, data, config.topicDefaults().policy(), false)));
   }
 
   Gossipsub router(int peer) {
@@ -161,8 +160,8 @@ final class GossipsubNetwork {
         reached.set(peer.index());
         latencyMs.accept(nowMs - publishedMs.get(id));
       }
-      case GossipsubEvent.Published(var token, var id, var topic, var peers) -> {
-        unheard += peers.isEmpty() ? 1 : 0;
+      case GossipsubEvent.Published(var token, var result) -> {
+        Bytes id = result.id();
         var reached = new BitSet();
         reached.set(peer.index());
         deliveries.put(id, reached);

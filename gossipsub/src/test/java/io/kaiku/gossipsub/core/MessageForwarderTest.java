@@ -1,10 +1,10 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ids;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.signedBy;
 import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -58,7 +58,8 @@ class MessageForwarderTest {
     }
 
     assertThat(router.receive(3, rpcOf(SMALL)).recipients()).isEmpty();
-    assertThat(router.receive(3, rpcOf(LARGE)).controlRecipients(Rpc.Control::idontwant)).containsExactly(2);
+    assertThat(router.receive(3, rpcOf(LARGE)).controlRecipients(Rpc.Control::idontwant))
+        .containsExactly(2);
   }
 
   @Test
@@ -69,7 +70,8 @@ class MessageForwarderTest {
         .heartbeats(4)
         .receive(2, Rpc.idontwant(idOf(LARGE)));
 
-    assertThat(router.receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT).messageRecipients())
+    assertThat(
+            router.receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(3, 4);
     assertThat(
             router
@@ -88,7 +90,10 @@ class MessageForwarderTest {
         .receive(5, graft("t"))
         .receive(3, extended(new Extension.Feed("t", PushMode.NONE)));
 
-    assertThat(router.receiveAndValidate(1, served(SMALL, 1, 2, 5), ValidationResult.ACCEPT).messageRecipients())
+    assertThat(
+            router
+                .receiveAndValidate(1, served(SMALL, 1, 2, 5), ValidationResult.ACCEPT)
+                .messageRecipients())
         .containsExactly(4, 5);
     assertThat(router.sentTo(5)).containsExactly(rpcOf(SMALL));
     assertThat(router.repairTick().controlRecipients(Rpc.Control::ihave)).containsExactly(2, 3);
@@ -96,13 +101,20 @@ class MessageForwarderTest {
 
   @Test
   void twoPushLargeMessagesAndWhoRepairsTakesAPlace() {
-    router.withKaikuPeers("t", "", 1, 4).receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT);
+    router
+        .withKaikuPeers("t", "", 1, 4)
+        .receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT);
     assertThat(asked(PushMode.NONE)).hasSize(2);
     int choked = asked(PushMode.NONE).getFirst();
 
-    assertThat(router.heartbeats().receive(choked, ihave("t", idOf(SMALL))).controlRecipients(Rpc.Control::iwant))
+    assertThat(
+            router
+                .heartbeats()
+                .receive(choked, ihave("t", idOf(SMALL)))
+                .controlRecipients(Rpc.Control::iwant))
         .isEmpty();
-    assertThat(router.repairTick().repairTick().controlRecipients(Rpc.Control::iwant)).containsExactly(choked);
+    assertThat(router.repairTick().repairTick().controlRecipients(Rpc.Control::iwant))
+        .containsExactly(choked);
     router.receiveAndValidate(choked, rpcOf(SMALL), ValidationResult.ACCEPT);
     assertThat(asked(PushMode.USUAL)).containsExactly(choked);
     assertThat(asked(PushMode.NONE)).hasSize(1);
@@ -131,7 +143,8 @@ class MessageForwarderTest {
             .withPeers("t", 9, 9);
     router.links.roundTripsMs.putAll(Map.of(peer(5), 90L, peer(6), 80L, peer(7), 85L));
 
-    assertThat(router.publish(1, "t", Bytes.EMPTY).messageRecipients()).containsExactly(1, 2, 3, 4, 6, 8, 9);
+    assertThat(router.publish(1, "t", Bytes.EMPTY).messageRecipients())
+        .containsExactly(1, 2, 3, 4, 6, 8, 9);
     assertThat(router.repairTick().controlRecipients(Rpc.Control::ihave)).containsExactly(5, 7);
     router.links.roundTripsMs.put(peer(7), 70L);
     assertThat(router.heartbeats().publish(2, "t", Bytes.EMPTY).messageRecipients())
@@ -148,10 +161,12 @@ class MessageForwarderTest {
 
   @Test
   void aDataCentreWhoseBridgeIsSlowIsLeftToOthersToo() {
-    router = TestRouter.with("", "eu").withKaikuPeers("t", "us", 1, 1).withKaikuPeers("t", "ap", 2, 2);
+    router =
+        TestRouter.with("", "eu").withKaikuPeers("t", "us", 1, 1).withKaikuPeers("t", "ap", 2, 2);
     router.links.slow.add(peer(1));
 
-    assertThat(router.heartbeats().publish(1, "t", Bytes.EMPTY).messageRecipients()).containsExactly(1, 2);
+    assertThat(router.heartbeats().publish(1, "t", Bytes.EMPTY).messageRecipients())
+        .containsExactly(1, 2);
     Served served = router.sentTo(2).getFirst().served();
     assertThat(served.contains(Served.markOf("ap"))).isTrue();
     assertThat(served.contains(Served.markOf("us")) || served.contains(1)).isFalse();
@@ -161,7 +176,7 @@ class MessageForwarderTest {
   void whoFirstReachesADataCentreIsLeftToServeItUntilItFallsSilent() {
     router.withKaikuPeers("t", "eu", 1, 3);
     assertThat(leftToServe("us")).containsExactly(1, 2, 3);
-    Bytes id = router.events(GossipsubEvent.Published.class).getFirst().id();
+    Bytes id = router.events(GossipsubEvent.Published.class).getFirst().result().id();
     Rpc reached = extended(new Extension.Reached(id, "us"));
 
     router.receive(2, reached).receive(3, reached).heartbeats(10);
@@ -180,11 +195,15 @@ class MessageForwarderTest {
   @Test
   void whereCopiesAreScoredAllAreAskedForAndSent() {
     router =
-        TestRouter.with("topic.score.mesh-deliveries.threshold = 1", "").withKaikuPeers("t", "", 1, 4);
+        TestRouter.with("topic.score.mesh-deliveries.threshold = 1", "")
+            .withKaikuPeers("t", "", 1, 4);
     assertThat(asked(PushMode.COPIES)).containsExactly(4);
 
     router.receive(3, extended(new Extension.Feed("t", PushMode.COPIES)));
-    assertThat(router.receiveAndValidate(1, served(LARGE, 1, 2, 3, 4), ValidationResult.ACCEPT).messageRecipients())
+    assertThat(
+            router
+                .receiveAndValidate(1, served(LARGE, 1, 2, 3, 4), ValidationResult.ACCEPT)
+                .messageRecipients())
         .containsExactly(3);
     assertThat(asked(PushMode.NONE)).isEmpty();
   }
@@ -223,6 +242,17 @@ class MessageForwarderTest {
   }
 
   @Test
+  void aBridgeAppliesBackpressureForBusyPeersOfItsDataCentre() {
+    router =
+        TestRouter.with("", "us").withKaikuPeers("t", "eu", 1, 1).withKaikuPeers("t", "us", 2, 3);
+    router.links.busy.add(peer(2));
+    assertThat(router.receive(1, served(SMALL, 1)).events(GossipsubEvent.Backpressure.class))
+        .containsExactly(new GossipsubEvent.Backpressure(peer(2)));
+    assertThat(router.receive(3, served(LARGE, 1)).events(GossipsubEvent.Backpressure.class))
+        .isEmpty();
+  }
+
+  @Test
   void aDirectPeerGetsEverythingWhateverItsScoreAndIsInNoMesh() {
     router =
         TestRouter.with("direct = [\"/ip4/10.0.0.1/tcp/1/p2p/" + peer(1) + "\"]", "")
@@ -230,9 +260,14 @@ class MessageForwarderTest {
             .receive(1, graft("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(2));
 
-    assertThat(router.setAppScore(1, -9_999).receiveAndValidate(2, rpcOf(SMALL), ValidationResult.ACCEPT).messageRecipients())
+    assertThat(
+            router
+                .setAppScore(1, -9_999)
+                .receiveAndValidate(2, rpcOf(SMALL), ValidationResult.ACCEPT)
+                .messageRecipients())
         .containsExactly(1);
-    assertThat(router.receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT).messageRecipients())
+    assertThat(
+            router.receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT).messageRecipients())
         .containsExactly(2);
   }
 

@@ -1,11 +1,11 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ids;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
 import static io.kaiku.gossipsub.core.TestRouter.prune;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.signedBy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
@@ -80,7 +80,8 @@ class PeerScorerTest {
   void announcementsDoNotStandInForCopiesThatWereWanted() {
     router = TestRouter.with(EXPECTING, "").withKaikuPeers("t", "", 1, 1);
 
-    assertThat(router.receive(1, ihave("t", ids(50))).heartbeats(4).gossipsub.meshOf("t")).isEmpty();
+    assertThat(router.receive(1, ihave("t", ids(50))).heartbeats(4).gossipsub.meshOf("t"))
+        .isEmpty();
   }
 
   @Test
@@ -259,9 +260,18 @@ class PeerScorerTest {
         .as("overtaken")
         .isZero();
     var restarted = TestRouter.with("", "").up(1);
-    router.gossipsub.replays().marks().forEach(restarted.gossipsub.replays()::restore);
+    router
+        .gossipsub
+        .retained()
+        .seen()
+        .marks()
+        .forEach(restarted.gossipsub.retained().seen()::restore);
 
-    assertThat(router.heartbeats(100).receive(1, numbered(seqno + offset)).dropped(DropReason.REPLAYED))
+    assertThat(
+            router
+                .heartbeats(100)
+                .receive(1, numbered(seqno + offset))
+                .dropped(DropReason.REPLAYED))
         .isEqualTo(refused);
     assertThat(restarted.receive(1, numbered(seqno + offset)).dropped(DropReason.REPLAYED))
         .isEqualTo(refused);

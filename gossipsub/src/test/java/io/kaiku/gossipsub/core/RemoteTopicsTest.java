@@ -31,11 +31,14 @@ class RemoteTopicsTest {
     topics.add(two, "a");
     topics.add(two, "b");
     topics.remove(two, "c");
-    assertThat(peers.select(topics.subscribers("a", peers.all()), peer -> true)).containsExactly(one, two);
-    assertThat(peers.select(topics.takeSubscribers("b", peers.all()), peer -> true)).containsExactly(two);
+    assertThat(peers.select(topics.subscribers("a", peers.all()), peer -> true))
+        .containsExactly(one, two);
+    assertThat(peers.select(topics.takeSubscribers("b", peers.all()), peer -> true))
+        .containsExactly(two);
     assertThat(topics.subscribers("b", peers.all()).isEmpty()).isTrue();
     topics.removePeer(one);
-    assertThat(peers.select(topics.subscribers("a", peers.all()), peer -> true)).containsExactly(two);
+    assertThat(peers.select(topics.subscribers("a", peers.all()), peer -> true))
+        .containsExactly(two);
     topics.remove(two, "a");
     assertThat(topics.bytes()).isZero();
   }

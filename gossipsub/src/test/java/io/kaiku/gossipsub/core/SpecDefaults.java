@@ -2,9 +2,9 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.core.GossipsubConfig.GossipParams;
-import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.MeshParams;
 import io.kaiku.gossipsub.core.GossipsubConfig.PeerLimits;
+import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import java.util.List;
 
@@ -12,9 +12,10 @@ import java.util.List;
 public final class SpecDefaults {
   static final MeshParams MESH = new MeshParams(6, 4, 12, 4, 2);
   static final GossipParams GOSSIP = new GossipParams(true, 6, 0.25, 5, 3, 1_024, 2, true);
-  static final Timing TIMING = new Timing(1_000, 60_000, 120_000, 60_000, 10_000);
+  static final Timing TIMING = new Timing(1_000, 60_000, 120_000, 60_000, 10_000, 200);
   static final PeerLimits PEER = new PeerLimits(10_000, 512, 10, 5_000, 3);
-  static final RouterLimits LIMITS = new RouterLimits(PEER, 16_384, 32L << 20, 64L << 20, 200_000, 32L << 20);
+  static final RouterLimits LIMITS =
+      new RouterLimits(PEER, 16_384, 32L << 20, 64L << 20, 200_000, 32L << 20);
 
   static final GossipsubConfig REFERENCE = GossipsubSettings.load().router();
   public static final GossipsubConfig CONFIG = with(MESH, GOSSIP);

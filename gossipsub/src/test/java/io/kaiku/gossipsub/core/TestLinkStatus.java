@@ -4,14 +4,19 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** What a test says of links. */
+/** A link status whose values the test sets. */
 final class TestLinkStatus implements LinkStatus {
   final Map<PeerId, Long> roundTripsMs = new HashMap<>();
   final Set<PeerId> slow = new HashSet<>();
+  final Set<PeerId> busy = new HashSet<>();
+  Map<String, Boolean> dataCentres = Map.of();
   Bytes record = Bytes.EMPTY;
+  long ackTimeoutMs;
+  boolean hasConnections;
 
   @Override
   public long roundTripMs(PeerId peer) {
@@ -26,5 +31,30 @@ final class TestLinkStatus implements LinkStatus {
   @Override
   public Bytes signedRecord(PeerId peer) {
     return record;
+  }
+
+  @Override
+  public boolean isBusy(PeerId peer) {
+    return busy.contains(peer);
+  }
+
+  @Override
+  public boolean hasRoom(List<PeerId> peers) {
+    return peers.stream().noneMatch(busy::contains);
+  }
+
+  @Override
+  public long ackTimeoutMs(PeerId peer) {
+    return ackTimeoutMs;
+  }
+
+  @Override
+  public boolean hasConnections() {
+    return hasConnections;
+  }
+
+  @Override
+  public Map<String, Boolean> dataCentres() {
+    return dataCentres;
   }
 }

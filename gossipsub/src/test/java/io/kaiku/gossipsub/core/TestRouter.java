@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.core;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.gossipsub.core.Gossipsub.RetainedState;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -55,15 +56,15 @@ final class TestRouter {
     this(config, null);
   }
 
-  private TestRouter(GossipsubConfig config, @Nullable SeenMessages seen) {
+  private TestRouter(GossipsubConfig config, @Nullable RetainedState retained) {
 
     this.config = config;
-    this.gossipsub = new Gossipsub(SELF, config, links, new SplittableRandom(1), seen);
+    this.gossipsub = new Gossipsub(SELF, config, links, new SplittableRandom(1), retained);
   }
 
   /** Returns the router that replaces this one after a crash, joined to {@code t}. */
   TestRouter restarted() {
-    TestRouter successor = new TestRouter(config, gossipsub.seen());
+    TestRouter successor = new TestRouter(config, gossipsub.retained());
     successor.nowMs = nowMs;
     return successor.join("t");
   }
@@ -79,8 +80,7 @@ final class TestRouter {
 
   TestRouter publish(long token, String topic, Bytes data) {
     var policy = gossipsub.context.topics.configOf(topic).policy();
-    return command(
-        new GossipsubCommand.Publish(token, author.create(topic, data, policy, false), false));
+    return command(new GossipsubCommand.Publish(token, author.create(topic, data, policy, false)));
   }
 
   TestRouter setAppScore(int peer, double score) {
@@ -95,7 +95,8 @@ final class TestRouter {
   TestRouter receiveAndValidate(int from, Rpc rpc, GossipsubCommand.ValidationResult verdict) {
     receive(from, rpc)
         .events(GossipsubEvent.Validate.class)
-        .forEach(asked -> command(new GossipsubCommand.CompleteValidation(asked.ticket(), verdict)));
+        .forEach(
+            asked -> command(new GossipsubCommand.CompleteValidation(asked.ticket(), verdict)));
     return this;
   }
 

@@ -1,11 +1,11 @@
 package io.kaiku.gossipsub.core;
 
 import static io.kaiku.gossipsub.core.TestRouter.SELF;
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.graft;
 import static io.kaiku.gossipsub.core.TestRouter.ihave;
 import static io.kaiku.gossipsub.core.TestRouter.iwant;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.signedBy;
 import static io.kaiku.gossipsub.core.TestRouter.sub;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -88,9 +88,9 @@ class TopicAccessTest {
     router.publish(1, "t", DATA);
     assertThat(router.recipients()).containsOnly(peer(1), peer(2));
     Published published = router.events(Published.class).getFirst();
-    router.receive(4, iwant(List.of(published.id())));
+    router.receive(4, iwant(List.of(published.result().id())));
     assertThat(router.recipients()).isEmpty();
-    router.receive(1, iwant(List.of(published.id())));
+    router.receive(1, iwant(List.of(published.result().id())));
     assertThat(router.sentTo(1)).hasSize(1);
     router.receive(4, ihave("t", TestRouter.ids(1)));
     assertThat(router.recipients()).isEmpty();

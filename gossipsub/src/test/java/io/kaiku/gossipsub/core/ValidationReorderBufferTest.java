@@ -1,7 +1,7 @@
 package io.kaiku.gossipsub.core;
 
-import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static io.kaiku.gossipsub.core.TestRouter.peer;
+import static io.kaiku.gossipsub.core.TestRouter.rpcOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
@@ -53,7 +53,8 @@ class ValidationReorderBufferTest {
 
   private void answer(ValidationResult verdict, String... texts) {
     for (String text : texts) {
-      record(router.command(new GossipsubCommand.CompleteValidation(tickets.remove(text), verdict)));
+      record(
+          router.command(new GossipsubCommand.CompleteValidation(tickets.remove(text), verdict)));
     }
   }
 

@@ -46,7 +46,8 @@ public final class Rpc {
   }
 
   /** SUBSCRIBE or UNSUBSCRIBE, and whether the sender wants partial messages, and sends some. */
-  public record SubOpts(String topic, boolean subscribe, boolean requestsPartial, boolean supportsPartial) {
+  public record SubOpts(
+      String topic, boolean subscribe, boolean requestsPartial, boolean supportsPartial) {
     public SubOpts(String topic, boolean subscribe) {
       this(topic, subscribe, false, false);
     }
@@ -126,7 +127,11 @@ public final class Rpc {
       Control control,
       Priority priority,
       @Nullable Bytes messageId) {
-    this(priority, messageId, Bytes.EMPTY, new Contents(subscriptions, messages, control, List.of()));
+    this(
+        priority,
+        messageId,
+        Bytes.EMPTY,
+        new Contents(subscriptions, messages, control, List.of()));
   }
 
   Rpc(Priority priority, @Nullable Bytes messageId, Bytes lazy, @Nullable Contents parts) {

@@ -164,7 +164,10 @@ public final class RpcCodec {
     }
     Priority priority = messages.isEmpty() ? Priority.CONTROL : Priority.FORWARD;
     return new Rpc(
-        priority, null, Bytes.EMPTY, new Rpc.Contents(subscriptions, messages, control, extensions));
+        priority,
+        null,
+        Bytes.EMPTY,
+        new Rpc.Contents(subscriptions, messages, control, extensions));
   }
 
   private static void extension(int field, Bytes body, List<Extension> into)
