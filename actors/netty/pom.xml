@@ -145,7 +145,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <environmentVariables>
-            <!-- The codec of QUIC reads it for each socket, and does not need it. -->
+            <!-- The QUIC codec would load the system CA file for each socket, though libp2p does not use it. -->
             <SSL_CERT_FILE>/dev/null</SSL_CERT_FILE>
           </environmentVariables>
           <systemPropertyVariables>

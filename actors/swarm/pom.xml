@@ -11,7 +11,7 @@
   <artifactId>kaiku-swarm</artifactId>
 
   <name>Kaiku swarm</name>
-  <description>Peerstore, dial ranking, connection table, limits and gater. Pure.</description>
+  <description>The peerstore, the dialer, resource limits and the connection gater. No I/O.</description>
 
   <properties>
     <module.name>io.kaiku.swarm</module.name>

@@ -244,16 +244,16 @@ interface TransportContract {
   @Test
   default void dialToAClosedPortIsRefused() {
     try (TransportHost dialer = new TransportHost(2, transports())) {
-      Multiaddr gone;
+      Multiaddr closedAddress;
       try (TransportHost listener = new TransportHost(1, transports())) {
-        gone = listener.listen(anyAddress()).addresses().getFirst();
+        closedAddress = listener.listen(anyAddress()).addresses().getFirst();
       }
       // io_uring releases a port shortly after the close completes, and resets connections until
       // then.
       Wait.until(
           "the dial is refused",
           () ->
-              Wait.failure(dialer.transport().dial(Dial.to(gone)).connection())
+              Wait.failure(dialer.transport().dial(Dial.to(closedAddress)).connection())
                   instanceof TransportException.Refused);
     }
   }
@@ -351,7 +351,7 @@ interface TransportContract {
   default void closedConnectionFailsOpensAndPings() {
     try (TransportHost listener = new TransportHost(1, transports());
         TransportHost dialer = new TransportHost(2, transports())) {
-      Listener at = listener.listen(anyAddress(), new CountingGate(), unanswered -> {});
+      Listener at = listener.listen(anyAddress(), new CountingGate(), ignored -> {});
       Connection connection = dialer.dial(at, listener.peerId());
       CompletionStage<Substream> pending = connection.open(List.of(TransportHost.ECHO));
       connection.close(ErrorCode.NO_ERROR, "");

@@ -45,22 +45,21 @@ public enum IoEngine {
   IO_URING;
 
   private static final ChannelOption<Integer> SO_REUSEPORT =
-      new IntegerUnixChannelOption("SO_REUSEPORT", /* SOL_SOCKET */ 1, /* SO_REUSEPORT */ 15);
+      new IntegerUnixChannelOption("SO_REUSEPORT", /* SOL_SOCKET */ 1, 15);
 
   private static final ChannelOption<Integer> TCP_RTO_MAX_MS =
-      new IntegerUnixChannelOption("TCP_RTO_MAX_MS", /* IPPROTO_TCP */ 6, /* TCP_RTO_MAX_MS */ 44);
+      new IntegerUnixChannelOption("TCP_RTO_MAX_MS", /* IPPROTO_TCP */ 6, 44);
 
   private static final ChannelOption<Integer> TCP_KEEPIDLE =
-      new IntegerUnixChannelOption("TCP_KEEPIDLE", /* IPPROTO_TCP */ 6, /* TCP_KEEPIDLE */ 4);
+      new IntegerUnixChannelOption("TCP_KEEPIDLE", /* IPPROTO_TCP */ 6, 4);
   private static final ChannelOption<Integer> TCP_KEEPINTVL =
-      new IntegerUnixChannelOption("TCP_KEEPINTVL", /* IPPROTO_TCP */ 6, /* TCP_KEEPINTVL */ 5);
+      new IntegerUnixChannelOption("TCP_KEEPINTVL", /* IPPROTO_TCP */ 6, 5);
   private static final ChannelOption<Integer> TCP_USER_TIMEOUT =
-      new IntegerUnixChannelOption(
-          "TCP_USER_TIMEOUT", /* IPPROTO_TCP */ 6, /* TCP_USER_TIMEOUT */ 18);
+      new IntegerUnixChannelOption("TCP_USER_TIMEOUT", /* IPPROTO_TCP */ 6, 18);
   private static final ChannelOption<Integer> IP_TTL =
-      new IntegerUnixChannelOption("IP_TTL", /* IPPROTO_IP */ 0, /* IP_TTL */ 2);
+      new IntegerUnixChannelOption("IP_TTL", /* IPPROTO_IP */ 0, 2);
   private static final ChannelOption<Integer> IP_MINTTL =
-      new IntegerUnixChannelOption("IP_MINTTL", /* IPPROTO_IP */ 0, /* IP_MINTTL */ 21);
+      new IntegerUnixChannelOption("IP_MINTTL", /* IPPROTO_IP */ 0, 21);
   private static final int DEFAULT_TTL = -1;
 
   private static final int IPPROTO_IPV6 = 41;

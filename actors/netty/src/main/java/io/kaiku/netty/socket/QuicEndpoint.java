@@ -638,7 +638,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
       Route route, QuicChannel channel, Dial dial, UpgradeHandler.Callback callback) {
     Multiaddr remote = dial.address().withoutPeerId();
     outboundRoutes.put(route.peer, route);
-    add(route, channel, remote, transport.deadlines().connectMs(), callback);
+    add(route, channel, remote, transport.timeouts().connectMs(), callback);
   }
 
   private void onInboundChannel(QuicChannel channel) {
@@ -653,7 +653,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         route,
         channel,
         QuicTransport.addressOf(route.peer),
-        transport.deadlines().upgradeMs(),
+        transport.timeouts().upgradeMs(),
         new InboundUpgrade(
             transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel)));
   }

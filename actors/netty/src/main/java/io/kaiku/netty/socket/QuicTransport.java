@@ -151,7 +151,7 @@ public final class QuicTransport extends AbstractTransport {
 
   // Called by endpoints.
 
-  TimeoutConfig deadlines() {
+  TimeoutConfig timeouts() {
     return config.timeouts();
   }
 

@@ -15,9 +15,9 @@ public final class Wait {
   private Wait() {}
 
   /** Waits for a future and returns its value. */
-  public static <T> T value(CompletionStage<T> stage) {
+  public static <T> T value(CompletionStage<T> future) {
     try {
-      return stage.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+      return future.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       throw new AssertionError("the future failed: " + e.getCause(), e.getCause());
     } catch (InterruptedException | TimeoutException e) {
@@ -26,9 +26,9 @@ public final class Wait {
   }
 
   /** Waits for a future to fail and returns the cause. */
-  public static Throwable failure(CompletionStage<?> stage) {
+  public static Throwable failure(CompletionStage<?> future) {
     try {
-      Object value = stage.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+      Object value = future.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
       throw new AssertionError("the future did not fail but returned " + value);
     } catch (ExecutionException e) {
       return e.getCause();

@@ -20,7 +20,7 @@ public record DialFailure(
     addresses = List.copyOf(addresses);
   }
 
-  /** The overall cause of the failure. */
+  /** The overall cause of the failure. The constants' names appear in the dial failure counters. */
   public enum Kind {
     /** The target is the local peer. */
     SELF,

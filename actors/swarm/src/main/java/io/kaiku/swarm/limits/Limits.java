@@ -56,41 +56,41 @@ public final class Limits {
       this.name = name;
     }
 
-    void check(Resource thing, Direction direction) throws RefusedException {
-      ScopeLimit.Counts most = thing.of(config.of(kind));
+    void check(Resource resource, Direction direction) throws RefusedException {
+      ScopeLimit.Counts limit = resource.of(config.of(kind));
       boolean inbound = direction == Direction.INBOUND;
-      int one = held[index(thing, direction)];
-      int both = held(thing);
-      int directionLimit = inbound ? most.inbound() : most.outbound();
-      if (one >= directionLimit) {
+      int used = held[index(resource, direction)];
+      int total = held(resource);
+      int directionLimit = inbound ? limit.inbound() : limit.outbound();
+      if (used >= directionLimit) {
         String label = inbound ? "inbound" : "outbound";
-        refuse(thing, label, directionLimit + " " + label + " ");
-      } else if (both >= most.total()) {
-        refuse(thing, "total", most.total() + " ");
+        refuse(resource, label, directionLimit + " " + label + " ");
+      } else if (total >= limit.total()) {
+        refuse(resource, "total", limit.total() + " ");
       }
     }
 
-    private void refuse(Resource thing, String which, String max) throws RefusedException {
-      String key = LimitsConfig.KEY + kind.key() + "." + thing.key() + "." + which;
+    private void refuse(Resource resource, String which, String max) throws RefusedException {
+      String key = LimitsConfig.KEY + kind.key() + "." + resource.key() + "." + which;
       throw RefusedException.atLimit(
-          name, max + thing.text, key, ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+          name, max + resource.text, key, ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     }
 
     /** Returns the usage in both directions together. */
-    int held(Resource thing) {
-      return held[index(thing, Direction.INBOUND)] + held[index(thing, Direction.OUTBOUND)];
+    int held(Resource resource) {
+      return held[index(resource, Direction.INBOUND)] + held[index(resource, Direction.OUTBOUND)];
     }
 
-    void add(Resource thing, Direction direction, int change) {
-      held[index(thing, direction)] += change;
+    void add(Resource resource, Direction direction, int change) {
+      held[index(resource, direction)] += change;
     }
 
     boolean isEmpty() {
       return (held[0] | held[1] | held[2] | held[3]) == 0;
     }
 
-    private int index(Resource thing, Direction direction) {
-      return (thing == Resource.CONNECTIONS ? 0 : 2) + (direction == Direction.INBOUND ? 0 : 1);
+    private int index(Resource resource, Direction direction) {
+      return (resource == Resource.CONNECTIONS ? 0 : 2) + (direction == Direction.INBOUND ? 0 : 1);
     }
   }
 
@@ -181,8 +181,8 @@ public final class Limits {
 
   private @Nullable ConnectionScope oldestOfBusiestPrefix() {
     return halfOpenByPrefix.values().stream()
-        .reduce((most, next) -> next.size() > most.size() ? next : most)
-        .map(most -> most.iterator().next())
+        .reduce((busiest, next) -> next.size() > busiest.size() ? next : busiest)
+        .map(busiest -> busiest.iterator().next())
         .orElse(null);
   }
 
@@ -194,7 +194,7 @@ public final class Limits {
     private final Direction direction;
     private final Optional<InetAddress> remote;
     private final Runnable onEvicted;
-    private final Scope own = new Scope(ScopeKind.CONNECTION, "the connection");
+    private final Scope connectionScope = new Scope(ScopeKind.CONNECTION, "the connection");
     private final Set<Runnable> streams = new LinkedHashSet<>(0);
     private @Nullable PeerId peer;
     private boolean closed;
@@ -207,7 +207,7 @@ public final class Limits {
 
     private void enterTransientScope() {
       transientScope.add(Resource.CONNECTIONS, direction, 1);
-      own.add(Resource.CONNECTIONS, direction, 1);
+      connectionScope.add(Resource.CONNECTIONS, direction, 1);
     }
 
     private Optional<IpPrefix> prefix() {
@@ -251,14 +251,18 @@ public final class Limits {
           throw new IllegalStateException("the connection is half-open");
         }
         List<Object> keys = List.of(remotePeer, protocol, new ProtocolPeer(protocol, remotePeer));
-        reserve(keys, List.of(systemScope, own), Resource.STREAMS, streamDirection);
+        reserve(keys, List.of(systemScope, connectionScope), Resource.STREAMS, streamDirection);
         Runnable release =
             new Runnable() {
               @Override
               public void run() {
                 synchronized (Limits.this) {
                   if (streams.remove(this)) {
-                    release(keys, List.of(systemScope, own), Resource.STREAMS, streamDirection);
+                    release(
+                        keys,
+                        List.of(systemScope, connectionScope),
+                        Resource.STREAMS,
+                        streamDirection);
                   }
                 }
               }
@@ -298,7 +302,7 @@ public final class Limits {
 
   /** Reserves one unit in every scope, or in none if any of them is full. */
   private void reserve(
-      List<Object> keys, List<Scope> fixedScopes, Resource thing, Direction direction)
+      List<Object> keys, List<Scope> fixedScopes, Resource resource, Direction direction)
       throws RefusedException {
     List<Scope> all = new ArrayList<>(fixedScopes);
     for (Object key : keys) {
@@ -306,22 +310,22 @@ public final class Limits {
       all.add(known == null ? scopeOf(key) : known);
     }
     for (Scope scope : all) {
-      scope.check(thing, direction);
+      scope.check(resource, direction);
     }
-    all.forEach(scope -> scope.add(thing, direction, 1));
+    all.forEach(scope -> scope.add(resource, direction, 1));
     for (int i = 0; i < keys.size(); i++) {
       scopes.put(keys.get(i), all.get(fixedScopes.size() + i));
     }
   }
 
   private void release(
-      List<Object> keys, List<Scope> fixedScopes, Resource thing, Direction direction) {
-    fixedScopes.forEach(scope -> scope.add(thing, direction, -1));
+      List<Object> keys, List<Scope> fixedScopes, Resource resource, Direction direction) {
+    fixedScopes.forEach(scope -> scope.add(resource, direction, -1));
     for (Object key : keys) {
       scopes.computeIfPresent(
           key,
           (same, scope) -> {
-            scope.add(thing, direction, -1);
+            scope.add(resource, direction, -1);
             return scope.isEmpty() ? null : scope;
           });
     }
@@ -349,11 +353,11 @@ public final class Limits {
   public synchronized List<Use> systemUsage() {
     return Arrays.stream(Resource.values())
         .map(
-            thing ->
+            resource ->
                 new Use(
-                    thing.text,
-                    systemScope.held(thing),
-                    thing.of(config.of(ScopeKind.SYSTEM)).total()))
+                    resource.text,
+                    systemScope.held(resource),
+                    resource.of(config.of(ScopeKind.SYSTEM)).total()))
         .toList();
   }
 
@@ -371,14 +375,12 @@ public final class Limits {
   }
 
   private void highestUsage(Map<String, Use> uses, Scope scope) {
-    for (Resource thing : Resource.values()) {
-      int most = thing.of(config.of(scope.kind)).total();
-      if (most < Integer.MAX_VALUE) {
-        Use use = new Use(thing.text, scope.held(thing), most);
+    for (Resource resource : Resource.values()) {
+      int limit = resource.of(config.of(scope.kind)).total();
+      if (limit < Integer.MAX_VALUE) {
+        Use use = new Use(resource.text, scope.held(resource), limit);
         uses.merge(
-            scope.kind.key() + "." + thing.key(),
-            use,
-            (one, other) -> one.held() < other.held() ? other : one);
+            scope.kind.key() + "." + resource.key(), use, (a, b) -> a.held() < b.held() ? b : a);
       }
     }
   }

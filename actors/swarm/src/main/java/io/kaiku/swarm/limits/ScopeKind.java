@@ -6,7 +6,7 @@ import java.util.Locale;
 public enum ScopeKind {
   /** The whole local peer. */
   SYSTEM,
-  /** Connections whose handshake, and substreams whose protocol negotiation, is not complete. */
+  /** Connections whose handshake is not complete. Substreams are not counted in this scope. */
   TRANSIENT,
   /** All connections of one remote peer. */
   PEER,

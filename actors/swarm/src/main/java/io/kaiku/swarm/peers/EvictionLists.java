@@ -43,7 +43,7 @@ final class EvictionLists {
       return known;
     }
     PeerEntry added = new PeerEntry(peer, config.perPeer());
-    added.lastHeardMs = nowMs;
+    added.updatedMs = nowMs;
     entries.put(peer, added);
     list(added.list).put(peer, added);
     updateSize(added);
@@ -57,7 +57,7 @@ final class EvictionLists {
    * @return false if this entry was evicted or lost its data
    */
   boolean commit(PeerEntry entry, long nowMs) {
-    entry.lastHeardMs = nowMs;
+    entry.updatedMs = nowMs;
     updateSize(entry);
     list(entry.list).remove(entry.peer);
     entry.list = entry.retention();

@@ -40,7 +40,7 @@ final class PeerEntry {
   int countedBytes;
   boolean connected;
   boolean met;
-  long lastHeardMs;
+  long updatedMs;
   PeerLabels labels = PeerLabels.NONE;
   @Nullable PublicKey key; // null if unknown, or embedded in the peer ID
 

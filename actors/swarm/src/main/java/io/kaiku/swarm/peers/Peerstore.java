@@ -249,6 +249,6 @@ public final class Peerstore {
         entry.labels,
         entry.software,
         entry.liveAddresses(nowMs),
-        new PeerInfo.Presence(entry.connected, entry.met, entry.lastHeardMs));
+        new PeerInfo.Presence(entry.connected, entry.met, entry.updatedMs));
   }
 }

@@ -64,7 +64,7 @@ class DialPolicyTest {
           }
 
           @Override
-          public boolean admits(Multiaddr next, List<Multiaddr> underWay) {
+          public boolean admits(Multiaddr next, List<Multiaddr> inFlight) {
             return false;
           }
         };

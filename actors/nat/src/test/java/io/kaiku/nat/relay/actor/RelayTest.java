@@ -90,7 +90,7 @@ class RelayTest {
     Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
 
     assertThatThrownBy(() -> echo(alice, bob, 100_000))
-        .hasMessageContaining("the relay cut it off");
+        .hasMessageContaining("the relayed stream was reset");
 
     await(connection.closed());
     Connection next = await(alice.swarm().dial(circuit(relay, bob)));
