@@ -18,12 +18,12 @@ x-environment: &environment
   KAIKU_SEED: eu-1:4001 us-1:4001 ap-1:4001
   KAIKU_TOPIC: ${KAIKU_TOPIC}
   KAIKU_NETWORK_KEY: /run/kaiku/network.key
-  KAIKU_ADMIN: 0.0.0.0:9464 # `kaiku health` asks there
+  KAIKU_ADMIN: 0.0.0.0:9464 # also used by `kaiku health`
   KAIKU_ADMIN_AUTH: api # other containers on these networks need the token to see peers and addresses; /metrics stays open
   KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token # also for `kaiku top` and the other commands inside a container
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 
-# The profile nat: each data centre is a node on a host whose only way to the others is a router that masquerades.
+# The profile nat: each data centre is a node on a host that reaches the others only through a masquerading router.
 x-nat-node: &nat-node
   <<: *node
   profiles: [nat]
@@ -154,7 +154,7 @@ services:
     ports: ["127.0.0.1:${GRAFANA_PORT}:3000"]
     depends_on: [prometheus]
 
-  # Makes the secrets that the nodes share, once.
+  # Creates the shared secrets on the first run.
   secrets:
     image: kaiku:${KAIKU_VERSION}
     network_mode: none

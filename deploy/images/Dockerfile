@@ -1,4 +1,4 @@
-# A node of Kaiku. The context is a folder with the tarball of a release in it: see deploy/images/build.
+# A Kaiku node. The build context must contain a release tarball: see deploy/images/build.
 ARG JDK=eclipse-temurin:25.0.3_9-jdk
 ARG BASE=debian:12.13-slim
 
@@ -8,7 +8,7 @@ RUN mv /opt/kaiku-* /opt/kaiku \
  && /opt/kaiku/bin/kaiku --unsign \
  && jlink --output /opt/kaiku/runtime --no-header-files --no-man-pages --add-modules \
       java.instrument,java.logging,java.management,java.naming,java.net.http,java.sql,java.xml,jdk.httpserver,jdk.jcmd,jdk.management,jdk.net,jdk.unsupported,jdk.zipfs \
- # the first run trains the JVM, so that nodes start sooner
+ # the first run creates the AOT cache, so that nodes start faster
  && /opt/kaiku/bin/kaiku --version \
  && mkdir -p /var/lib/kaiku
 
@@ -28,7 +28,7 @@ ENV PATH=/opt/kaiku/bin:/usr/local/bin:/usr/bin:/bin \
     KAIKU_CONFIG=/etc/kaiku/node.conf \
     KAIKU_ADMIN=127.0.0.1:9464
 USER 65532:65532
-# who the node is: it makes a key when there is none
+# the data directory; the node creates its key here on the first start
 VOLUME /var/lib/kaiku
 EXPOSE 4001
 HEALTHCHECK --interval=5s --timeout=4s --start-period=30s CMD ["kaiku", "health"]

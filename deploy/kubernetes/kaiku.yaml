@@ -1,11 +1,11 @@
-# A data centre of three nodes. One Secret has to be there first: see README.md.
+# A data centre of three nodes. Create its Secret first: see README.md.
 apiVersion: v1
 kind: Service
 metadata:
   name: kaiku
   labels: {app.kubernetes.io/name: kaiku}
 spec:
-  clusterIP: None # the name stands for all nodes, which have it as their seed
+  clusterIP: None # headless: the name resolves to all nodes, which use it as their seed
   publishNotReadyAddresses: true # nodes find each other before they are ready
   selector: {app.kubernetes.io/name: kaiku}
   ports:
@@ -79,7 +79,7 @@ spec:
         - name: tmp # for native libraries
           emptyDir: {medium: Memory, sizeLimit: 64Mi}
   volumeClaimTemplates:
-    - metadata: {name: identity} # a node keeps its PeerId, and whom it knows
+    - metadata: {name: identity} # the data directory, with the node's key and known peers
       spec:
         accessModes: [ReadWriteOnce]
         resources:

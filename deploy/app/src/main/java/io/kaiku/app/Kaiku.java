@@ -123,7 +123,7 @@ public final class Kaiku {
               defaults.logWarnings();
               return new CommandLine.RunLast().execute(parsed);
             });
-    ErrorReporter.handle(commandLine, arguments);
+    ErrorReporter.install(commandLine, arguments);
     return commandLine;
   }
 

@@ -6,7 +6,7 @@ import io.kaiku.app.cli.ProcessInput;
 public final class Main {
   private Main() {}
 
-  /** Runs one command and ends the process with its exit code. */
+  /** Runs one command and exits with its exit code. */
   public static void main(String[] arguments) {
     System.exit(Kaiku.execute(ProcessInput.arguments(arguments)));
   }

@@ -1,4 +1,4 @@
-/** The node app: the command line and its entry point. */
+/** The entry point and root command of the {@code kaiku} command line. */
 @NullMarked
 package io.kaiku.app;
 

@@ -15,16 +15,16 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node whose file changes while it runs. */
+/** Changes the configuration file of a running node. */
 class ConfigReloadTest {
   private static final String BEFORE =
       """
       kaiku.options { listen = ["/ip4/127.0.0.1/tcp/0"], data-centre = eu, log-format = json }
       """;
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
-  /** What nohup did to us it did to all that we start. */
+  /** Returns whether this JVM ignores SIGHUP, as under nohup. Child processes inherit that. */
   private static boolean isHangupIgnored() throws IOException {
     var status = Path.of("/proc/self/status");
     return Files.exists(status)
@@ -33,11 +33,11 @@ class ConfigReloadTest {
   }
 
   @Test
-  void whatCanBeTakenOverIs() throws Exception {
+  void appliesReloadableSettingsAndReportsTheRest() throws Exception {
     assumeFalse(isHangupIgnored(), "SIGHUP does nothing here, as below nohup");
-    var file = Files.writeString(folder.resolve("kaiku.conf"), BEFORE);
-    var token = Files.writeString(folder.resolve("token"), "0123456789abcdef");
-    var key = folder.resolve("new.key");
+    var file = Files.writeString(directory.resolve("kaiku.conf"), BEFORE);
+    var token = Files.writeString(directory.resolve("token"), "0123456789abcdef");
+    var key = directory.resolve("new.key");
     try (var other = KaikuProcess.start("node", "--listen", KaikuProcess.LOOPBACK, "--json");
         var node =
             KaikuProcess.start(
@@ -69,10 +69,10 @@ class ConfigReloadTest {
           java.nio.file.StandardOpenOption.APPEND);
       Files.writeString(
           file, "kaiku.ping.deadline = 7s\n", java.nio.file.StandardOpenOption.APPEND);
-      var answer = reload(node);
+      var response = reload(node);
 
-      assertThat(answer).contains("\"taken\":[\"kaiku.swarm.gater.deny-peers\"]");
-      assertThat(answer).contains("\"afterRestart\":[\"kaiku.ping.deadline\"]");
+      assertThat(response).contains("\"taken\":[\"kaiku.swarm.gater.deny-peers\"]");
+      assertThat(response).contains("\"afterRestart\":[\"kaiku.ping.deadline\"]");
       assertThat(node.await("disconnected").path("peerId").asText()).isEqualTo(peer);
 
       Files.writeString(file, "kaiku.ping.dedline = 7s");
@@ -80,7 +80,7 @@ class ConfigReloadTest {
 
       node.handle().destroy();
       assertThat(node.exitCode()).isEqualTo(143);
-      var log = KaikuProcess.json(node.complaint().lines().findFirst().orElseThrow());
+      var log = KaikuProcess.json(node.stderr().lines().findFirst().orElseThrow());
       assertThat(log.path("dataCentre").asText()).isEqualTo("eu");
       assertThat(log.path("self")).isEqualTo(node.await("ready").path("peerId"));
       assertThat(log.path("level").asText()).isIn("INFO", "WARN");

@@ -14,24 +14,24 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node that is killed, and started again with its data folder and without a seed. */
+/** Kills a node and restarts it with its data directory but without a seed. */
 @Tag("system")
 class CrashRecoveryTest {
 
   @Test
-  void findsItsNetworkAgainAsTheSamePeer(@TempDir Path folder) throws IOException {
+  void rejoinsWithTheSamePeerId(@TempDir Path directory) throws IOException {
     try (var other = node()) {
       var ready = other.await("ready");
       String id;
-      try (var killed = node("--folder", folder.toString(), "--seed", other.address())) {
+      try (var killed = node("--folder", directory.toString(), "--seed", other.address())) {
         id = killed.await("ready").path("peerId").asText();
-        while (!isWritten(other.address(), folder.resolve("known.db"))) {
-          Thread.onSpinWait(); // the last second may be lost
+        while (!isWritten(other.address(), directory.resolve("known.db"))) {
+          Thread.onSpinWait(); // a crash may lose the last second of writes
         }
       }
-      try (var again = node("--folder", folder.toString())) {
-        assertThat(again.await("ready").path("peerId").asText()).isEqualTo(id);
-        assertThat(again.await("connected").path("peerId")).isEqualTo(ready.path("peerId"));
+      try (var restarted = node("--folder", directory.toString())) {
+        assertThat(restarted.await("ready").path("peerId").asText()).isEqualTo(id);
+        assertThat(restarted.await("connected").path("peerId")).isEqualTo(ready.path("peerId"));
       }
     }
   }
@@ -42,7 +42,7 @@ class CrashRecoveryTest {
     return KaikuProcess.start(arguments.toArray(String[]::new));
   }
 
-  /** Whether the file tells where a peer is: its port as it stands in a multiaddr. */
+  /** Returns whether the file contains the peer's TCP port in binary multiaddr form. */
   private static boolean isWritten(String address, Path file) throws IOException {
     int port = Integer.parseInt(address.replaceFirst(".*/tcp/(\\d+)/.*", "$1"));
     String tcp = new String(new byte[] {6, (byte) (port >> 8), (byte) port}, ISO_8859_1);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The DHT of two nodes, by the command line. */
+/** Tests {@code kaiku dht} against two server nodes. */
 @Tag("system")
 class DhtCommandTest {
   private static KaikuProcess first;
@@ -22,11 +22,11 @@ class DhtCommandTest {
   static void start() {
     first = server();
     second = server("--seed", first.address());
-    int left = 20;
-    while (left > 0 && dht("find-peer", id(first)).exitCode() != 0) {
-      left--; // they have still to hear that the other one is a server, too
+    int attempts = 20;
+    while (attempts > 0 && dht("find-peer", id(first)).exitCode() != 0) {
+      attempts--; // retry until each node has learned that the other is a server
     }
-    assertThat(left).isPositive();
+    assertThat(attempts).isPositive();
   }
 
   private static String id(KaikuProcess node) {
@@ -45,8 +45,9 @@ class DhtCommandTest {
     return all;
   }
 
-  private static KaikuProcess dht(String... what) {
-    return KaikuProcess.run(concat(concat(new String[] {"dht"}, what), "--seed", second.address()));
+  private static KaikuProcess dht(String... arguments) {
+    return KaikuProcess.run(
+        concat(concat(new String[] {"dht"}, arguments), "--seed", second.address()));
   }
 
   @AfterAll
@@ -56,11 +57,11 @@ class DhtCommandTest {
   }
 
   @Test
-  void aValueIsStoredAndFound(@TempDir Path folder) throws Exception {
-    var file = Files.writeString(folder.resolve("greeting"), "good morning");
+  void putStoresAValueThatGetReturns(@TempDir Path directory) throws Exception {
+    var file = Files.writeString(directory.resolve("greeting"), "good morning");
 
     assertThat(dht("put", "/text/greeting", "--file", file.toString()).lines())
-        .containsExactly("2 peers have it");
+        .containsExactly("2 peers stored the value");
     assertThat(dht("get", "/text/greeting").lines()).containsExactly("good morning");
 
     var nothing = dht("get", "/text/nothing", "--json");
@@ -68,11 +69,11 @@ class DhtCommandTest {
     assertThat(nothing.exitCode()).isEqualTo(1);
     var wrong = dht("put", "greeting", "hello");
     assertThat(wrong.exitCode()).isEqualTo(2);
-    assertThat(wrong.complaint()).contains("a key is like /text/greeting, not greeting");
+    assertThat(wrong.stderr()).contains("such as /text/greeting, not greeting");
   }
 
   @Test
-  void aPeerIsFoundStepByStep() {
+  void findPeerReturnsTheAddress() {
     var found = dht("find-peer", id(first), "--steps");
 
     assertThat(found.lines()).containsExactly(first.address());
@@ -82,7 +83,7 @@ class DhtCommandTest {
   }
 
   @Test
-  void aProviderIsFoundWhileItIsThere() {
+  void findProvidersReturnsARunningProvider() {
     try (var providing =
         KaikuProcess.start("dht", "provide", "a song", "--json", "--seed", first.address())) {
       assertThat(providing.await("provided").path("told").asInt()).isEqualTo(2);

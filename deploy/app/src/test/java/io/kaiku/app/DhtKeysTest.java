@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How {@code kaiku dht} reads the text forms of keys. */
+/** Tests how {@code kaiku dht} parses keys. */
 @Tag("system")
 class DhtKeysTest {
   private static final Identity OWNER = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
@@ -31,7 +31,7 @@ class DhtKeysTest {
     server =
         Peer.builder()
             .listen(KaikuProcess.LOOPBACK)
-            .dht(true)
+            .dhtServer()
             .openNamespaces(List.of("ipns"))
             .startBlocking();
   }
@@ -62,7 +62,7 @@ class DhtKeysTest {
     var rejected = dht("put", key, "text");
 
     assertThat(rejected.exitCode()).isEqualTo(2);
-    assertThat(rejected.complaint()).contains("IPNS record");
+    assertThat(rejected.stderr()).contains("IPNS record");
     assertThat(dht("put", key, "text", "--literal").exitCode()).isZero();
   }
 
@@ -71,7 +71,7 @@ class DhtKeysTest {
     var rejected = dht("get", "/pk/12D3KooW");
 
     assertThat(rejected.exitCode()).isEqualTo(2);
-    assertThat(rejected.complaint()).contains("12D3KooW is no PeerId");
+    assertThat(rejected.stderr()).contains("12D3KooW is not a valid PeerId");
   }
 
   private static KaikuProcess dht(String... arguments) {

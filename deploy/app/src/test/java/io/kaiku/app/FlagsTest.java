@@ -28,9 +28,8 @@ class FlagsTest {
     var quiet = KaikuProcess.run("ping", "/ip4/127.0.0.1/tcp/1");
     var verbose = KaikuProcess.run("ping", "/ip4/127.0.0.1/tcp/1", "--verbose");
 
-    assertThat(verbose.exitCode()).as(verbose.complaint()).isEqualTo(quiet.exitCode());
-    assertThat(verbose.complaint().lines().count())
-        .isGreaterThan(quiet.complaint().lines().count());
+    assertThat(verbose.exitCode()).as(verbose.stderr()).isEqualTo(quiet.exitCode());
+    assertThat(verbose.stderr().lines().count()).isGreaterThan(quiet.stderr().lines().count());
   }
 
   private static Stream<OptionSpec> options(CommandLine command) {

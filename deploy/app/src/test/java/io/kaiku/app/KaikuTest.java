@@ -8,12 +8,12 @@ import picocli.CommandLine;
 
 class KaikuTest {
   @Test
-  void commandsAreCalledAsTheySayThemselves() {
+  void registeredNamesMatchTheAnnotations() {
     all().forEach((name, command) -> assertThat(command.getCommandName()).isEqualTo(name));
   }
 
   @Test
-  void aCommandIsTheSameAloneAsAmongAll() {
+  void aCommandHasTheSameUsageWhenRegisteredAlone() {
     all()
         .forEach(
             (name, command) -> {
@@ -25,13 +25,13 @@ class KaikuTest {
   }
 
   @Test
-  void onlyTheCommandThatIsWantedIsRead() {
+  void onlyTheInvokedCommandIsRegistered() {
     assertThat(Kaiku.commandLine(new String[] {"ping", "x"}).getSubcommands())
         .containsOnlyKeys("ping");
   }
 
   @Test
-  void completionKnowsAllCommands() {
+  void completionRegistersAllCommands() {
     assertThat(Kaiku.commandLine(new String[] {"completion"}).getSubcommands().keySet())
         .isEqualTo(all().keySet());
   }

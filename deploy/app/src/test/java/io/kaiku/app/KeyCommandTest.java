@@ -15,19 +15,19 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("system")
 class KeyCommandTest {
-  @TempDir Path folder;
+  @TempDir Path directory;
 
   @ParameterizedTest
   @CsvSource({"ed25519, 12D3KooW", "secp256k1, 16Uiu2HA", "ecdsa, Qm", "rsa, Qm"})
-  void aKeyIsMadeAndShown(String type, String prefix) throws IOException {
-    var file = folder.resolve("k").toString();
+  void createsAndShowsAKey(String type, String prefix) throws IOException {
+    var file = directory.resolve("k").toString();
 
-    var made = KaikuProcess.run("key", "new", file, "--type", type, "--json");
+    var created = KaikuProcess.run("key", "new", file, "--type", type, "--json");
     var shown = KaikuProcess.run("key", "show", file, "--json");
 
-    assertThat(made.exitCode()).isZero();
-    assertThat(made.lines()).hasSize(1).isEqualTo(shown.lines());
-    var key = made.event("key");
+    assertThat(created.exitCode()).isZero();
+    assertThat(created.lines()).hasSize(1).isEqualTo(shown.lines());
+    var key = created.event("key");
     assertThat(key.path("peerId").asText()).startsWith(prefix);
     assertThat(key.path("cid").asText()).startsWith("b");
     assertThat(key.path("type").asText()).isEqualTo(type);
@@ -37,57 +37,58 @@ class KeyCommandTest {
   }
 
   @Test
-  void aNetworkKeyIsMadeForItsOwnerAndKeptIfItExists() throws IOException {
-    var file = folder.resolve("swarm.key");
+  void createsAnOwnerOnlyNetworkKeyAndNeverOverwritesIt() throws IOException {
+    var file = directory.resolve("swarm.key");
 
-    var made = KaikuProcess.run("key", "network", file.toString(), "--json");
+    var created = KaikuProcess.run("key", "network", file.toString(), "--json");
     var text = Files.readString(file);
-    var refused = KaikuProcess.run("key", "network", file.toString());
+    var rejected = KaikuProcess.run("key", "network", file.toString());
 
-    assertThat(made.event("networkKey").path("file").asText()).isEqualTo(file.toString());
+    assertThat(created.event("networkKey").path("file").asText()).isEqualTo(file.toString());
     assertThat(text).matches("/key/swarm/psk/1.0.0/\n/base16/\n[0-9a-f]{64}\n");
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
         .isEqualTo("rw-------");
-    assertThat(refused.complaint()).contains(file + " exists; choose another name");
+    assertThat(rejected.stderr()).contains(file + " already exists; choose another name");
     assertThat(file).hasContent(text);
   }
 
   @Test
-  void aFileThatExistsIsLeftAlone() throws IOException {
-    var file = Files.writeString(folder.resolve("k"), "mine");
+  void doesNotOverwriteAnExistingFile() throws IOException {
+    var file = Files.writeString(directory.resolve("k"), "mine");
 
-    var refused = KaikuProcess.run("key", "new", file.toString());
+    var rejected = KaikuProcess.run("key", "new", file.toString());
 
-    assertThat(refused.exitCode()).isEqualTo(1);
-    assertThat(refused.complaint()).contains(file + " exists; choose another name");
+    assertThat(rejected.exitCode()).isEqualTo(1);
+    assertThat(rejected.stderr()).contains(file + " already exists; choose another name");
     assertThat(file).hasContent("mine");
   }
 
   @Test
   void anEncryptedKeyNeedsItsPassword() throws IOException {
-    var file = folder.resolve("k").toString();
-    var password = Files.writeString(folder.resolve("password"), "correct horse\n").toString();
-    var wrong = Files.writeString(folder.resolve("wrong"), "battery\n").toString();
+    var file = directory.resolve("k").toString();
+    var password = Files.writeString(directory.resolve("password"), "correct horse\n").toString();
+    var wrong = Files.writeString(directory.resolve("wrong"), "battery\n").toString();
 
-    var made = KaikuProcess.run("key", "new", file, "--password-file", password);
+    var created = KaikuProcess.run("key", "new", file, "--password-file", password);
     var shown = KaikuProcess.run("key", "show", file, "--password-file", password);
     var without = KaikuProcess.run("key", "show", file);
     var with = KaikuProcess.run("key", "show", file, "--password-file", wrong);
 
-    assertThat(made.exitCode()).isZero();
-    assertThat(shown.lines()).isEqualTo(made.lines());
+    assertThat(created.exitCode()).isZero();
+    assertThat(shown.lines()).isEqualTo(created.lines());
     assertThat(without.exitCode()).isEqualTo(3);
-    assertThat(without.complaint()).contains("is encrypted; give its password");
+    assertThat(without.stderr()).contains("is encrypted; give its password");
     assertThat(with.exitCode()).isEqualTo(3);
-    assertThat(with.complaint()).contains("(--key)");
+    assertThat(with.stderr()).contains("(--key)");
   }
 
   @Test
-  void aTypeThatThereIsNotIsRefused() {
-    var refused = KaikuProcess.run("key", "new", folder.resolve("k").toString(), "--type", "dsa");
+  void rejectsAnUnknownKeyType() {
+    var rejected =
+        KaikuProcess.run("key", "new", directory.resolve("k").toString(), "--type", "dsa");
 
-    assertThat(refused.exitCode()).isEqualTo(2);
-    assertThat(refused.complaint()).contains("use --type ed25519, secp256k1, ecdsa or rsa");
-    assertThat(folder).isEmptyDirectory();
+    assertThat(rejected.exitCode()).isEqualTo(2);
+    assertThat(rejected.stderr()).contains("use --type ed25519, secp256k1, ecdsa or rsa");
+    assertThat(directory).isEmptyDirectory();
   }
 }

@@ -32,7 +32,7 @@ class LimitedRelayTest {
       var allowed = KaikuProcess.runWith("hello\n", "stream", address, ECHO, LISTEN, "--limited");
 
       assertThat(refused.exitCode()).isEqualTo(1);
-      assertThat(refused.complaint()).contains("--limited").doesNotContain("openLimited");
+      assertThat(refused.stderr()).contains("--limited").doesNotContain("openLimited");
       assertThat(allowed.lines()).containsExactly("hello");
     }
   }

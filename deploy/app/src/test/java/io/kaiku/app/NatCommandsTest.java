@@ -7,11 +7,14 @@ import java.net.URI;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** {@code relay}, {@code doctor} and {@code peers --why} on loopback; NATs are in deploy/natlab. */
+/**
+ * Tests {@code relay}, {@code doctor} and {@code peers --explain} on loopback. The NAT lab tests
+ * them behind NATs.
+ */
 @Tag("system")
 class NatCommandsTest {
   @Test
-  void aNodeSaysWhyItHoldsItsRelay() {
+  void peersExplainsARelayReservation() {
     try (var relay =
             KaikuProcess.start(
                 "relay", "--json", "--unlimited", "--listen", KaikuProcess.LOOPBACK);
@@ -23,22 +26,22 @@ class NatCommandsTest {
                 "0",
                 "--log-level",
                 "io.kaiku=INFO",
-                "--via",
+                "--static-relay",
                 relay.address())) {
-      node.awaitComplaint(line -> line.contains("is reached through the relay"));
+      node.awaitStderrLine(line -> line.contains("is reached through the relay"));
       String admin = URI.create(node.await("admin").path("url").asText()).getAuthority();
 
-      var why =
+      var explained =
           KaikuProcess.run(
-              "peers", "--admin", admin, "--why", relay.await("ready").path("peerId").asText());
+              "peers", "--admin", admin, "--explain", relay.await("ready").path("peerId").asText());
 
-      assertThat(why.lines())
+      assertThat(explained.lines())
           .anyMatch(line -> line.contains("reserve with it: 80 % (90 % interval"));
     }
   }
 
   @Test
-  void theDoctorNamesTheStepThatFails() {
+  void doctorReportsTheFailedCheck() {
     var doctor = KaikuProcess.run("doctor", "--json", "/ip4/127.0.0.1/tcp/1");
 
     assertThat(doctor.exitCode()).isEqualTo(1);

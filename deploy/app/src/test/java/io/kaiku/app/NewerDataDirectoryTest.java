@@ -34,7 +34,7 @@ class NewerDataDirectoryTest {
   }
 
   @Test
-  void theBuilderRefusesIt() {
+  void theBuilderRejectsIt() {
     assertThatThrownBy(() -> Peer.builder().listen().dataFolder(directory).startBlocking().close())
         .isInstanceOf(KaikuException.Misconfigured.class)
         .hasMessageContaining(ERROR);
@@ -42,12 +42,12 @@ class NewerDataDirectoryTest {
 
   @Test
   @Tag("system")
-  void aNodeRefusesIt() {
+  void aNodeRejectsIt() {
     var key = directory.resolve("node.key").toString();
 
     try (var node = KaikuProcess.run("node", "--folder", directory.toString(), "--key", key)) {
       assertThat(node.exitCode()).isEqualTo(2);
-      assertThat(node.complaint()).contains(ERROR, "(--folder)");
+      assertThat(node.stderr()).contains(ERROR, "(--folder)");
     }
   }
 }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A node, and what the other commands do with it. */
+/** Tests the client commands against a running node. */
 @Tag("system")
 class NodeCommandTest {
   private static KaikuProcess node;
@@ -49,11 +49,11 @@ class NodeCommandTest {
   static void stop() {
     node.handle().destroy();
     assertThat(node.exitCode()).isEqualTo(143);
-    assertThat(node.complaint()).doesNotContain("ERROR").doesNotContain("Exception");
+    assertThat(node.stderr()).doesNotContain("ERROR").doesNotContain("Exception");
   }
 
   @Test
-  void theFirstLineSaysThatItIsReady() {
+  void theFirstLineIsTheReadyEvent() {
     var first = node.awaitLine(line -> true);
 
     var peer = "[1-9A-HJ-NP-Za-km-z]+";
@@ -85,12 +85,12 @@ class NodeCommandTest {
   }
 
   @Test
-  void anotherPeerAtTheAddressIsNotPinged() {
+  void pingFailsOnAPeerIdMismatch() {
     var other = "/p2p/12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf";
     var ping = KaikuProcess.run("ping", node.address().replaceFirst("/p2p/.*", other));
 
     assertThat(ping.exitCode()).isEqualTo(4);
-    assertThat(ping.complaint()).contains(node.await("ready").path("peerId").asText());
+    assertThat(ping.stderr()).contains(node.await("ready").path("peerId").asText());
   }
 
   @Test
@@ -98,15 +98,15 @@ class NodeCommandTest {
     var identify = KaikuProcess.run("identify", hostAndPort(), "--json");
 
     assertThat(identify.exitCode()).isZero();
-    var said = identify.event("identify");
-    assertThat(said.path("peerId")).isEqualTo(node.await("ready").path("peerId"));
-    assertThat(said.path("agentVersion").asText()).startsWith("kaiku/");
-    assertThat(said.path("protocols"))
+    var identification = identify.event("identify");
+    assertThat(identification.path("peerId")).isEqualTo(node.await("ready").path("peerId"));
+    assertThat(identification.path("agentVersion").asText()).startsWith("kaiku/");
+    assertThat(identification.path("protocols"))
         .extracting(protocol -> protocol.asText())
         .contains("/echo/1.0.0", "/ipfs/ping/1.0.0", "/meshsub/1.1.0");
-    assertThat(said.path("addresses")).hasSize(2);
-    assertThat(said.path("observedAddress").asText()).startsWith("/ip4/127.0.0.1/tcp/");
-    assertThat(said.path("signedRecord").asBoolean()).isTrue();
+    assertThat(identification.path("addresses")).hasSize(2);
+    assertThat(identification.path("observedAddress").asText()).startsWith("/ip4/127.0.0.1/tcp/");
+    assertThat(identification.path("signedRecord").asBoolean()).isTrue();
   }
 
   @Test
@@ -163,7 +163,7 @@ class NodeCommandTest {
   }
 
   @Test
-  void pubFailsIfNobodyTakesTheEvent() {
+  void pubFailsWithoutASubscriber() {
     var pub =
         KaikuProcess.runWith(
             "one\n", "pub", "unheard", "--seed", node.address(), "--wait", "1", "--json");
@@ -176,7 +176,7 @@ class NodeCommandTest {
   }
 
   @Test
-  void subEndsAfterSoManyEvents() {
+  void subExitsAfterCountEvents() {
     try (var sub =
         KaikuProcess.start(
             "sub", "--seed", node.address(), hostAndPort(), "sport", "--count", "2", "--json")) {
@@ -187,9 +187,9 @@ class NodeCommandTest {
           KaikuProcess.start("pub", "sport", "--policy=sign", "--seed", node.address())) {
         pub.write("goal\n".getBytes(UTF_8));
         pub.write(input);
-        pub.endInput();
+        pub.closeStdin();
         assertThat(pub.exitCode()).isZero();
-        assertThat(pub.lines()).singleElement().asString().startsWith("2 events to ");
+        assertThat(pub.lines()).singleElement().asString().startsWith("published 2 events to ");
       }
 
       assertThat(sub.exitCode()).isZero();
@@ -199,9 +199,9 @@ class NodeCommandTest {
     }
   }
 
-  /** Who reads the output gets events and nothing else; that some are missing is said beside it. */
+  /** Stdout carries only events, so missed events are reported on stderr. */
   @Test
-  void missedEventsAreToldOnStderrAndByTheExitCode() throws IOException {
+  void missedEventsAreReportedOnStderrAndInTheExitCode() throws IOException {
     try (var sub =
             KaikuProcess.startRaw(
                 "-Dkaiku.streams.subscription.events=4",
@@ -215,11 +215,11 @@ class NodeCommandTest {
                 "--log-format",
                 "json");
         var output = new BufferedReader(new InputStreamReader(sub.bytes(), UTF_8))) {
-      var address = sub.awaitComplaint(line -> line.contains("/p2p/")).strip();
+      var address = sub.awaitStderrLine(line -> line.contains("/p2p/")).strip();
       var large = ("x".repeat(60_000) + "\n").repeat(40);
       assertThat(KaikuProcess.runWith(large, "pub", "unread", "--seed", address).exitCode())
           .isZero();
-      for (int i = 0; i < 5; i++) { // the buffer, and what is being printed
+      for (int i = 0; i < 5; i++) { // four buffered events, and the one being printed
         assertThat(output.readLine()).hasSize(60_000);
       }
       try (var pub = KaikuProcess.start("pub", "unread", "--seed", address)) {
@@ -230,14 +230,14 @@ class NodeCommandTest {
       }
 
       assertThat(sub.exitCode()).isEqualTo(1);
-      assertThat(sub.complaint())
+      assertThat(sub.stderr())
           .containsPattern("kaiku: missed \\d+ events of unread")
           .contains("\"topic\":\"unread\"");
     }
   }
 
   @Test
-  void aReaderWhoHasEnoughEndsPing() throws IOException {
+  void pingExitsWhenStdoutIsClosed() throws IOException {
     try (var ping =
         KaikuProcess.startRaw(
             "ping", node.address(), "--count", "1000000", "--interval", "1", "--json")) {
@@ -249,9 +249,9 @@ class NodeCommandTest {
   }
 
   @Test
-  void aReaderWhoHasEnoughEndsSubWithTheNextEvent() throws IOException {
+  void subExitsOnTheNextEventAfterStdoutIsClosed() throws IOException {
     try (var sub = KaikuProcess.startRaw("sub", "enough", "--listen", KaikuProcess.LOOPBACK)) {
-      var address = sub.awaitComplaint(line -> line.contains("/p2p/")).strip();
+      var address = sub.awaitStderrLine(line -> line.contains("/p2p/")).strip();
       sub.bytes().close();
       assertThat(KaikuProcess.runWith("x\n", "pub", "enough", "--seed", address).exitCode())
           .isZero();
@@ -261,7 +261,7 @@ class NodeCommandTest {
   }
 
   @Test
-  void everyEventOfABurstIsReadThoughPubIsGone() {
+  void aBurstIsFullyDeliveredAfterPubExits() {
     int events = 10_000;
     try (var sub =
         KaikuProcess.start(
@@ -285,16 +285,16 @@ class NodeCommandTest {
     var url = URI.create(node.await("admin").path("url").asText()).resolve("/metrics");
     assertThat(url.getHost()).isEqualTo("127.0.0.1");
     try (var client = HttpClient.newHttpClient()) {
-      var answer = get(client, url);
-      while (!answer.body().contains("kaiku_")) { // until the first tick of Kamon
+      var response = get(client, url);
+      while (!response.body().contains("kaiku_")) { // wait for Kamon's first tick
         assertThat(new CountDownLatch(1).await(50, TimeUnit.MILLISECONDS)).isFalse();
-        answer = get(client, url);
+        response = get(client, url);
       }
 
-      assertThat(answer.statusCode()).isEqualTo(200);
-      assertThat(answer.headers().firstValue("Content-Type"))
+      assertThat(response.statusCode()).isEqualTo(200);
+      assertThat(response.headers().firstValue("Content-Type"))
           .hasValue("text/plain; version=0.0.4; charset=utf-8");
-      assertThat(answer.body())
+      assertThat(response.body())
           .contains("# TYPE kaiku_", "kaiku_memory_max_bytes", "jvm_memory_used_bytes");
       assertThat(get(client, url.resolve("/other")).statusCode()).isEqualTo(404);
     }
@@ -305,7 +305,7 @@ class NodeCommandTest {
     return client.send(HttpRequest.newBuilder(url).build(), HttpResponse.BodyHandlers.ofString());
   }
 
-  /** The address of the node as people write it. */
+  /** Returns the node's address as host:port. */
   private static String hostAndPort() {
     return node.address().replaceFirst("/ip4/([^/]+)/tcp/(\\d+)/.*", "$1:$2");
   }

@@ -16,29 +16,29 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The standard input and output as a substream. */
+/** Tests {@code stream}, {@code listen} and {@code perf}. */
 @Tag("system")
 class StreamCommandTest {
   private static final String PROTOCOL = "/pipe/1.0.0";
   private static final int BYTES = 16 << 20;
 
   @Test
-  void bytesGoBothWaysAndEachDirectionEndsByItself() throws Exception {
-    byte[] there = random(1);
-    byte[] back = random(2);
+  void eachDirectionClosesIndependently() throws Exception {
+    byte[] upload = random(1);
+    byte[] download = random(2);
     try (var listener =
         KaikuProcess.startRaw("listen", PROTOCOL, "--listen", KaikuProcess.LOOPBACK, "--json")) {
       var ready = KaikuProcess.json(line(listener.bytes()));
       assertThat(ready.path("event").asText()).isEqualTo("ready");
       try (var dialer =
           KaikuProcess.startRaw("stream", ready.path("addresses").path(0).asText(), PROTOCOL)) {
-        var sent = CompletableFuture.runAsync(() -> writeAndEnd(dialer, there));
+        var sent = CompletableFuture.runAsync(() -> writeAndEnd(dialer, upload));
         // The listener's output ends with the dialer's input, while the other direction is open.
-        assertThat(hash(listener.bytes().readAllBytes())).isEqualTo(hash(there));
+        assertThat(hash(listener.bytes().readAllBytes())).isEqualTo(hash(upload));
         sent.join();
-        var answered = CompletableFuture.runAsync(() -> writeAndEnd(listener, back));
-        assertThat(hash(dialer.bytes().readAllBytes())).isEqualTo(hash(back));
-        answered.join();
+        var responded = CompletableFuture.runAsync(() -> writeAndEnd(listener, download));
+        assertThat(hash(dialer.bytes().readAllBytes())).isEqualTo(hash(download));
+        responded.join();
 
         assertThat(dialer.exitCode()).isZero();
         assertThat(listener.exitCode()).isZero();
@@ -47,11 +47,11 @@ class StreamCommandTest {
   }
 
   @Test
-  void aWriterIsToldThatItsReaderIsGone() throws Exception {
+  void theWriterFailsWhenTheReaderIsKilled() throws Exception {
     try (var listener =
         KaikuProcess.startRaw("listen", PROTOCOL, "--listen", KaikuProcess.LOOPBACK, "--json")) {
       var ready = KaikuProcess.json(line(listener.bytes()));
-      listener.endInput();
+      listener.closeStdin();
       try (var dialer =
           KaikuProcess.startRaw("stream", ready.path("addresses").path(0).asText(), PROTOCOL)) {
         var endless = CompletableFuture.runAsync(() -> dialer.write(random(4)));
@@ -59,14 +59,14 @@ class StreamCommandTest {
         listener.handle().destroyForcibly();
 
         assertThat(dialer.exitCode()).isEqualTo(1);
-        assertThat(dialer.complaint()).contains("the substream was lost");
+        assertThat(dialer.stderr()).contains("the substream was lost");
         assertThat(endless).failsWithin(Duration.ofMinutes(1));
       }
     }
   }
 
   @Test
-  void whatAPeerCanTakeAndGiveIsMeasured() throws Exception {
+  void perfMeasuresUploadAndDownload() throws Exception {
     try (var serving =
         KaikuProcess.start("perf", "serve", "--listen", KaikuProcess.LOOPBACK, "--json")) {
       var measured =
@@ -81,7 +81,7 @@ class StreamCommandTest {
   }
 
   @Test
-  void theEchoOfANodeIsWhatWasSent() throws Exception {
+  void aNodeEchoesAllBytes() throws Exception {
     byte[] data = random(3);
     try (var node =
         KaikuProcess.start("node", "--echo", "--listen", KaikuProcess.LOOPBACK, "--json")) {
@@ -93,10 +93,10 @@ class StreamCommandTest {
         assertThat(dialer.exitCode()).isZero();
       }
 
-      var refused = KaikuProcess.run("stream", node.address(), "/nobody/1.0.0", "--json");
-      assertThat(refused.exitCode()).isEqualTo(1);
-      assertThat(refused.lines()).as("bytes only, after the first line").hasSize(1);
-      var error = KaikuProcess.json(refused.complaint());
+      var rejected = KaikuProcess.run("stream", node.address(), "/nobody/1.0.0", "--json");
+      assertThat(rejected.exitCode()).isEqualTo(1);
+      assertThat(rejected.lines()).as("bytes only, after the first line").hasSize(1);
+      var error = KaikuProcess.json(rejected.stderr());
       assertThat(error.path("event").asText()).isEqualTo("error");
       assertThat(error.path("setting").asText()).isEqualTo("PROTOCOL");
       assertThat(error.path("message").asText()).contains("/nobody/1.0.0");
@@ -104,16 +104,16 @@ class StreamCommandTest {
   }
 
   @Test
-  void aProtocolOfThePeerItselfIsNotListenedOn() {
+  void listenRejectsABuiltInProtocol() {
     var listen = KaikuProcess.run("listen", "/ipfs/ping/1.0.0", "--listen", KaikuProcess.LOOPBACK);
 
     assertThat(listen.exitCode()).isEqualTo(2);
-    assertThat(listen.complaint()).contains("choose another name");
+    assertThat(listen.stderr()).contains("choose another name");
   }
 
   private static void writeAndEnd(KaikuProcess process, byte[] data) {
     process.write(data);
-    process.endInput();
+    process.closeStdin();
   }
 
   private static String line(InputStream in) throws IOException {

@@ -18,65 +18,65 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What is said of input that cannot be, and with which exit code. */
+/** Tests the error messages and exit codes for invalid input. */
 @Tag("system")
 class UsageTest {
   private static final String NOWHERE = "/ip4/127.0.0.1/tcp/1";
 
-  static Stream<Arguments> mistakes() {
+  static Stream<Arguments> invalidInputs() {
     return Stream.of(
-        mistake(2, "did you mean --count?", "sub", "t", "--counts", "3"),
-        mistake(2, "did you mean --data-centre?", "node", "--data-center", "eu"),
-        mistake(2, "did you mean ping?", "pingg"),
-        mistake(2, "Missing required parameter: 'ADDR'", "ping"),
-        mistake(2, "--seed needs an address", "peers", "--seed"),
-        mistake(2, "\"nonsense\" is no address", "ping", "nonsense"),
-        mistake(2, "\"/ip4/1.2.3/tcp/1\" is no address", "node", "--listen", "/ip4/1.2.3/tcp/1"),
-        mistake(2, "(--seed)", "peers", "--seed", "/ip4/127.0.0.1/tcp/99999"),
-        mistake(2, "'echo' is no protocol id", "listen", "echo"),
-        mistake(2, "use --policy sign or nosign", "sub", "t", "--policy", "maybe"),
-        mistake(2, "name a peer with --seed, or --listen", "pub", "t"),
-        mistake(2, "name a running peer with --seed", "peers"),
-        mistake(2, "there is no file /nowhere/events", "demo", "--input", "/nowhere/events"),
-        mistake(2, "say new, show or network", "key"),
-        mistake(2, "did you mean kaiku.node.listen?", "-Dkaiku.node.lisen=[]", "node"),
-        mistake(2, "there is no file /nowhere.conf", "node", "--config", "/nowhere.conf"),
-        mistake(2, "is no [HOST:]PORT, such as 9100", "node", "--admin", "here"),
-        mistake(3, "make one with `kaiku key new /nowhere/k`", "sub", "t", "--key", "/nowhere/k"),
-        mistake(3, "/udp/4001/quic-v1", "node", "--listen", "/ip4/127.0.0.1/udp/0/quic"),
-        mistake(4, "/udp/4001/quic-v1", "ping", "/ip4/127.0.0.1/udp/1/quic"),
-        mistake(4, "Connection refused); is the peer running", "ping", NOWHERE),
-        mistake(4, "no seed answers: cannot reach", "peers", "--seed", NOWHERE),
-        mistake(4, "(--seed)", "pub", "t", "--wait", "1", "--seed", NOWHERE));
+        invalid(2, "did you mean --count?", "sub", "t", "--counts", "3"),
+        invalid(2, "did you mean --data-centre?", "node", "--data-center", "eu"),
+        invalid(2, "did you mean ping?", "pingg"),
+        invalid(2, "Missing required parameter: 'ADDR'", "ping"),
+        invalid(2, "--seed needs an address", "peers", "--seed"),
+        invalid(2, "\"nonsense\" is no address", "ping", "nonsense"),
+        invalid(2, "\"/ip4/1.2.3/tcp/1\" is no address", "node", "--listen", "/ip4/1.2.3/tcp/1"),
+        invalid(2, "(--seed)", "peers", "--seed", "/ip4/127.0.0.1/tcp/99999"),
+        invalid(2, "'echo' is not a protocol id", "listen", "echo"),
+        invalid(2, "use --signature-policy sign or nosign", "sub", "t", "--policy", "maybe"),
+        invalid(2, "specify one with --seed, or accept", "pub", "t"),
+        invalid(2, "specify a running peer with --seed", "peers"),
+        invalid(2, "/nowhere/events does not exist", "demo", "--input", "/nowhere/events"),
+        invalid(2, "specify a subcommand: new, show or network", "key"),
+        invalid(2, "did you mean kaiku.node.listen?", "-Dkaiku.node.lisen=[]", "node"),
+        invalid(2, "/nowhere.conf does not exist", "node", "--config", "/nowhere.conf"),
+        invalid(2, "is not a valid [HOST:]PORT, such as 9100", "node", "--admin", "here"),
+        invalid(3, "create it with `kaiku key new /nowhere/k`", "sub", "t", "--key", "/nowhere/k"),
+        invalid(3, "/udp/4001/quic-v1", "node", "--listen", "/ip4/127.0.0.1/udp/0/quic"),
+        invalid(4, "/udp/4001/quic-v1", "ping", "/ip4/127.0.0.1/udp/1/quic"),
+        invalid(4, "Connection refused); is the peer running", "ping", NOWHERE),
+        invalid(4, "no seed answers: cannot reach", "peers", "--seed", NOWHERE),
+        invalid(4, "(--seed)", "pub", "t", "--wait", "1", "--seed", NOWHERE));
   }
 
-  private static Arguments mistake(int exitCode, String sentence, String... arguments) {
-    return Arguments.of(exitCode, sentence, arguments);
+  private static Arguments invalid(int exitCode, String message, String... arguments) {
+    return Arguments.of(exitCode, message, arguments);
   }
 
   @ParameterizedTest
   @MethodSource("mistakes")
-  void aMistakeIsNamedWithItsRemedy(int exitCode, String sentence, String[] arguments) {
+  void invalidInputIsReportedWithARemedy(int exitCode, String message, String[] arguments) {
     var command = KaikuProcess.runWith("an event\n", arguments);
 
-    assertThat(command.complaint()).contains("kaiku: ").contains(sentence);
-    assertThat(command.complaint()).doesNotContain("Exception").doesNotContain("\tat ");
+    assertThat(command.stderr()).contains("kaiku: ").contains(message);
+    assertThat(command.stderr()).doesNotContain("Exception").doesNotContain("\tat ");
     assertThat(command.exitCode()).isEqualTo(exitCode);
   }
 
   @Test
-  void errorsAreJsonWhereOutputIs() {
+  void errorsAreJsonInJsonMode() {
     var command = KaikuProcess.run("ping", NOWHERE, "--json");
 
     var error = command.event("error");
     assertThat(error.path("exitCode").asInt()).isEqualTo(4).isEqualTo(command.exitCode());
     assertThat(error.path("setting").asText()).isEqualTo("ADDR");
     assertThat(error.path("message").asText()).contains("is the peer running");
-    assertThat(command.complaint()).isEmpty();
+    assertThat(command.stderr()).isEmpty();
   }
 
   @Test
-  void aPortInUseIsNamed() throws IOException {
+  void reportsAPortInUse() throws IOException {
     try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       var address = "/ip4/127.0.0.1/tcp/" + taken.getLocalPort();
 
@@ -84,42 +84,42 @@ class UsageTest {
       var admin = KaikuProcess.run("node", "--admin", String.valueOf(taken.getLocalPort()));
 
       assertThat(node.exitCode()).isEqualTo(3);
-      assertThat(node.complaint())
+      assertThat(node.stderr())
           .contains("cannot listen on " + address + ": Address already in use")
           .contains("choose an address of this host and a port that is free")
           .contains("(--listen)");
       assertThat(admin.exitCode()).isEqualTo(3);
-      assertThat(admin.complaint()).contains("choose another port with --admin");
+      assertThat(admin.stderr()).contains("choose another port with --admin");
     }
   }
 
   @Test
-  void aKeyFileThatOthersCanReadIsRefused(@TempDir Path folder) throws IOException {
-    var key = Files.writeString(folder.resolve("key"), "not a key");
+  void rejectsAWorldReadableKeyFile(@TempDir Path directory) throws IOException {
+    var key = Files.writeString(directory.resolve("key"), "not a key");
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
     var shared = KaikuProcess.run("node", "--key", key.toString());
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
     var broken = KaikuProcess.run("node", "--key", key.toString());
 
     assertThat(shared.exitCode()).isEqualTo(3);
-    assertThat(shared.complaint()).contains("chmod 600 " + key).contains("(--key)");
+    assertThat(shared.stderr()).contains("chmod 600 " + key).contains("(--key)");
     assertThat(broken.exitCode()).isEqualTo(3);
-    assertThat(broken.complaint()).contains(key + " holds no key that can be read");
+    assertThat(broken.stderr()).contains(key + " holds no key that can be read");
   }
 
   @Test
-  void whyThereIsNoHealthyNodeIsSaid() {
+  void healthReportsAnUnreachableNode() {
     var health = KaikuProcess.run("health", "--admin", "1");
 
     assertThat(health.exitCode()).isEqualTo(1);
     assertThat(health.lines())
         .singleElement()
         .asString()
-        .startsWith("not ready: no node answers at http://127.0.0.1:1/readyz");
+        .startsWith("not ready: cannot reach a node at http://127.0.0.1:1/readyz");
   }
 
   @Test
-  void helpNamesEveryCommandAndExitCode() {
+  void helpListsCommandsAndExitCodes() {
     var help = KaikuProcess.run("--help");
 
     assertThat(help.exitCode()).isZero();
@@ -132,14 +132,14 @@ class UsageTest {
   }
 
   @Test
-  void theVersionIsThatOfTheBuild() {
+  void printsTheBuildVersion() {
     assertThat(KaikuProcess.run("--version").lines().getFirst())
         .matches("kaiku \\d+\\.\\d+\\.\\d+\\S* \\(Java .*\\)");
   }
 
   @Test
-  void theCompletionScriptCompletes(@TempDir Path folder) throws Exception {
-    var script = folder.resolve("completion");
+  void theCompletionScriptCompletes(@TempDir Path directory) throws Exception {
+    var script = directory.resolve("completion");
     Files.write(script, KaikuProcess.run("completion").lines());
 
     var bash =

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param hosts further accepted host names; {@code *.suffix} matches subdomains, {@code *} any name
  */
 record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<String> hosts) {
-  /** Suffixes that nobody can register in the public DNS. */
+  /** Suffixes that cannot be registered in the public DNS. */
   private static final List<String> PRIVATE_HOSTS =
       List.of("*.localhost", "*.internal", "*.svc", "*.cluster.local");
 
@@ -33,33 +33,33 @@ record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<S
           .orElseThrow(
               () ->
                   new CommandException(
-                      ExitCode.USAGE, "--admin-auth is writes, api or all, not " + text));
+                      ExitCode.USAGE, "--admin-auth must be writes, api or all, not " + text));
     }
   }
 
   /** The HTTP status and the message with which a request is rejected. */
   record Rejection(int status, String message) {}
 
-  /** Returns a policy in which anyone may read. */
+  /** Returns a policy under which reads need no token. */
   static AccessPolicy openReads(TokenFile adminToken, String... hosts) {
     return new AccessPolicy(Mode.WRITES, adminToken, new TokenFile(null), List.of(hosts));
   }
 
   /** Throws a usage error if the options cannot work together or a token file is unusable. */
   void validate() {
-    adminToken.check();
-    readToken.check();
-    if (mode != Mode.WRITES && !adminToken.exists() && !readToken.exists()) {
+    adminToken.validate();
+    readToken.validate();
+    if (mode != Mode.WRITES && !adminToken.isConfigured() && !readToken.isConfigured()) {
       throw new CommandException(
           ExitCode.USAGE,
           "--admin-auth "
               + mode.name().toLowerCase(Locale.ROOT)
               + " needs a token; add --admin-token-file or --admin-read-token-file");
     }
-    if (mode == Mode.WRITES && readToken.exists()) {
+    if (mode == Mode.WRITES && readToken.isConfigured()) {
       throw new CommandException(
           ExitCode.USAGE,
-          "--admin-read-token-file has no effect while anyone may read; add --admin-auth api or"
+          "--admin-read-token-file has no effect while reads need no token; add --admin-auth api or"
               + " --admin-auth all");
     }
     for (var host : hosts) {
@@ -101,10 +101,10 @@ record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<S
 
   /** Returns why a request with this Authorization header is rejected, or empty if it is not. */
   Optional<Rejection> authorize(HttpRoute.Scope scope, @Nullable String authorization) {
-    if (isOpen(scope) || adminToken.isIn(authorization)) {
+    if (isOpen(scope) || adminToken.matches(authorization)) {
       return Optional.empty();
     }
-    boolean mayRead = readToken.isIn(authorization);
+    boolean mayRead = readToken.matches(authorization);
     if (scope != HttpRoute.Scope.ADMIN) {
       return mayRead
           ? Optional.empty()
@@ -113,13 +113,16 @@ record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<S
               "this node requires a token for reading; send the header Authorization: Bearer"
                   + " TOKEN");
     }
-    if (!adminToken.exists()) {
+    if (!adminToken.isConfigured()) {
       return reject(
           403, "no admin token is configured; start the node with --admin-token-file FILE");
     }
     return mayRead
         ? reject(403, "this token may only read; use the one in --admin-token-file")
-        : reject(401, "send the header Authorization: Bearer TOKEN, as --admin-token-file has it");
+        : reject(
+            401,
+            "missing or invalid token; send the header Authorization: Bearer TOKEN with the token"
+                + " in --admin-token-file");
   }
 
   private boolean isOpen(HttpRoute.Scope scope) {

@@ -3,7 +3,7 @@ package io.kaiku.app.admin;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 
-/** Where the admin server is: {@code [HOST:]PORT}, on loopback unless told. */
+/** The address of an admin server, written {@code [HOST:]PORT}. The default host is loopback. */
 record AdminAddress(String host, int port) {
   static final String LOOPBACK = "127.0.0.1";
 
@@ -13,7 +13,8 @@ record AdminAddress(String host, int port) {
     var port = text.substring(colon + 1);
     if (host.isEmpty() || !isPort(port)) {
       throw new CommandException(
-          ExitCode.USAGE, "\"" + text + "\" is no [HOST:]PORT, such as 9100; correct --admin");
+          ExitCode.USAGE,
+          "\"" + text + "\" is not a valid [HOST:]PORT, such as 9100; correct --admin");
     }
     return new AdminAddress(host, Integer.parseInt(port));
   }
@@ -22,8 +23,8 @@ record AdminAddress(String host, int port) {
     return text.matches("\\d{1,5}") && Integer.parseInt(text) <= 0xffff;
   }
 
-  /** The same as one may connect to: whoever listens everywhere also does on loopback. */
-  AdminAddress reachable() {
+  /** Returns an address that a client can connect to: a wildcard host becomes loopback. */
+  AdminAddress forClient() {
     return switch (host) {
       case "0.0.0.0" -> new AdminAddress(LOOPBACK, port);
       case "::" -> new AdminAddress("::1", port);
@@ -31,7 +32,7 @@ record AdminAddress(String host, int port) {
     };
   }
 
-  /** The URL of a path there. */
+  /** Returns the URL of a path on this server. */
   String url(String path) {
     return "http://" + (host.contains(":") ? "[" + host + "]" : host) + ":" + port + path;
   }

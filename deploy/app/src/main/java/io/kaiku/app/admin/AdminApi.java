@@ -39,9 +39,7 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.eclipse.jetty.server.Request;
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a node tells of itself, and does for those who run it, as {@code openapi.json} describes.
- */
+/** The routes of the admin HTTP API, as specified in {@code openapi.json}. */
 final class AdminApi {
   private static final int MAX_PROVIDERS = 20;
   private static final JsonMapper JSON = new JsonMapper();
@@ -75,23 +73,25 @@ final class AdminApi {
 
   List<HttpRoute> routes() {
     return List.of(
-        new HttpRoute("GET", "/livez", Scope.PUBLIC, this::alive),
-        new HttpRoute("GET", "/readyz", Scope.PUBLIC, this::ready),
+        new HttpRoute("GET", "/livez", Scope.PUBLIC, this::checkLiveness),
+        new HttpRoute("GET", "/readyz", Scope.PUBLIC, this::checkReadiness),
         metricsRoute(metrics),
-        new HttpRoute("GET", "/api/openapi.json", Scope.PUBLIC, AdminApi::description),
+        new HttpRoute("GET", "/api/openapi.json", Scope.PUBLIC, AdminApi::openApi),
         new HttpRoute("GET", "/api/peer", call -> call.json(200, self())),
         new HttpRoute(
-            "GET", "/api/peers", call -> call.answer(peer.peers().thenApply(AdminApi::peers))),
-        new HttpRoute("GET", "/api/peers/{peer}/why", this::why),
+            "GET", "/api/peers", call -> call.respondWith(peer.peers().thenApply(AdminApi::peers))),
+        new HttpRoute("GET", "/api/peers/{peer}/why", this::decisions),
         new HttpRoute(
             "GET", "/api/reach", call -> call.json(200, ReachabilityReport.of(peer.reach()))),
         new HttpRoute("GET", "/api/overlay", this::overlay),
-        new HttpRoute("GET", "/api/stream", this::follow),
+        new HttpRoute("GET", "/api/stream", this::streamOverlay),
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
         new HttpRoute("POST", "/api/topics/{topic}/events", this::publish),
         new HttpRoute("GET", "/api/dht", this::dht),
         new HttpRoute(
-            "POST", "/api/dht/search", call -> call.answer(call.body().thenCompose(this::search))),
+            "POST",
+            "/api/dht/search",
+            call -> call.respondWith(call.body().thenCompose(this::search))),
         new HttpRoute("GET", "/api/diagnosis", Scope.ADMIN, this::diagnose),
         new HttpRoute("PUT", "/api/log-levels/{logger}", AdminApi::logLevel),
         new HttpRoute("POST", "/api/reload", this::reload));
@@ -106,23 +106,26 @@ final class AdminApi {
         call -> call.text(200, "text/plain; version=0.0.4; charset=utf-8", metrics.get()));
   }
 
-  /** The same, and what breaks things. The overlay then says that it can be broken. */
-  List<HttpRoute> routesOfDemo(BiFunction<String, JsonNode, CompletionStage<String>> breaker) {
-    overlay.ofDemo();
+  /**
+   * Returns the usual routes plus the demo's fault injection route, and marks the overlay as a
+   * demo.
+   */
+  List<HttpRoute> demoRoutes(BiFunction<String, JsonNode, CompletionStage<String>> injector) {
+    overlay.markAsDemo();
     var routes = new ArrayList<>(routes());
-    routes.add(new HttpRoute("POST", "/api/demo/{action}", call -> breakSomething(call, breaker)));
+    routes.add(new HttpRoute("POST", "/api/demo/{action}", call -> injectFault(call, injector)));
     return routes;
   }
 
-  private static void breakSomething(
-      HttpCall call, BiFunction<String, JsonNode, CompletionStage<String>> breaker) {
-    call.answer(
+  private static void injectFault(
+      HttpCall call, BiFunction<String, JsonNode, CompletionStage<String>> injector) {
+    call.respondWith(
         call.body()
-            .thenCompose(body -> breaker.apply(call.variable(), json(body)))
+            .thenCompose(body -> injector.apply(call.variable(), json(body)))
             .thenApply(
-                inTheWay -> {
-                  if (!inTheWay.isEmpty()) {
-                    throw new IllegalArgumentException(inTheWay);
+                rejection -> {
+                  if (!rejection.isEmpty()) {
+                    throw new IllegalArgumentException(rejection);
                   }
                   return JsonFields.document();
                 }));
@@ -132,16 +135,16 @@ final class AdminApi {
     try {
       return JSON.readTree(body);
     } catch (IOException e) {
-      throw new IllegalArgumentException("send JSON, such as {\"peer\":\"12D3…\"}", e);
+      throw new IllegalArgumentException("the body must be JSON, such as {\"peer\":\"12D3…\"}", e);
     }
   }
 
-  private void alive(HttpCall call) {
+  private void checkLiveness(HttpCall call) {
     boolean ended = stopped.isCompletedExceptionally();
-    health(call, ended ? "the peer has ended unasked; its log says why" : null);
+    health(call, ended ? "the peer has stopped unexpectedly; see its log" : null);
   }
 
-  private void ready(HttpCall call) {
+  private void checkReadiness(HttpCall call) {
     if (live.isStopping()) {
       health(call, "the node is stopping");
     } else {
@@ -149,11 +152,13 @@ final class AdminApi {
           readiness
               .check()
               .thenAccept(
-                  reason -> reason.ifPresentOrElse(why -> health(call, why), () -> alive(call)));
+                  reason ->
+                      reason.ifPresentOrElse(
+                          decisions -> health(call, decisions), () -> checkLiveness(call)));
     }
   }
 
-  /** 200, or 503 with a reason. */
+  /** Responds with 200, or with 503 if there is a failure reason. */
   private static void health(HttpCall call, @Nullable String reason) {
     call.json(
         reason == null ? 200 : 503,
@@ -162,11 +167,11 @@ final class AdminApi {
             .put("reasons", reason == null ? List.of() : List.of(reason)));
   }
 
-  private static void description(HttpCall call) {
+  private static void openApi(HttpCall call) {
     try (var in = AdminApi.class.getResourceAsStream("openapi.json")) {
       call.text(200, "application/json", new String(in.readAllBytes(), UTF_8));
     } catch (IOException e) {
-      throw new UncheckedIOException("openapi.json cannot be read", e);
+      throw new UncheckedIOException("cannot read openapi.json", e);
     }
   }
 
@@ -174,9 +179,9 @@ final class AdminApi {
     return JsonFields.document()
         .put("id", peer.id().toString())
         .put("dataCentre", peer.dataCentre(peer.id()))
-        .put("version", "kaiku/" + Version.ofKaiku())
+        .put("version", "kaiku/" + Version.kaikuVersion())
         .put("startedMs", ManagementFactory.getRuntimeMXBean().getStartTime())
-        .put("addresses", texts(peer.addresses()));
+        .put("addresses", strings(peer.addresses()));
   }
 
   private static JsonFields peers(List<RemotePeer> peers) {
@@ -185,16 +190,16 @@ final class AdminApi {
             "peers",
             peers.stream()
                 .map(
-                    other ->
+                    remote ->
                         JsonFields.document()
-                            .put("id", other.id().toString())
-                            .put("dataCentre", other.labels().dataCentre())
-                            .put("version", other.labels().agentVersion())
-                            .put("addresses", texts(other.addresses()))
-                            .put("protocols", other.protocols())
+                            .put("id", remote.id().toString())
+                            .put("dataCentre", remote.labels().dataCentre())
+                            .put("version", remote.labels().agentVersion())
+                            .put("addresses", strings(remote.addresses()))
+                            .put("protocols", remote.protocols())
                             .put(
                                 "connections",
-                                other.connections().stream().map(AdminApi::link).toList()))
+                                remote.connections().stream().map(AdminApi::link).toList()))
                 .toList());
   }
 
@@ -205,33 +210,34 @@ final class AdminApi {
         .put("rttMs", link.rtt().map(rtt -> rtt.toNanos() / 1e6).orElse(null));
   }
 
-  private void why(HttpCall call) {
+  private void decisions(HttpCall call) {
     try {
       call.json(
           200,
           JsonFields.document()
               .put(
                   "decisions",
-                  ReachabilityReport.why(peer.reach(), PeerId.parse(call.variable()))));
+                  ReachabilityReport.decisions(peer.reach(), PeerId.parse(call.variable()))));
     } catch (MalformedException e) {
-      call.refuse(400, "name a PeerId: " + e.getMessage());
+      call.reject(400, "invalid PeerId: " + e.getMessage());
     }
   }
 
   private void overlay(HttpCall call) {
     try {
-      var unused = overlay.whole().thenAccept(text -> call.text(200, "application/json", text));
-    } catch (KaikuException off) {
-      call.refuse(503, String.valueOf(off.getMessage()));
+      var unused =
+          overlay.whenComplete().thenAccept(text -> call.text(200, "application/json", text));
+    } catch (KaikuException disabled) {
+      call.reject(503, String.valueOf(disabled.getMessage()));
     }
   }
 
-  private void follow(HttpCall call) {
+  private void streamOverlay(HttpCall call) {
     try {
       var unused = overlay.get();
       stream.serve(call);
-    } catch (KaikuException off) {
-      call.refuse(503, String.valueOf(off.getMessage()));
+    } catch (KaikuException disabled) {
+      call.reject(503, String.valueOf(disabled.getMessage()));
     }
   }
 
@@ -245,14 +251,14 @@ final class AdminApi {
     return JsonFields.document()
         .put("name", topic.name())
         .put("subscribed", now.joined())
-        .put("peers", texts(now.peers()))
-        .put("mesh", texts(now.mesh()));
+        .put("peers", strings(now.peers()))
+        .put("mesh", strings(now.mesh()));
   }
 
-  /** Publishes the body as it is, and tells who has it. */
+  /** Publishes the request body as an event and responds with its recipients. */
   private void publish(HttpCall call) {
     boolean traced = Request.extractQueryParameters(call.request()).get("traced") != null;
-    call.answer(
+    call.respondWith(
         call.body()
             .thenCompose(
                 body -> {
@@ -260,28 +266,28 @@ final class AdminApi {
                   var event = Bytes.wrap(body);
                   return traced ? topic.publishTraced(event) : topic.publishInTurn(event);
                 })
-            .thenCompose(this::handed));
+            .thenCompose(this::result));
   }
 
-  private CompletionStage<JsonFields> handed(Handed handed) {
-    return peer.dataCentres(handed)
+  private CompletionStage<JsonFields> result(Handed result) {
+    return peer.dataCentres(result)
         .thenApply(
             dataCentres ->
                 JsonFields.document()
-                    .put("id", handed.id().hex())
-                    .put("received", texts(handed.received()))
-                    .put("sent", texts(handed.sent()))
+                    .put("id", result.id().hex())
+                    .put("received", strings(result.received()))
+                    .put("sent", strings(result.sent()))
                     .put("dataCentres", List.copyOf(dataCentres)));
   }
 
   private void dht(HttpCall call) {
     JsonFields table = JsonFields.document();
     try {
-      call.answer(
+      call.respondWith(
           peer.dht()
               .table()
               .thenApply(buckets -> table.put("on", true).put("servers", servers(buckets))));
-    } catch (KaikuException.Misconfigured off) {
+    } catch (KaikuException.Misconfigured disabled) {
       call.json(200, table.put("on", false).put("servers", List.of()));
     }
   }
@@ -297,8 +303,8 @@ final class AdminApi {
   }
 
   private CompletionStage<JsonFields> search(byte[] body) {
-    var sought = new String(body, UTF_8).strip();
-    long beganNanos = System.nanoTime();
+    var query = new String(body, UTF_8).strip();
+    long startNanos = System.nanoTime();
     var steps = new CopyOnWriteArrayList<JsonFields>();
     var dht =
         peer.dht()
@@ -306,42 +312,42 @@ final class AdminApi {
                 step ->
                     steps.add(
                         JsonFields.document()
-                            .put("afterMs", (System.nanoTime() - beganNanos) / 1e6)
+                            .put("afterMs", (System.nanoTime() - startNanos) / 1e6)
                             .put("peer", step.peer().toString())
                             .put("what", step.what().name().toLowerCase(Locale.ROOT))
                             .put("closer", step.closer())));
-    return found(dht, sought)
+    return found(dht, query)
         .map(
             located ->
                 JsonFields.document()
                     .put("peer", located.peer().toString())
-                    .put("addresses", texts(located.addresses())))
+                    .put("addresses", strings(located.addresses())))
         .runWith(Sink.seq(), peer.system())
         .thenApply(found -> JsonFields.document().put("steps", steps).put("found", found));
   }
 
-  private static Source<Located, NotUsed> found(Dht dht, String sought) {
+  private static Source<Located, NotUsed> found(Dht dht, String query) {
     try {
-      return dht.findPeer(PeerId.parse(sought));
+      return dht.findPeer(PeerId.parse(query));
     } catch (MalformedException e) {
-      return dht.findProviders(Dht.keyOf(sought), MAX_PROVIDERS);
+      return dht.findProviders(Dht.keyOf(query), MAX_PROVIDERS);
     }
   }
 
   private static void logLevel(HttpCall call) {
-    call.answer(
+    call.respondWith(
         call.body()
             .thenApply(
                 body -> {
                   var level = new String(body, UTF_8).strip();
-                  Logging.level(call.variable(), level);
+                  Logging.setLevel(call.variable(), level);
                   return JsonFields.document().put("logger", call.variable()).put("level", level);
                 }));
   }
 
   private void reload(HttpCall call) {
-    call.answer(
-        aside(reload)
+    call.respondWith(
+        onVirtualThread(reload)
             .thenApply(
                 changed ->
                     JsonFields.document()
@@ -350,22 +356,22 @@ final class AdminApi {
   }
 
   private void diagnose(HttpCall call) {
-    call.answer(aside(() -> ProcessDiagnostics.of(settings.get())));
+    call.respondWith(onVirtualThread(() -> ProcessDiagnostics.collect(settings.get())));
   }
 
-  /** Does what takes long on a thread of its own. */
-  private static <T> CompletionStage<T> aside(Supplier<T> task) {
+  /** Runs a slow task on a virtual thread, off the server's threads. */
+  private static <T> CompletionStage<T> onVirtualThread(Supplier<T> task) {
     return CompletableFuture.supplyAsync(task, run -> Thread.ofVirtual().start(run));
   }
 
-  private static List<String> keys(SortedMap<String, Boolean> changed, boolean taken) {
+  private static List<String> keys(SortedMap<String, Boolean> changed, boolean applied) {
     return changed.entrySet().stream()
-        .filter(setting -> setting.getValue() == taken)
+        .filter(setting -> setting.getValue() == applied)
         .map(Map.Entry::getKey)
         .toList();
   }
 
-  static List<String> texts(List<?> things) {
-    return things.stream().map(Object::toString).toList();
+  static List<String> strings(List<?> values) {
+    return values.stream().map(Object::toString).toList();
   }
 }

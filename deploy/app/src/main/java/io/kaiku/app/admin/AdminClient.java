@@ -21,12 +21,15 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** A node that runs already, as a command asks it over HTTP. */
+/**
+ * The HTTP client with which commands query the admin server of a running node, and its {@code
+ * --admin} option.
+ */
 final class AdminClient {
-  private static final int CONNECT_MS = 3_000;
+  private static final int CONNECT_TIMEOUT_MS = 3_000;
 
-  /** A stream of news says something at least every 10 s. */
-  private static final int SILENCE_MS = 30_000;
+  /** Exceeds the 10 s between the keep-alive comments of the event stream. */
+  private static final int READ_TIMEOUT_MS = 30_000;
 
   private static final JsonMapper JSON =
       JsonMapper.builder().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
@@ -38,7 +41,8 @@ final class AdminClient {
       paramLabel = "[HOST:]PORT",
       required = true,
       description =
-          "The node's admin server: its own --admin, or the http(s) URL of a proxy in front of it.")
+          "The address of the node's admin server, as in its own --admin, or the http(s) URL of a"
+              + " proxy in front of it.")
   private String address = "";
 
   private TokenFile readToken = new TokenFile(null);
@@ -50,61 +54,63 @@ final class AdminClient {
   }
 
   /** Sets the token for reads. It is sent only after the node has demanded one. */
-  void readWith(TokenFile token) {
+  void setReadToken(TokenFile token) {
     readToken = token;
   }
 
   String url(String path) {
     if (!address.contains("://")) {
-      return AdminAddress.parse(address).reachable().url(path);
+      return AdminAddress.parse(address).forClient().url(path);
     }
     if (!address.matches("https?://[\\w.:\\[\\]-]+(/[\\w./~-]*)?")) {
       throw new CommandException(
           ExitCode.USAGE,
-          "--admin is [HOST:]PORT or an http(s) URL without a query, not " + address);
+          "--admin must be [HOST:]PORT or an http(s) URL without a query, not " + address);
     }
     return address.replaceFirst("/$", "") + path;
   }
 
-  /** What it answers. */
+  /** Sends a GET request and returns the response body. */
   String get(String path) {
-    return ask(path, null, null);
+    return request(path, null, null);
   }
 
-  /** What it answers to who has the token. */
+  /** Sends a GET request with a token and returns the response body. */
   String get(String path, TokenFile token) {
-    return ask(path, token, null);
+    return request(path, token, null);
   }
 
-  /** What it answers to who has the token, and sends something. */
+  /** Sends a POST request with a token and returns the response body. */
   String post(String path, TokenFile token, byte[] body) {
-    return ask(path, token, body);
+    return request(path, token, body);
   }
 
   JsonNode json(String text) {
     return read(text, JsonNode.class);
   }
 
-  /** The overlay once members have told of themselves. */
+  /** Fetches the overlay. The node responds once its members have had time to report. */
   Overlay overlay() {
     return read(get("/api/overlay"), Overlay.class);
   }
 
-  /** Passes each new overlay and its members' report times to a watcher until that returns true. */
-  void follow(BiPredicate<Overlay, Map<String, Long>> hasEnough) {
+  /**
+   * Passes each new overlay and its members' report times to a listener until that returns true.
+   */
+  void streamOverlay(BiPredicate<Overlay, Map<String, Long>> listener) {
     var path = "/api/stream";
     try (var lines = new BufferedReader(new InputStreamReader(open(path, null, null), UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         if (line.length() > DATA.length() && line.startsWith(DATA)) {
           var data = line.substring(DATA.length());
-          if (hasEnough.test(read(data, Overlay.class), reportTimes(json(data)))) {
+          if (listener.test(read(data, Overlay.class), reportTimes(json(data)))) {
             return;
           }
         }
       }
-      throw new IOException("it has ended");
+      throw new IOException("the node closed the event stream");
     } catch (IOException e) {
-      throw gone(e);
+      throw unreachable(e);
     }
   }
 
@@ -118,25 +124,25 @@ final class AdminClient {
     return times;
   }
 
-  private String ask(String path, @Nullable TokenFile token, byte @Nullable [] body) {
-    try (var answer = open(path, token, body)) {
-      return new String(answer.readAllBytes(), UTF_8);
+  private String request(String path, @Nullable TokenFile token, byte @Nullable [] body) {
+    try (var response = open(path, token, body)) {
+      return new String(response.readAllBytes(), UTF_8);
     } catch (IOException e) {
-      throw gone(e);
+      throw unreachable(e);
     }
   }
 
   private InputStream open(String path, @Nullable TokenFile token, byte @Nullable [] body)
       throws IOException {
     var connection = (HttpURLConnection) URI.create(url(path)).toURL().openConnection();
-    connection.setConnectTimeout(CONNECT_MS);
-    connection.setReadTimeout(SILENCE_MS);
+    connection.setConnectTimeout(CONNECT_TIMEOUT_MS);
+    connection.setReadTimeout(READ_TIMEOUT_MS);
     if (token != null) {
       connection.setRequestProperty("Authorization", token.authorization());
     }
     if (body != null) {
       connection.setDoOutput(true);
-      connection.setFixedLengthStreamingMode(body.length); // else it may be sent a second time
+      connection.setFixedLengthStreamingMode(body.length); // prevents a silent retry of the POST
       connection.getOutputStream().write(body);
     }
     int status = connection.getResponseCode();
@@ -145,23 +151,22 @@ final class AdminClient {
     }
     if (status != HttpURLConnection.HTTP_UNAUTHORIZED) {
       throw new CommandException(
-          ExitCode.FAILED, "the node refuses: " + reason(connection.getErrorStream()));
+          ExitCode.FAILED, "the node rejected the request: " + reason(connection.getErrorStream()));
     }
     connection.disconnect();
-    if (token == null && readToken.exists()) {
+    if (token == null && readToken.isConfigured()) {
       return open(path, readToken, body);
     }
     throw new CommandException(
         ExitCode.FAILED,
         token == null
-            ? "the node requires a token for reading; name its file with --admin-token-file"
-            : "this is not the token of the node; name the file that its own --admin-token-file"
-                + " does");
+            ? "the node requires a token for reading; pass its file with --admin-token-file"
+            : "the node rejected the token; pass the same --admin-token-file as the node uses");
   }
 
   private String reason(@Nullable InputStream body) throws IOException {
-    var said = body == null ? "" : new String(body.readAllBytes(), UTF_8);
-    return json(said).path("error").asText("it does not say why");
+    var text = body == null ? "" : new String(body.readAllBytes(), UTF_8);
+    return json(text).path("error").asText("no reason given");
   }
 
   private <T> T read(String json, Class<T> type) {
@@ -170,19 +175,19 @@ final class AdminClient {
     } catch (JsonProcessingException e) {
       throw new CommandException(
           ExitCode.UNREACHABLE,
-          "no node, but something else answers at " + url("/") + "; correct --admin",
+          "a server other than a Kaiku node responded at " + url("/") + "; correct --admin",
           e);
     }
   }
 
-  private CommandException gone(IOException why) {
+  private CommandException unreachable(IOException cause) {
     return new CommandException(
         ExitCode.UNREACHABLE,
-        "no node answers at "
+        "cannot reach a node at "
             + url("/")
             + " ("
-            + why.getMessage()
-            + "); see whether it runs, and what its own --admin says",
-        why);
+            + cause.getMessage()
+            + "); check that it is running with this --admin address",
+        cause);
   }
 }

@@ -22,17 +22,20 @@ import org.eclipse.jetty.util.resource.ResourceFactory;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
 /**
- * Serves routes and the static files of the web console, to the requests that an {@link
- * AccessPolicy} accepts.
+ * A Jetty server for the admin routes and the static files of the web console. It enforces an
+ * {@link AccessPolicy}.
  */
 final class AdminServer implements AutoCloseable {
-  static final String PAGE = "io/kaiku/app/page/";
+  static final String CONSOLE_RESOURCES = "io/kaiku/app/page/";
 
   private static final int THREADS = 8;
-  private static final int CONNECTIONS = 256;
+  private static final int MAX_CONNECTIONS = 256;
   private static final long IDLE_MS = 30_000;
 
-  /** For connections that say nothing while others have no place. */
+  /**
+   * The idle timeout while the connection limit is reached, so that idle clients cannot block new
+   * ones.
+   */
   private static final long IDLE_WHEN_FULL_MS = 500;
 
   private final Server server;
@@ -47,8 +50,8 @@ final class AdminServer implements AutoCloseable {
   static AdminServer start(AdminAddress address, AccessPolicy policy, List<HttpRoute> routes) {
     return start(
         address,
-        new Handler.Sequence(new Guarded(address.host(), policy, routes), page()),
-        "/api/openapi.json says what there is",
+        new Handler.Sequence(new Dispatcher(address.host(), policy, routes), consoleFiles()),
+        "/api/openapi.json lists the routes",
         "choose another port with --admin, 0 for a free one, or another host");
   }
 
@@ -56,7 +59,7 @@ final class AdminServer implements AutoCloseable {
   static AdminServer startMetrics(AdminAddress address, HttpRoute metrics) {
     return start(
         address,
-        new Guarded(
+        new Dispatcher(
             address.host(), AccessPolicy.openReads(new TokenFile(null), "*"), List.of(metrics)),
         "this port serves only " + metrics.path(),
         "choose another --metrics-port, 0 for a free one, or another --metrics-host");
@@ -64,7 +67,8 @@ final class AdminServer implements AutoCloseable {
 
   private static AdminServer start(
       AdminAddress address, Handler handler, String notFoundHint, String bindRemedy) {
-    // Jetty would start JMX, and with it the flight recorder, to find out.
+    // Without this property Jetty starts JMX, and with it the flight recorder, to detect the
+    // value.
     System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
     var threads = new QueuedThreadPool(THREADS, 2);
     threads.setName("kaiku-admin");
@@ -75,21 +79,21 @@ final class AdminServer implements AutoCloseable {
     connector.setPort(address.port());
     connector.setIdleTimeout(IDLE_MS);
     server.addConnector(connector);
-    var limit = new NetworkConnectionLimit(CONNECTIONS, connector);
+    var limit = new NetworkConnectionLimit(MAX_CONNECTIONS, connector);
     limit.setEndPointIdleTimeout(IDLE_WHEN_FULL_MS);
     server.addBean(limit);
     server.setErrorHandler(
-        (request, response, callback) -> answerError(request, response, callback, notFoundHint));
+        (request, response, callback) -> sendError(request, response, callback, notFoundHint));
     server.setHandler(handler);
     try {
       server.start();
     } catch (Exception e) {
       stop(server);
       throw new CommandException(
-          ExitCode.NO_START,
+          ExitCode.START_FAILED,
           String.format(
               Locale.ROOT,
-              "cannot serve at %s:%d (%s); %s",
+              "cannot listen on %s:%d (%s); %s",
               address.host(),
               address.port(),
               e.getCause() == null || e.getCause().getMessage() == null
@@ -104,38 +108,36 @@ final class AdminServer implements AutoCloseable {
   private static HttpConfiguration http() {
     var http = new HttpConfiguration();
     http.setSendServerVersion(false);
-    // Topics have names such as "orders/eu", which a path has as orders%2Feu.
+    // A topic name may contain a slash: "orders/eu" appears in a path as orders%2Feu.
     http.setUriCompliance(
         UriCompliance.DEFAULT.with("topics", UriCompliance.Violation.AMBIGUOUS_PATH_SEPARATOR));
     return http;
   }
 
-  private static Handler page() {
+  private static Handler consoleFiles() {
     var files = new ResourceHandler();
-    var folder = ResourceFactory.of(files).newClassLoaderResource(PAGE, false);
-    if (folder == null) {
+    var directory = ResourceFactory.of(files).newClassLoaderResource(CONSOLE_RESOURCES, false);
+    if (directory == null) {
       return new Handler.Sequence();
     }
-    files.setBaseResource(folder);
+    files.setBaseResource(directory);
     files.setDirAllowed(false);
     files.setEtags(true);
     files.setCacheControl("no-cache");
     return files;
   }
 
-  private static boolean answerError(
+  private static boolean sendError(
       Request request, Response response, Callback callback, String notFoundHint) {
     var message = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
     new HttpCall(request, response, callback, "")
-        .refuse(
+        .reject(
             response.getStatus(),
-            response.getStatus() == 404
-                ? "nothing is here; " + notFoundHint
-                : String.valueOf(message));
+            response.getStatus() == 404 ? "not found; " + notFoundHint : String.valueOf(message));
     return true;
   }
 
-  /** The address with the port that was taken. */
+  /** Returns the server's URL, with the port that was actually bound. */
   String url() {
     return new AdminAddress(connector.getHost(), connector.getLocalPort()).url("/");
   }
@@ -149,18 +151,21 @@ final class AdminServer implements AutoCloseable {
     try {
       server.stop();
     } catch (Exception e) {
-      throw new IllegalStateException("the admin server does not stop", e);
+      throw new IllegalStateException("the admin server failed to stop", e);
     }
   }
 
-  /** The routes behind everything that keeps others out. */
-  private static final class Guarded extends Handler.Abstract.NonBlocking {
-    private final String name;
+  /**
+   * Adds security headers, checks the Host header and the token, and dispatches to the matching
+   * route.
+   */
+  private static final class Dispatcher extends Handler.Abstract.NonBlocking {
+    private final String boundHost;
     private final AccessPolicy policy;
     private final List<HttpRoute> routes;
 
-    Guarded(String name, AccessPolicy policy, List<HttpRoute> routes) {
-      this.name = name;
+    Dispatcher(String boundHost, AccessPolicy policy, List<HttpRoute> routes) {
+      this.boundHost = boundHost;
       this.policy = policy;
       this.routes = routes;
     }
@@ -176,9 +181,9 @@ final class AdminServer implements AutoCloseable {
           .put("Referrer-Policy", "no-referrer")
           .put("X-Content-Type-Options", "nosniff");
       var host = Request.getServerName(request);
-      if (!policy.acceptsHost(host, name)) {
+      if (!policy.acceptsHost(host, boundHost)) {
         new HttpCall(request, response, callback, "")
-            .refuse(
+            .reject(
                 421,
                 "the host name "
                     + host
@@ -212,7 +217,7 @@ final class AdminServer implements AutoCloseable {
       }
       response.getHeaders().put(HttpHeader.ALLOW, String.join(", ", allowed));
       new HttpCall(request, response, callback, "")
-          .refuse(405, "use " + String.join(" or ", allowed) + " here");
+          .reject(405, "method not allowed; use " + String.join(" or ", allowed) + "");
       return true;
     }
 
@@ -222,11 +227,11 @@ final class AdminServer implements AutoCloseable {
           policy.authorize(
               route.scope(), call.request().getHeaders().get(HttpHeader.AUTHORIZATION));
       rejection.ifPresent(
-          why -> {
-            if (why.status() == 401) {
+          rejected -> {
+            if (rejected.status() == 401) {
               call.response().getHeaders().put(HttpHeader.WWW_AUTHENTICATE, "Bearer");
             }
-            call.refuse(why.status(), why.message());
+            call.reject(rejected.status(), rejected.message());
           });
       return rejection.isEmpty();
     }

@@ -19,37 +19,40 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** The admin server of a node, if one is asked for. */
+/**
+ * The {@code --admin} options, and the life cycle of the admin server and telemetry that they
+ * enable.
+ */
 public final class AdminService implements AutoCloseable {
   @Option(
       names = "--admin",
       paramLabel = "[HOST:]PORT",
       description =
-          "Serve health, metrics, the API and the page here, on loopback unless a HOST is given;"
-              + " port 0 takes a free one (default: nowhere).")
+          "Serve health probes, metrics, the HTTP API and the web console at this address. HOST"
+              + " defaults to 127.0.0.1; port 0 picks a free port (default: disabled).")
   private @Nullable String address;
 
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
       description =
-          "The bearer token that allows changes over HTTP: the first line of FILE that is not blank"
-              + " or a comment (default: no changes).")
+          "File with the bearer token that authorises changes over HTTP, on its first line that is"
+              + " not blank or a comment (default: changes are disabled).")
   private @Nullable Path tokenFile;
 
   @Option(
       names = "--admin-auth",
       paramLabel = "MODE",
       description =
-          "Which requests need a token: writes; api, which adds all that shows peers and topics; or"
-              + " all, which adds /metrics. Health probes never do (default: writes).")
+          "Which requests need a token: writes; api, which adds all reads of peers and topics; or"
+              + " all, which adds /metrics. Health probes never need one (default: writes).")
   private String auth = "writes";
 
   @Option(
       names = "--admin-read-token-file",
       paramLabel = "FILE",
       description =
-          "A second bearer token that may only read, for Prometheus and viewers of the web"
+          "File with a second, read-only bearer token, for Prometheus and viewers of the web"
               + " console.")
   private @Nullable Path readTokenFile;
 
@@ -68,12 +71,15 @@ public final class AdminService implements AutoCloseable {
   private @Nullable AdminServer server;
   private @Nullable AdminServer metricsServer;
 
-  /** Prepares metrics, before the peer that they are of begins. */
+  /**
+   * Validates the options and starts telemetry. Call it before the peer starts, so that its metrics
+   * are recorded.
+   */
   public void prepare() {
     if (address != null) {
       AdminAddress.parse(address);
       policy().validate();
-      Logging.remember();
+      Logging.keepRecentLines();
     }
     if (metricsOptions.address().isPresent()
         || address != null
@@ -91,11 +97,12 @@ public final class AdminService implements AutoCloseable {
   }
 
   /**
-   * Begins to serve.
+   * Starts the servers that the options enable.
    *
-   * @param hasSeeds whether seeds are configured now
-   * @param reload reads settings again and says of each that has changed whether it holds now
-   * @param settings what holds, a line for each
+   * @param hasSeeds whether seeds are currently configured
+   * @param reload reloads the settings and maps each changed key to whether it took effect without
+   *     a restart
+   * @param settings returns the effective settings, one per line
    */
   public void start(
       CommandPeer live,
@@ -103,41 +110,42 @@ public final class AdminService implements AutoCloseable {
       Supplier<SortedMap<String, Boolean>> reload,
       Supplier<List<String>> settings) {
     if (telemetry != null) {
-      telemetry.trace(live.peer());
+      telemetry.exportTraces(live.peer());
       var metricsAddress = metricsOptions.address();
       if (metricsAddress.isPresent()) {
         metricsServer =
-            AdminServer.startMetrics(metricsAddress.get(), AdminApi.metricsRoute(telemetry::text));
+            AdminServer.startMetrics(
+                metricsAddress.get(), AdminApi.metricsRoute(telemetry::scrape));
         LoggerFactory.getLogger(AdminService.class)
             .warn("--metrics-port and --metrics-host are deprecated; --admin also serves /metrics");
       }
     }
     if (address != null && telemetry != null) {
-      serve(address, new AdminApi(live, hasSeeds, telemetry::text, reload, settings).routes());
+      serve(address, new AdminApi(live, hasSeeds, telemetry::scrape, reload, settings).routes());
     }
   }
 
   /**
-   * Begins to serve a peer of the demo, in which people may break things by the page.
+   * Starts the server for a demo peer, with an extra route for injecting faults.
    *
-   * @param breaker takes what to do and the peers that it is about, and says what is in the way, or
-   *     nothing
+   * @param injector takes the fault's name and the request body, and completes with the reason for
+   *     rejecting the request, or with an empty string
    */
-  public void startBreakable(
-      CommandPeer live, BiFunction<String, JsonNode, CompletionStage<String>> breaker) {
+  public void startForDemo(
+      CommandPeer live, BiFunction<String, JsonNode, CompletionStage<String>> injector) {
     if (address != null && telemetry != null) {
       serve(
           address,
-          new AdminApi(live, () -> false, telemetry::text, TreeMap::new, List::of)
-              .routesOfDemo(breaker));
+          new AdminApi(live, () -> false, telemetry::scrape, TreeMap::new, List::of)
+              .demoRoutes(injector));
     }
   }
 
-  private void serve(String where, List<HttpRoute> routes) {
-    server = AdminServer.start(AdminAddress.parse(where), policy(), routes);
+  private void serve(String listenAddress, List<HttpRoute> routes) {
+    server = AdminServer.start(AdminAddress.parse(listenAddress), policy(), routes);
   }
 
-  /** Says where it is, if it is served. */
+  /** Prints the URL of each running server. */
   public void announce(Output output) {
     if (server != null) {
       var url = server.url();

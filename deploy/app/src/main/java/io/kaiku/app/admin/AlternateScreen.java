@@ -9,11 +9,12 @@ import java.util.List;
 import java.util.Scanner;
 
 /**
- * The second screen of a terminal, on which one text after another is drawn over the former. The
- * first one is as it was when this is closed, or the process is told to end.
+ * The terminal's alternate screen buffer, in which each frame is drawn over the previous one. The
+ * normal screen is restored on close and on JVM shutdown.
  */
 final class AlternateScreen implements AutoCloseable {
-  private static final String ENTER = "\033[?1049h\033[?25l\033[?7l"; // no cursor, no wrapping
+  private static final String ENTER =
+      "\033[?1049h\033[?25l\033[?7l"; // also hides the cursor and turns off wrapping
   private static final String LEAVE = "\033[?7h\033[?25h\033[?1049l";
   private static final String HOME = "\033[H";
   private static final String END_OF_LINE = "\033[K";
@@ -29,11 +30,11 @@ final class AlternateScreen implements AutoCloseable {
     Runtime.getRuntime().addShutdownHook(hook);
   }
 
-  /** How much fits on it. */
+  /** The size of the terminal, in characters. */
   record Size(int lines, int columns) {
-    private static final Size USUAL = new Size(24, 80);
+    private static final Size DEFAULT = new Size(24, 80);
 
-    /** As the terminal is now, which only its driver knows. */
+    /** Queries the terminal driver for the current size, and falls back to 24 by 80. */
     static Size now() {
       try {
         var stty =
@@ -41,17 +42,18 @@ final class AlternateScreen implements AutoCloseable {
                 .redirectInput(new File("/dev/tty"))
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
                 .start();
-        try (var said = new Scanner(stty.getInputStream(), US_ASCII)) {
-          var size = said.hasNextInt() ? new Size(said.nextInt(), said.nextInt()) : USUAL;
-          return size.lines > 0 && size.columns > 0 ? size : USUAL;
+        try (var scanner = new Scanner(stty.getInputStream(), US_ASCII)) {
+          var size =
+              scanner.hasNextInt() ? new Size(scanner.nextInt(), scanner.nextInt()) : DEFAULT;
+          return size.lines > 0 && size.columns > 0 ? size : DEFAULT;
         }
       } catch (IOException noTerminal) {
-        return USUAL;
+        return DEFAULT;
       }
     }
   }
 
-  /** Shows these lines and nothing else. */
+  /** Replaces the content of the screen with these lines. */
   synchronized void show(List<String> lines) {
     if (!left) {
       out.print(HOME + String.join(END_OF_LINE + "\r\n", lines) + END_OF_LINE + CLEAR_BELOW);
@@ -64,7 +66,7 @@ final class AlternateScreen implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(hook);
     } catch (IllegalStateException e) {
-      return; // the hook is at work already
+      return; // the JVM is shutting down, so the hook restores the screen
     }
     leave();
   }

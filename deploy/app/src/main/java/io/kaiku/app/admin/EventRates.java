@@ -15,17 +15,20 @@ import org.jspecify.annotations.Nullable;
  * until the next one arrives.
  */
 final class EventRates {
-  private static final long OVER_MS = 10_000;
+  private static final long WINDOW_MS = 10_000;
 
   /** The samples of each counter in the newest overlay, oldest first. */
   private Map<Counter, List<Sample>> samples = Map.of();
 
   private record Sample(long atMs, Membership counts) {}
 
-  /** Counts of a peer begin anew when it does. */
+  /**
+   * Identifies a counter. The start time is part of the key because a peer's counts reset when it
+   * restarts.
+   */
   private record Counter(String peer, @Nullable Long startedMs, String topic) {}
 
-  /** Events a second of one peer in one topic, or of several together. */
+  /** Events per second of one peer in one topic, or a sum of such rates. */
   record Rate(double published, double received) {
     static final Rate NONE = new Rate(0, 0);
 
@@ -35,11 +38,11 @@ final class EventRates {
   }
 
   /**
-   * Takes the newest counts.
+   * Records the counts of a new overlay snapshot.
    *
    * @param reportTimes when each peer read its counts; the overlay's time is used where unknown
    */
-  void read(Overlay overlay, Map<String, Long> reportTimes) {
+  void update(Overlay overlay, Map<String, Long> reportTimes) {
     var current = new HashMap<Counter, List<Sample>>();
     for (var peer : overlay.peers()) {
       long atMs = reportTimes.getOrDefault(peer.id(), overlay.atMs());
@@ -48,7 +51,7 @@ final class EventRates {
         var window = new ArrayList<>(samples.getOrDefault(counter, List.of()));
         // Drops a repeated report, and what precedes a reset of the clock or of the counts.
         window.removeIf(old -> old.atMs >= atMs || total(old.counts) > total(topic));
-        while (window.size() > 1 && window.get(1).atMs <= atMs - OVER_MS) {
+        while (window.size() > 1 && window.get(1).atMs <= atMs - WINDOW_MS) {
           window.removeFirst();
         }
         window.add(new Sample(atMs, topic));
@@ -58,7 +61,7 @@ final class EventRates {
     samples = current;
   }
 
-  /** The rate of a peer in a topic, both as the newest overlay has them. */
+  /** Returns the rate of a peer in a topic. Both must come from the latest snapshot. */
   Rate of(Member peer, Membership topic) {
     var window = samples.getOrDefault(counter(peer, topic), List.of());
     if (window.size() < 2) {

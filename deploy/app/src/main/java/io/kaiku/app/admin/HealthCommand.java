@@ -15,22 +15,25 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** Asks a node whether it is ready; for the health check of a container, so it starts no peer. */
+/**
+ * Queries a node's readiness probe. It starts no peer, so it is cheap enough for container health
+ * checks.
+ */
 @Command(
     name = "health",
-    description = "Say whether a node is ready, and if not, why.",
+    description = "Check whether a node is ready, and print the reason if it is not.",
     footer = {"", "Example: kaiku health --admin 9100"})
 public final class HealthCommand implements Callable<Integer> {
-  private static final int PATIENCE_MS = 3_000;
+  private static final int TIMEOUT_MS = 3_000;
 
   @Mixin private final AdminClient node = new AdminClient();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
     var reasons = reasons(node.url("/readyz"));
     boolean ready = reasons.isEmpty();
-    console
+    outputOptions
         .output()
         .event(
             JsonFields.event("health").put("ready", ready).put("reasons", reasons),
@@ -38,26 +41,31 @@ public final class HealthCommand implements Callable<Integer> {
     return ready ? ExitCode.OK : ExitCode.FAILED;
   }
 
-  /** Why the node is not ready; none if it is. */
+  /** Returns the reasons why the node is not ready, or an empty list if it is ready. */
   static List<String> reasons(String url) {
     try {
       var connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
-      connection.setConnectTimeout(PATIENCE_MS);
-      connection.setReadTimeout(PATIENCE_MS);
+      connection.setConnectTimeout(TIMEOUT_MS);
+      connection.setReadTimeout(TIMEOUT_MS);
       boolean ready = connection.getResponseCode() == HttpURLConnection.HTTP_OK;
       try (var body = ready ? connection.getInputStream() : connection.getErrorStream()) {
         return ready ? List.of() : reasons(url, body);
       }
     } catch (IOException e) {
-      return List.of("no node answers at " + url + " (" + e.getMessage() + ")");
+      return List.of("cannot reach a node at " + url + " (" + e.getMessage() + ")");
     }
   }
 
   private static List<String> reasons(String url, @Nullable InputStream body) throws IOException {
     var reasons = new ArrayList<String>();
     if (body != null) {
-      new JsonMapper().readTree(body).path("reasons").forEach(one -> reasons.add(one.asText()));
+      new JsonMapper()
+          .readTree(body)
+          .path("reasons")
+          .forEach(reason -> reasons.add(reason.asText()));
     }
-    return reasons.isEmpty() ? List.of("no node, but something else answers at " + url) : reasons;
+    return reasons.isEmpty()
+        ? List.of("a server other than a Kaiku node responded at " + url)
+        : reasons;
   }
 }

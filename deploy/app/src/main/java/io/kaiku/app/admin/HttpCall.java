@@ -16,44 +16,48 @@ import org.eclipse.jetty.util.Callback;
 import org.eclipse.jetty.util.Promise;
 
 /**
- * A request under way, and the ways to answer it; no thread waits for the other side.
+ * One HTTP request with its response. Reading and writing are asynchronous, so no thread blocks on
+ * the client.
  *
- * @param variable what stands in the path where that of the route has a name in braces
+ * @param variable the value of the route's path parameter, or an empty string
  */
 record HttpCall(Request request, Response response, Callback callback, String variable) {
-  private static final int MAX_BODY = 1 << 20;
+  private static final int MAX_BODY_BYTES = 1 << 20;
 
-  /** What was sent; fails with {@link TooLarge} beyond 1 MiB. */
+  /** Reads the request body. Fails with {@link TooLarge} if it exceeds 1 MiB. */
   CompletionStage<byte[]> body() {
     var body = new CompletableFuture<byte[]>();
-    Content.Source.asByteArrayAsync(request, MAX_BODY, Promise.Invocable.toPromise(body));
+    Content.Source.asByteArrayAsync(request, MAX_BODY_BYTES, Promise.Invocable.toPromise(body));
     return body.exceptionally(
         failure -> {
-          throw ErrorReporter.cause(failure) instanceof IllegalStateException
+          throw ErrorReporter.unwrap(failure) instanceof IllegalStateException
               ? new TooLarge()
-              : new IllegalArgumentException("the request broke off", failure);
+              : new IllegalArgumentException("the request body is incomplete", failure);
         });
   }
 
-  /** More than a request may bring. */
+  /** Signals that a request body exceeds the size limit. */
   static final class TooLarge extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     TooLarge() {
-      super("the body has more than " + MAX_BODY + " bytes; send less");
+      super("the request body exceeds the limit of " + MAX_BODY_BYTES + " bytes");
     }
   }
 
-  /** Answers when the stage does, with what it says or with what went wrong. */
-  void answer(CompletionStage<JsonFields> stage) {
+  /**
+   * Responds when the result completes: with its JSON on success, or with an error status on
+   * failure.
+   */
+  void respondWith(CompletionStage<JsonFields> result) {
     var unused =
-        stage.whenComplete(
+        result.whenComplete(
             (document, failure) -> {
               if (failure == null) {
                 json(200, document);
               } else {
-                var cause = ErrorReporter.cause(failure);
-                refuse(status(cause), String.valueOf(cause.getMessage()));
+                var cause = ErrorReporter.unwrap(failure);
+                reject(status(cause), String.valueOf(cause.getMessage()));
               }
             });
   }
@@ -65,14 +69,14 @@ record HttpCall(Request request, Response response, Callback callback, String va
       case KaikuException.Stopped stopped -> 503;
       case KaikuException known -> 400;
       case CommandException known -> 400;
-      case IllegalArgumentException wrong -> 400;
+      case IllegalArgumentException invalid -> 400;
       default -> 500;
     };
   }
 
-  /** Says in a sentence what is in the way, and what to do. */
-  void refuse(int status, String sentence) {
-    json(status, JsonFields.document().put("error", sentence));
+  /** Responds with an error message, which should state the cause and the remedy. */
+  void reject(int status, String message) {
+    json(status, JsonFields.document().put("error", message));
   }
 
   void json(int status, JsonFields document) {

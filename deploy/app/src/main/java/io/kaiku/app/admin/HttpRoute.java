@@ -7,9 +7,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * What answers one method at one path.
+ * Maps an HTTP method and a path to an endpoint.
  *
- * @param path in which one segment may be a name in braces, which stands for any
+ * @param path the path; one segment may be a parameter in braces, such as {@code {topic}}
  */
 record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
 
@@ -30,18 +30,21 @@ record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> end
     this(method, path, method.equals("GET") ? Scope.READ : Scope.ADMIN, endpoint);
   }
 
-  /** The segment that the name in braces stands for, or nothing; empty if the path is another. */
-  Optional<String> match(String asked) {
-    var mine = path.split("/", -1);
-    var theirs = asked.split("/", -1);
-    if (mine.length != theirs.length) {
+  /**
+   * Matches a request path. Returns the decoded path parameter (an empty string if the route has
+   * none), or empty if the path does not match.
+   */
+  Optional<String> match(String requestPath) {
+    var expected = path.split("/", -1);
+    var actual = requestPath.split("/", -1);
+    if (expected.length != actual.length) {
       return Optional.empty();
     }
     var variable = "";
-    for (int i = 0; i < mine.length; i++) {
-      if (mine[i].startsWith("{") && !theirs[i].isEmpty()) {
-        variable = URLDecoder.decode(theirs[i].replace("+", "%2B"), UTF_8);
-      } else if (!mine[i].equals(theirs[i])) {
+    for (int i = 0; i < expected.length; i++) {
+      if (expected[i].startsWith("{") && !actual[i].isEmpty()) {
+        variable = URLDecoder.decode(actual[i].replace("+", "%2B"), UTF_8);
+      } else if (!expected[i].equals(actual[i])) {
         return Optional.empty();
       }
     }

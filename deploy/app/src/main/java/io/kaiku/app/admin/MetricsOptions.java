@@ -12,8 +12,8 @@ final class MetricsOptions {
       names = "--metrics-port",
       paramLabel = "PORT",
       description =
-          "Deprecated: use --admin. Serve only /metrics at this port, without a token; 0 takes a"
-              + " free one.")
+          "Deprecated: use --admin. Serve only /metrics on this port, without a token; 0 picks a"
+              + " free port.")
   private @Nullable String port;
 
   @Option(
@@ -30,7 +30,7 @@ final class MetricsOptions {
     }
     if (!AdminAddress.isPort(port)) {
       throw new CommandException(
-          ExitCode.USAGE, "--metrics-port is a number from 0 to 65535, not " + port);
+          ExitCode.USAGE, "--metrics-port must be a number from 0 to 65535, not " + port);
     }
     return Optional.of(AdminAddress.parse(host + ":" + port));
   }

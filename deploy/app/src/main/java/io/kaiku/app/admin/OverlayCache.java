@@ -11,62 +11,68 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The newest picture of the overlay as JSON. It is watched only while somebody asks for it. */
+/**
+ * Caches the latest overlay snapshot as JSON. It subscribes to the {@link OverlayMonitor} on the
+ * first request and unsubscribes after 30 seconds without one.
+ */
 final class OverlayCache {
-  private static final long FORGOTTEN_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final long IDLE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** Until all members have told of themselves. */
-  private static final long WHOLE_MS = 2_500;
+  /** How long all members need to send their first report. */
+  private static final long WARM_UP_MS = 2_500;
 
   private static final JsonMapper JSON = new JsonMapper();
 
   private final OverlayMonitor monitor;
-  private @Nullable Registration watching;
-  private long askedNanos;
+  private @Nullable Registration subscription;
+  private long lastRequestNanos;
   private boolean demo;
-  private String picture = "";
-  private boolean settled;
-  private CompletableFuture<Void> whole = new CompletableFuture<>();
+  private String snapshot = "";
+  private boolean warmedUp;
+  private CompletableFuture<Void> whenComplete = new CompletableFuture<>();
 
   OverlayCache(OverlayMonitor monitor) {
     this.monitor = monitor;
   }
 
-  /** Has it say that people may break things. */
-  synchronized void ofDemo() {
+  /** Marks the snapshots as those of a demo, so that the web console offers fault injection. */
+  synchronized void markAsDemo() {
     demo = true;
   }
 
-  /** What is known now; empty if that is nothing yet. */
+  /** Returns the latest snapshot, or an empty string if there is none yet. */
   synchronized String get() {
-    askedNanos = System.nanoTime();
-    if (watching == null) {
-      whole = new CompletableFuture<>();
-      settled = false;
-      watching = monitor.watchWithReportTimes(this::seen);
-      CompletableFuture.delayedExecutor(WHOLE_MS, TimeUnit.MILLISECONDS).execute(this::settle);
+    lastRequestNanos = System.nanoTime();
+    if (subscription == null) {
+      whenComplete = new CompletableFuture<>();
+      warmedUp = false;
+      subscription = monitor.watchWithReportTimes(this::onSnapshot);
+      CompletableFuture.delayedExecutor(WARM_UP_MS, TimeUnit.MILLISECONDS)
+          .execute(this::onWarmedUp);
     }
-    return picture;
+    return snapshot;
   }
 
-  /** The same once members have had the time to tell of themselves. */
-  synchronized CompletionStage<String> whole() {
+  /**
+   * Completes with the latest snapshot once the members have had time to send their first reports.
+   */
+  synchronized CompletionStage<String> whenComplete() {
     var unused = get();
-    return whole.thenApply(then -> get());
+    return whenComplete.thenApply(ignored -> get());
   }
 
-  private synchronized void settle() {
-    settled = true;
-    if (!picture.isEmpty()) {
-      whole.complete(null);
+  private synchronized void onWarmedUp() {
+    warmedUp = true;
+    if (!snapshot.isEmpty()) {
+      whenComplete.complete(null);
     }
   }
 
-  private synchronized void seen(Overlay overlay, Map<String, Long> reportTimes) {
-    if (watching != null && System.nanoTime() - askedNanos > FORGOTTEN_NANOS) {
-      watching.close();
-      watching = null;
-      picture = "";
+  private synchronized void onSnapshot(Overlay overlay, Map<String, Long> reportTimes) {
+    if (subscription != null && System.nanoTime() - lastRequestNanos > IDLE_TIMEOUT_NANOS) {
+      subscription.close();
+      subscription = null;
+      snapshot = "";
       return;
     }
     var document = JSON.createObjectNode();
@@ -77,9 +83,9 @@ final class OverlayCache {
     for (var peer : document.path("peers")) {
       ((ObjectNode) peer).put("reportedMs", reportTimes.get(peer.path("id").asText()));
     }
-    picture = document.toString();
-    if (settled) {
-      whole.complete(null);
+    snapshot = document.toString();
+    if (warmedUp) {
+      whenComplete.complete(null);
     }
   }
 }

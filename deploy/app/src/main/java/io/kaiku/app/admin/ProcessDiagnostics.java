@@ -11,16 +11,19 @@ import java.nio.file.Files;
 import java.util.List;
 
 /**
- * What somebody who helps wants to know of this process: how it was set up, what it logged, and
- * what its threads do. Told only to who has the token, and yet without secrets.
+ * Collects this process's settings, recent log lines and a thread dump for a support bundle. The
+ * result needs the admin token, but still contains no secrets.
  */
 final class ProcessDiagnostics {
-  /** Of the options of a JVM, system properties and the commands that it runs may have secrets. */
-  private static final String HARMLESS = "-X(?!X:On).*";
+  /**
+   * Matches the JVM options that are safe to report. System properties and {@code -XX:On…} commands
+   * may contain secrets.
+   */
+  private static final String SAFE_JVM_OPTION = "-X(?!X:On).*";
 
   private ProcessDiagnostics() {}
 
-  static JsonFields of(List<String> settings) {
+  static JsonFields collect(List<String> settings) {
     var runtime = Runtime.getRuntime();
     return JsonFields.document()
         .put("version", new Version().getVersion()[0])
@@ -32,28 +35,31 @@ final class ProcessDiagnostics {
         .put(
             "jvmOptions",
             ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
-                .filter(option -> option.matches(HARMLESS))
+                .filter(option -> option.matches(SAFE_JVM_OPTION))
                 .toList())
         .put("settings", settings)
-        .put("log", Logging.newest())
-        .put("threads", threads());
+        .put("log", Logging.recentLines())
+        .put("threads", threadDump());
   }
 
-  /** All threads, virtual ones included, of which the JVM tells in a file only. */
-  private static List<String> threads() {
+  /**
+   * Returns a thread dump that includes virtual threads. The JVM can write such a dump only to a
+   * file.
+   */
+  private static List<String> threadDump() {
     try {
-      var folder = Files.createTempDirectory("kaiku-threads");
-      var file = folder.resolve("threads");
+      var directory = Files.createTempDirectory("kaiku-threads");
+      var file = directory.resolve("threads");
       try {
         ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class)
             .dumpThreads(file.toString(), ThreadDumpFormat.TEXT_PLAIN);
         return Files.readAllLines(file);
       } finally {
         Files.deleteIfExists(file);
-        Files.delete(folder);
+        Files.delete(directory);
       }
     } catch (IOException e) {
-      return List.of("there is no place for a thread dump: " + e);
+      return List.of("cannot write a temporary file for the thread dump: " + e);
     }
   }
 }

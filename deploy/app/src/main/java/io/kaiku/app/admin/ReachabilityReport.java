@@ -17,24 +17,24 @@ import java.util.Locale;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** How a peer is reached, and why it reaches others as it does: for the API, and for terminals. */
+/** Formats a peer's NAT status and its dialing decisions for the admin API and the terminal. */
 public final class ReachabilityReport {
   private static final JsonMapper JSON = new JsonMapper();
 
   private ReachabilityReport() {}
 
-  /** The decisions of a running node about a peer. */
-  public static List<JsonNode> why(String admin, @Nullable Path tokenFile, PeerId peer) {
+  /** Fetches the decisions that a running node has made on how to reach a peer. */
+  public static List<JsonNode> decisions(String admin, @Nullable Path tokenFile, PeerId peer) {
     AdminClient node = AdminClient.at(admin);
-    node.readWith(new TokenFile(tokenFile));
+    node.setReadToken(new TokenFile(tokenFile));
     return node.json(node.get("/api/peers/" + peer + "/why"))
         .path("decisions")
         .valueStream()
         .toList();
   }
 
-  /** Those of a peer of this process. */
-  public static List<JsonNode> why(Reach reach, PeerId peer) {
+  /** Returns the decisions that the local peer has made on how to reach a remote peer. */
+  public static List<JsonNode> decisions(Reach reach, PeerId peer) {
     return reach.why(peer).stream().map(ReachabilityReport::decision).toList();
   }
 
@@ -58,14 +58,14 @@ public final class ReachabilityReport {
             "addresses",
             reach.addresses().entrySet().stream()
                 .map(
-                    each ->
+                    entry ->
                         JsonFields.document()
-                            .put("address", each.getKey().toString())
-                            .put("reached", each.getValue()))
+                            .put("address", entry.getKey().toString())
+                            .put("reached", entry.getValue()))
                 .toList())
         .put("mapping", reach.mapped().map(mapped -> mapped.how()).orElse(""))
-        .put("relays", AdminApi.texts(reach.relays()))
-        .put("relayed", AdminApi.texts(reach.relayed()))
+        .put("relays", AdminApi.strings(reach.relays()))
+        .put("relayed", AdminApi.strings(reach.relayed()))
         .put("reservations", reach.load().reservations())
         .put("circuits", reach.load().circuits())
         .put("punches", reach.punches().stream().map(ReachabilityReport::punch).toList());
@@ -77,7 +77,7 @@ public final class ReachabilityReport {
         .put("address", port.address().toString())
         .put("nat", port.nat().toString())
         .put("confidence", port.confidence())
-        .put("sightings", AdminApi.texts(port.sightings()));
+        .put("sightings", AdminApi.strings(port.sightings()));
   }
 
   private static JsonFields punch(Upgrades.Attempt attempt) {
@@ -90,11 +90,13 @@ public final class ReachabilityReport {
         .put("probability", attempt.odds().mean());
   }
 
-  /** What {@link #of} says, in one line; empty where neither NATs nor relays play a part. */
-  static String line(JsonNode reach) {
+  /**
+   * Summarises the JSON of {@link #of} in one line, which is empty if no NAT or relay is involved.
+   */
+  static String summary(JsonNode reach) {
     List<String> parts =
         new ArrayList<>(reach.path("ports").findValuesAsText("nat").stream().distinct().toList());
-    List<String> verdicts = reach.path("addresses").findValuesAsText("reached");
+    List<String> reachable = reach.path("addresses").findValuesAsText("reached");
     List<String> outcomes = reach.path("punches").findValuesAsText("outcome");
     BiConsumer<String, Integer> count =
         (name, number) -> {
@@ -102,10 +104,14 @@ public final class ReachabilityReport {
             parts.add(name + " " + number);
           }
         };
-    count.accept("reached at " + Collections.frequency(verdicts, "true") + " of", verdicts.size());
+    count.accept(
+        "reachable addresses " + Collections.frequency(reachable, "true") + " of",
+        reachable.size());
     count.accept("relays", reach.path("relays").size());
     count.accept("relayed peers", reach.path("relayed").size());
-    count.accept("punched " + Collections.frequency(outcomes, "direct") + " of", outcomes.size());
+    count.accept(
+        "successful hole punches " + Collections.frequency(outcomes, "direct") + " of",
+        outcomes.size());
     count.accept("reservations", reach.path("reservations").asInt());
     count.accept("circuits", reach.path("circuits").asInt());
     return String.join("   ", parts);

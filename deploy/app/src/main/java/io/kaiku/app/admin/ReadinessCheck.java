@@ -52,7 +52,7 @@ final class ReadinessCheck {
   CompletionStage<Optional<String>> check() {
     var ifAlone =
         hasSeeds.getAsBoolean()
-            ? Optional.of("no seed is connected, nor any other peer; see whether they run")
+            ? Optional.of("no seed or other peer is connected; check that the seeds are running")
             : discoveryFailure;
     if (ifAlone.isEmpty()
         && (!rejoining || nanoClock.getAsLong() - startedNanos >= REJOIN_TIMEOUT.toNanos())) {
@@ -62,12 +62,12 @@ final class ReadinessCheck {
         .thenApply(known -> reason(known, ifAlone))
         .toCompletableFuture()
         .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
-        .exceptionally(failure -> Optional.of("the peer does not answer; its log says why"));
+        .exceptionally(failure -> Optional.of("the peer is not responding; see its log"));
   }
 
   private Optional<String> reason(List<RemotePeer> known, Optional<String> ifAlone) {
     boolean connected = known.stream().anyMatch(RemotePeer::connected);
-    if (connected || known.stream().allMatch(other -> other.addresses().isEmpty())) {
+    if (connected || known.stream().allMatch(remote -> remote.addresses().isEmpty())) {
       rejoining = false;
     }
     if (connected) {
@@ -81,13 +81,13 @@ final class ReadinessCheck {
   /** Returns what to report while no peer is connected, or empty if none has to be. */
   static Optional<String> discoveryFailure(Config settings) {
     if (!settings.getList("kaiku.rendezvous.points").isEmpty()) {
-      return Optional.of("no rendezvous point is connected, nor any other peer");
+      return Optional.of("no rendezvous point or other peer is connected");
     }
     if (!settings.getList("kaiku.relay.via").isEmpty()) {
-      return Optional.of("no relay is connected, nor any other peer");
+      return Optional.of("no relay or other peer is connected");
     }
     if (!settings.getList("kaiku.gossipsub.direct").isEmpty()) {
-      return Optional.of("no direct peer is connected, nor any other peer");
+      return Optional.of("no direct peer or other peer is connected");
     }
     return settings.getBoolean("kaiku.mdns.mode")
         ? Optional.of("no peer has been found on the local network")

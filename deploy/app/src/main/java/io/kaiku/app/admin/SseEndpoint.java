@@ -11,61 +11,63 @@ import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.util.Callback;
 
 /**
- * A document that readers get anew whenever it has changed, at most once a second, as server-sent
- * events. The next is made when the last is written, so who reads slowly skips to the newest.
+ * Streams a changing document to clients as server-sent events, at most once a second. The next
+ * version is fetched only after the previous one has been written, so a slow client skips versions.
  */
 final class SseEndpoint {
-  private static final int READERS = 32;
-  private static final int SILENCE_S = 10;
+  private static final int MAX_CLIENTS = 32;
+  private static final int KEEP_ALIVE_S = 10;
 
-  private static final Executor LATER =
+  private static final Executor NEXT_SECOND =
       CompletableFuture.delayedExecutor(
           1, TimeUnit.SECONDS, task -> Thread.ofVirtual().start(task));
 
   private final String event;
   private final Supplier<String> document;
-  private final Semaphore places = new Semaphore(READERS);
+  private final Semaphore permits = new Semaphore(MAX_CLIENTS);
 
   /**
-   * Nobody reads yet.
+   * Creates an endpoint without clients.
    *
-   * @param event the name of the events
-   * @param document makes the newest, on one line
+   * @param event the SSE event name
+   * @param document returns the current document, on a single line
    */
   SseEndpoint(String event, Supplier<String> document) {
     this.event = event;
     this.document = document;
   }
 
-  /** Serves one reader until it leaves. */
+  /**
+   * Streams to one client until it disconnects, or responds with 503 if there are too many clients.
+   */
   void serve(HttpCall call) {
-    if (!places.tryAcquire()) {
-      call.refuse(503, READERS + " readers follow already; close one, or read it once in a while");
+    if (!permits.tryAcquire()) {
+      call.reject(503, MAX_CLIENTS + " clients are already streaming; close one, or poll instead");
       return;
     }
     call.response().getHeaders().put(HttpHeader.CONTENT_TYPE, "text/event-stream");
-    new Reader(call).look();
+    new Client(call).poll();
   }
 
-  private final class Reader implements Callback {
+  private final class Client implements Callback {
     private final HttpCall call;
     private String last = "";
-    private int silentS;
+    private int idleS;
 
-    Reader(HttpCall call) {
+    Client(HttpCall call) {
       this.call = call;
     }
 
-    void look() {
+    void poll() {
       try {
-        var newest = document.get();
-        if (!newest.equals(last)) {
-          last = newest;
-          write("event: " + event + "\ndata: " + newest + "\n\n");
-        } else if (++silentS >= SILENCE_S) {
-          write(":\n\n"); // a comment, by which we hear whether the reader is still there
+        var current = document.get();
+        if (!current.equals(last)) {
+          last = current;
+          write("event: " + event + "\ndata: " + current + "\n\n");
+        } else if (++idleS >= KEEP_ALIVE_S) {
+          write(":\n\n"); // an SSE comment, to detect a client that has disconnected
         } else {
-          LATER.execute(this::look);
+          NEXT_SECOND.execute(this::poll);
         }
       } catch (RuntimeException e) {
         failed(e);
@@ -73,19 +75,19 @@ final class SseEndpoint {
     }
 
     private void write(String text) {
-      silentS = 0;
+      idleS = 0;
       call.response().write(false, ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)), this);
     }
 
     @Override
     public void succeeded() {
-      LATER.execute(this::look);
+      NEXT_SECOND.execute(this::poll);
     }
 
     @Override
-    public void failed(Throwable gone) {
-      places.release();
-      call.callback().failed(gone);
+    public void failed(Throwable cause) {
+      permits.release();
+      call.callback().failed(cause);
     }
   }
 }

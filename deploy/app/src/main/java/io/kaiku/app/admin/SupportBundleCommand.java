@@ -37,59 +37,61 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Writes what a node tells of itself into one file, for somebody who helps. */
+/** Collects the diagnostics of a running node into a zip file. */
 @Command(
     name = "support-bundle",
     description = {
-      "Write all that somebody who helps needs to know of a running node into one .zip file.",
-      "It holds addresses and names of peers and topics, but no keys, passwords or tokens."
+      "Write the diagnostics of a running node to a .zip file.",
+      "The file contains addresses and names of peers and topics, but no keys, passwords or tokens."
     },
     footer = {"", "Example: kaiku support-bundle --admin 9100 --admin-token-file token"})
 public final class SupportBundleCommand implements Callable<Integer> {
-  private static final DateTimeFormatter NAME =
+  private static final DateTimeFormatter DEFAULT_NAME =
       DateTimeFormatter.ofPattern("'kaiku-support-'yyyyMMdd-HHmmss'.zip'", Locale.ROOT)
           .withZone(ZoneOffset.UTC);
 
   private static final Path STDOUT = Path.of("-");
-  private static final String FIRST = "peer.json";
+  private static final String PEER_PART = "peer.json";
 
   @Parameters(
       paramLabel = "FILE",
       arity = "0..1",
-      description = "The file to write; - is stdout (default: one here, named by the time).")
+      description =
+          "The file to write, or - for stdout (default: a timestamped name in the current"
+              + " directory).")
   private @Nullable Path file;
 
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
       description =
-          "The file with the token of the node, without which its settings, log and threads are"
-              + " left out.")
+          "File with the node's admin token. Without it, settings, log and thread dump are"
+              + " omitted.")
   private @Nullable Path tokenFile;
 
   @Mixin private final AdminClient node = new AdminClient();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   /**
-   * A file of the bundle.
+   * One file of the bundle.
    *
-   * @param text what it says, or why there is nothing to say
+   * @param text the content, or the reason why it could not be fetched
    */
-  private record Part(boolean had, String text) {}
+  private record Part(boolean fetched, String text) {}
 
   @Override
   public Integer call() {
     var now = Instant.now();
-    var target = file == null ? Path.of(NAME.format(now)) : file;
+    var target = file == null ? Path.of(DEFAULT_NAME.format(now)) : file;
     var parts = parts();
     var contents = contents(now, parts);
-    var output = console.output();
+    var output = outputOptions.output();
     if (target.equals(STDOUT)) {
-      output.stream().writeBytes(zipped(contents, parts));
+      output.stream().writeBytes(zip(contents, parts));
       output.stream().flush();
       System.err.println(contents);
     } else {
-      write(target, zipped(contents, parts));
+      write(target, zip(contents, parts));
       output.event(
           JsonFields.event("supportBundle")
               .put("file", target.toString())
@@ -97,46 +99,46 @@ public final class SupportBundleCommand implements Callable<Integer> {
               .put("missing", names(parts, false)),
           () -> contents + "\nwritten to " + target);
     }
-    return names(parts, true).contains(FIRST) ? ExitCode.OK : ExitCode.UNREACHABLE;
+    return names(parts, true).contains(PEER_PART) ? ExitCode.OK : ExitCode.UNREACHABLE;
   }
 
-  /** Asks for all at once, so that a node that hangs delays them only once. */
+  /** Fetches all parts concurrently, so that an unresponsive node costs only one timeout. */
   private Map<String, Part> parts() {
     var token = new TokenFile(tokenFile);
-    node.readWith(token);
-    Map<String, CompletableFuture<String>> asked = new LinkedHashMap<>();
-    asked.put(FIRST, ask(() -> node.get("/api/peer")));
-    asked.put("ready.txt", ask(this::ready));
-    asked.put("peers.json", ask(() -> node.get("/api/peers")));
-    asked.put("topics.json", ask(() -> node.get("/api/topics")));
-    asked.put("overlay.json", ask(() -> node.get("/api/overlay")));
-    asked.put("metrics.txt", ask(() -> node.get("/metrics")));
-    var diagnosis = ask(() -> diagnosis(token)).thenApply(node::json);
-    asked.put(
+    node.setReadToken(token);
+    Map<String, CompletableFuture<String>> pending = new LinkedHashMap<>();
+    pending.put(PEER_PART, fetch(() -> node.get("/api/peer")));
+    pending.put("ready.txt", fetch(this::ready));
+    pending.put("peers.json", fetch(() -> node.get("/api/peers")));
+    pending.put("topics.json", fetch(() -> node.get("/api/topics")));
+    pending.put("overlay.json", fetch(() -> node.get("/api/overlay")));
+    pending.put("metrics.txt", fetch(() -> node.get("/metrics")));
+    var diagnosis = fetch(() -> diagnosis(token)).thenApply(node::json);
+    pending.put(
         "process.txt",
         diagnosis.thenApply(
             all ->
                 all.properties().stream()
-                    .filter(one -> one.getValue().isValueNode())
-                    .map(one -> one.getKey() + " = " + one.getValue().asText())
+                    .filter(field -> field.getValue().isValueNode())
+                    .map(field -> field.getKey() + " = " + field.getValue().asText())
                     .collect(Collectors.joining("\n"))));
     for (var name : List.of("jvmOptions", "settings", "log", "threads")) {
-      asked.put(name + ".txt", diagnosis.thenApply(all -> lines(all.path(name))));
+      pending.put(name + ".txt", diagnosis.thenApply(all -> lines(all.path(name))));
     }
     Map<String, Part> parts = new LinkedHashMap<>();
-    asked.forEach((name, answer) -> parts.put(name, part(answer)));
+    pending.forEach((name, response) -> parts.put(name, part(response)));
     return parts;
   }
 
-  private static CompletableFuture<String> ask(Supplier<String> question) {
-    return CompletableFuture.supplyAsync(question, task -> Thread.ofVirtual().start(task));
+  private static CompletableFuture<String> fetch(Supplier<String> request) {
+    return CompletableFuture.supplyAsync(request, task -> Thread.ofVirtual().start(task));
   }
 
-  private static Part part(CompletableFuture<String> answer) {
+  private static Part part(CompletableFuture<String> response) {
     try {
-      return new Part(true, answer.join());
+      return new Part(true, response.join());
     } catch (CompletionException e) {
-      return new Part(false, String.valueOf(ErrorReporter.cause(e).getMessage()));
+      return new Part(false, String.valueOf(ErrorReporter.unwrap(e).getMessage()));
     }
   }
 
@@ -146,11 +148,11 @@ public final class SupportBundleCommand implements Callable<Integer> {
   }
 
   private String diagnosis(TokenFile token) {
-    if (!token.exists()) {
+    if (!token.isConfigured()) {
       throw new CommandException(
-          ExitCode.USAGE, "only who has the token is told; name its file with --admin-token-file");
+          ExitCode.USAGE, "this part needs the admin token; pass its file with --admin-token-file");
     }
-    token.check();
+    token.validate();
     return node.get("/api/diagnosis", token);
   }
 
@@ -160,38 +162,41 @@ public final class SupportBundleCommand implements Callable<Integer> {
         .collect(Collectors.joining("\n"));
   }
 
-  private static List<String> names(Map<String, Part> parts, boolean had) {
+  private static List<String> names(Map<String, Part> parts, boolean fetched) {
     return parts.entrySet().stream()
-        .filter(part -> part.getValue().had() == had)
+        .filter(part -> part.getValue().fetched() == fetched)
         .map(Map.Entry::getKey)
         .toList();
   }
 
   private String contents(Instant now, Map<String, Part> parts) {
     var text =
-        new StringBuilder("The node at " + node.url("/") + " at " + now + ", asked by ")
+        new StringBuilder(
+                "Support bundle of the node at " + node.url("/") + ", collected at " + now + " by ")
             .append(new Version().getVersion()[0])
-            .append(".\nThis holds addresses and names of peers and topics: give it only to whom")
-            .append(" you trust with them.\nKeys, passwords and tokens are not in it.\n");
+            .append(".\nIt contains addresses and names of peers and topics; share it only with")
+            .append(" people you trust.\nIt contains no keys, passwords or tokens.\n");
     parts.forEach(
         (name, part) ->
             text.append(String.format(Locale.ROOT, "%n  %-15s", name))
                 .append(
-                    part.had() ? part.text().length() + " characters" : "MISSING: " + part.text()));
+                    part.fetched()
+                        ? part.text().length() + " characters"
+                        : "MISSING: " + part.text()));
     return text.append('\n').toString();
   }
 
-  private static byte[] zipped(String contents, Map<String, Part> parts) {
+  private static byte[] zip(String contents, Map<String, Part> parts) {
     var bytes = new ByteArrayOutputStream();
     try (var zip = new ZipOutputStream(bytes, UTF_8)) {
       add(zip, "contents.txt", contents);
       for (var part : parts.entrySet()) {
-        if (part.getValue().had()) {
+        if (part.getValue().fetched()) {
           add(zip, part.getKey(), part.getValue().text());
         }
       }
     } catch (IOException e) {
-      throw new UncheckedIOException("memory cannot be written", e);
+      throw new UncheckedIOException("cannot create the zip file in memory", e);
     }
     return bytes.toByteArray();
   }
@@ -201,10 +206,10 @@ public final class SupportBundleCommand implements Callable<Integer> {
       Files.write(target, bytes, StandardOpenOption.CREATE_NEW);
     } catch (FileAlreadyExistsException e) {
       throw new CommandException(
-          ExitCode.FAILED, target + " exists already; choose another name", e);
+          ExitCode.FAILED, target + " already exists; choose another name", e);
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.FAILED, "cannot write " + target + " (" + e + "); choose another place", e);
+          ExitCode.FAILED, "cannot write " + target + " (" + e + "); choose another path", e);
     }
   }
 

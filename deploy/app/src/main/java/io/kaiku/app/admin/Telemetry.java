@@ -11,11 +11,11 @@ import kamon.prometheus.PrometheusReporter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The metrics of the peer and of its JVM in the text format of Prometheus, as they were at the last
- * tick of Kamon; and traces of its events.
+ * Runs Kamon, renders the metrics of its last tick in the Prometheus text format, and optionally
+ * exports event traces.
  */
 final class Telemetry implements AutoCloseable {
-  /** The reporter is served by the admin server, and not by Kamon's own. */
+  /** Turns off Kamon's own HTTP server, because the admin server serves the metrics. */
   private static final Config SETTINGS =
       ConfigFactory.parseString(
           """
@@ -50,15 +50,15 @@ final class Telemetry implements AutoCloseable {
     return new Telemetry(config, reporter);
   }
 
-  synchronized String text() {
+  synchronized String scrape() {
     long nanos = cpuNanos();
     cpu.increment(nanos - countedNanos);
     countedNanos = nanos;
     return reporter.scrapeData();
   }
 
-  /** Sends traces of the events of a peer, if the environment says where to. */
-  void trace(Peer peer) {
+  /** Starts exporting the peer's event traces, if the environment names an OTLP collector. */
+  void exportTraces(Peer peer) {
     if (OtlpSettings.isEnabled(System.getenv())) {
       traces = new TraceExporter(peer, System.getenv(), config);
     }
@@ -72,7 +72,7 @@ final class Telemetry implements AutoCloseable {
     var unused = Kamon.stop();
   }
 
-  /** Of all threads; Kamon's own module tells it only with a native library. */
+  /** Returns the CPU time of this process. Kamon's own module needs a native library for it. */
   private static long cpuNanos() {
     return ProcessHandle.current().info().totalCpuDuration().map(Duration::toNanos).orElse(0L);
   }

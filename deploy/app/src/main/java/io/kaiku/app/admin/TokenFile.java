@@ -14,53 +14,57 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The secret of those who may change things over HTTP. Its file is read each time, so that another
- * token holds as soon as it is written.
+ * A bearer token that is stored in a file. The file is read on every use, so a new token takes
+ * effect as soon as it is written.
  *
  * <p>The token is the first line that is neither blank nor a comment. A generated token may itself
  * start with {@code #}, so a first line of one long word is the token unless such a word follows.
  *
+ * @param file the file, or null if no token is configured
  * @param option the option that names the file, for error messages
  */
 record TokenFile(@Nullable Path file, String option) {
-  private static final int SHORTEST = 16;
+  private static final int MIN_LENGTH = 16;
   private static final int MAX_BYTES = 1 << 20;
   private static final Pattern LONG_WORD =
-      Pattern.compile("(?=.*\\p{Alnum})\\S{" + SHORTEST + ",}");
+      Pattern.compile("(?=.*\\p{Alnum})\\S{" + MIN_LENGTH + ",}");
 
   TokenFile(@Nullable Path file) {
     this(file, "--admin-token-file");
   }
 
-  /** Refuses a file without a token. */
-  void check() {
-    if (file != null && read(file).length < SHORTEST) {
+  /** Throws a usage error if the file is unreadable or contains no token. */
+  void validate() {
+    if (file != null && read(file).length < MIN_LENGTH) {
       throw new CommandException(
           ExitCode.USAGE,
           file
               + " has no token of at least "
-              + SHORTEST
+              + MIN_LENGTH
               + " characters (comments do not count); write one with: openssl rand -hex 32 > "
               + file);
     }
   }
 
-  boolean exists() {
+  boolean isConfigured() {
     return file != null;
   }
 
-  /** The {@code Authorization} header that has it. */
+  /** Returns the value of the {@code Authorization} header for this token. */
   String authorization() {
     return file == null ? "" : "Bearer " + new String(read(file), UTF_8);
   }
 
-  /** Whether an {@code Authorization} header has it; the time that it takes tells nothing. */
-  boolean isIn(@Nullable String authorization) {
+  /**
+   * Returns whether an {@code Authorization} header carries this token. The comparison takes
+   * constant time.
+   */
+  boolean matches(@Nullable String authorization) {
     if (file == null || authorization == null) {
       return false;
     }
     var token = read(file);
-    return token.length >= SHORTEST
+    return token.length >= MIN_LENGTH
         && authorization.regionMatches(true, 0, "Bearer ", 0, 7)
         && MessageDigest.isEqual(token, authorization.substring(7).strip().getBytes(UTF_8));
   }
@@ -88,7 +92,7 @@ record TokenFile(@Nullable Path file, String option) {
     if (entry == null) {
       return "";
     }
-    if (entry.text().chars().anyMatch(c -> c < ' ' && c != '\t')) { // HTTP cannot carry them
+    if (entry.text().chars().anyMatch(c -> c < ' ' && c != '\t')) { // not allowed in a header
       throw new MalformedException("line " + entry.number() + " contains control characters");
     }
     return entry.text();

@@ -15,55 +15,55 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Shows in a terminal what the page of a node shows. */
+/** Shows the web console's view of the overlay in a terminal. */
 @Command(
     name = "top",
-    description = "Show live how all peers and topics are doing, as a running node sees them.",
+    description = "Show a live view of all peers and topics, as seen from a running node.",
     footer = {"", "Example: kaiku top --admin 9100"})
 public final class TopCommand implements Callable<Integer> {
-  /** Until members have told of themselves a few times, and so how fast their counts grow. */
-  private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(6);
+  /** How long to collect reports before printing once; a rate needs several reports. */
+  private static final long SAMPLING_NANOS = TimeUnit.SECONDS.toNanos(6);
 
   @Option(
       names = "--once",
-      description = "Print one report and end, as it is also done where no terminal is.")
+      description = "Print one report and exit. This is the default if stdout is not a terminal.")
   private boolean once;
 
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
-      description = "The file with a token of the node, if it requires one for reading.")
+      description = "File with a token of the node, if it requires one for reading.")
   private @Nullable Path tokenFile;
 
   @Mixin private final AdminClient node = new AdminClient();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    node.readWith(new TokenFile(tokenFile));
-    var output = console.output();
+    node.setReadToken(new TokenFile(tokenFile));
+    var output = outputOptions.output();
     if (output.isJson()) {
       var fields = JsonFields.event("overlay");
       node.json(node.get("/api/overlay"))
           .properties()
-          .forEach(one -> fields.put(one.getKey(), one.getValue()));
+          .forEach(field -> fields.put(field.getKey(), field.getValue()));
       output.event(fields.put("reach", reach()), () -> "");
     } else if (once || !OutputOptions.isTerminal()) {
       print(output);
     } else {
-      var unused = node.overlay(); // complains, if it must, where it can be read afterwards
+      var unused = node.overlay(); // fail before switching screens, so that the error stays visible
       watch(output);
     }
     return ExitCode.OK;
   }
 
   private void print(Output output) {
-    var board = new TopView();
-    long end = System.nanoTime() + SETTLED_NANOS;
-    node.follow(
+    var view = new TopView();
+    long end = System.nanoTime() + SAMPLING_NANOS;
+    node.streamOverlay(
         (overlay, reportTimes) -> {
-          board.reach(reach());
-          var lines = board.lines(overlay, reportTimes, Integer.MAX_VALUE);
+          view.updateReachability(reach());
+          var lines = view.render(overlay, reportTimes, Integer.MAX_VALUE);
           if (System.nanoTime() - end < 0) {
             return false;
           }
@@ -74,12 +74,12 @@ public final class TopCommand implements Callable<Integer> {
   }
 
   private void watch(Output output) {
-    var board = new TopView();
+    var view = new TopView();
     try (var screen = new AlternateScreen(output.stream())) {
-      node.follow(
+      node.streamOverlay(
           (overlay, reportTimes) -> {
-            board.reach(reach());
-            show(screen, board, overlay, reportTimes);
+            view.updateReachability(reach());
+            show(screen, view, overlay, reportTimes);
             return output.isBroken();
           });
     }
@@ -90,11 +90,11 @@ public final class TopCommand implements Callable<Integer> {
   }
 
   private static void show(
-      AlternateScreen screen, TopView board, Overlay overlay, Map<String, Long> reportTimes) {
+      AlternateScreen screen, TopView view, Overlay overlay, Map<String, Long> reportTimes) {
     var size = AlternateScreen.Size.now();
     screen.show(
-        board.lines(overlay, reportTimes, size.lines()).stream()
-            .map(line -> coloured(line.tone(), TopView.clean(line.text(), size.columns())))
+        view.render(overlay, reportTimes, size.lines()).stream()
+            .map(line -> coloured(line.tone(), TopView.sanitize(line.text(), size.columns())))
             .toList());
   }
 
@@ -102,7 +102,7 @@ public final class TopCommand implements Callable<Integer> {
     return switch (tone) {
       case PLAIN -> text;
       case TITLE -> "\033[1m" + text + "\033[0m";
-      case SERIOUS -> "\033[31m" + text + "\033[0m";
+      case ALERT -> "\033[31m" + text + "\033[0m";
     };
   }
 }

@@ -20,46 +20,50 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The overlay as lines of text: what the page of a node shows, from the important to the rest. */
+/**
+ * Renders the overlay as lines of text for {@code kaiku top}, with the most important lines first.
+ */
 final class TopView {
   private static final Set<String> SERIOUS = Set.of("lost", "disconnected", "missed");
   private static final DateTimeFormatter CLOCK =
       DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT).withZone(ZoneId.systemDefault());
 
-  private static final String PEERS = "%-22s %-16s %5s %9s %7s %7s %7s";
-  private static final String TOPICS = "%-43s %5s %9s %8s %8s";
+  private static final String PEER_ROW = "%-22s %-16s %5s %9s %7s %7s %7s";
+  private static final String TOPIC_ROW = "%-43s %5s %9s %8s %8s";
 
-  /** Lines that are none of peers, topics and notes. */
-  private static final int FRAME = 5;
+  /** The number of lines outside the sections for peers, topics and recent activity. */
+  private static final int FIXED_LINES = 5;
 
-  private static final int MOST_NOTES = 20;
+  private static final int MAX_NOTES = 20;
 
   private final EventRates rates = new EventRates();
-  private String reach = "";
+  private String updateReachability = "";
 
-  /** What a line is, for those who colour it. */
+  /** The style in which a line is displayed. */
   enum Tone {
     PLAIN,
     TITLE,
-    SERIOUS
+    ALERT
   }
 
   /** A line without control characters. */
   record Line(Tone tone, String text) {}
 
-  /** A name as it may be shown, and at most so long: strangers choose theirs. */
-  static String clean(String name, int longest) {
+  /**
+   * Removes control characters from a name, which a remote peer may have chosen, and truncates it.
+   */
+  static String sanitize(String name, int maxLength) {
     var text = name.replaceAll("\\p{C}", "");
-    return text.length() <= longest ? text : text.substring(0, longest - 1) + "…";
+    return text.length() <= maxLength ? text : text.substring(0, maxLength - 1) + "…";
   }
 
-  /** What a peer is called. */
+  /** Returns a peer's display name, or the end of its PeerId if the peer is unknown. */
   static String nameOf(Overlay overlay, String peer) {
     return overlay.peers().stream()
         .filter(member -> member.id().equals(peer))
         .findFirst()
-        .map(member -> clean(member.name(), 24))
-        .orElseGet(() -> clean("…" + peer.substring(Math.max(0, peer.length() - 8)), 24));
+        .map(member -> sanitize(member.name(), 24))
+        .orElseGet(() -> sanitize("…" + peer.substring(Math.max(0, peer.length() - 8)), 24));
   }
 
   static String millis(@Nullable Double ms) {
@@ -67,38 +71,38 @@ final class TopView {
   }
 
   /**
-   * The overlay now, as one of several that follow one another.
+   * Renders the next frame. Rates are computed from successive calls.
    *
-   * @param height how many lines there is room for
+   * @param height the number of lines available
    */
-  List<Line> lines(Overlay overlay, Map<String, Long> reportTimes, int height) {
-    rates.read(overlay, reportTimes);
+  List<Line> render(Overlay overlay, Map<String, Long> reportTimes, int height) {
+    rates.update(overlay, reportTimes);
     var peers = peers(overlay);
     var topics = topics(overlay);
     var notes = notes(overlay);
-    int room = Math.max(0, height - FRAME);
-    int least = Math.max(3, room / 4);
-    int others = Math.min(topics.size(), least) + Math.min(notes.size(), least);
-    int shownPeers = Math.min(peers.size(), Math.max(3, room - others));
-    int shownTopics = Math.max(3, room - shownPeers - Math.min(notes.size(), least));
+    int available = Math.max(0, height - FIXED_LINES);
+    int minSection = Math.max(3, available / 4);
+    int otherSections = Math.min(topics.size(), minSection) + Math.min(notes.size(), minSection);
+    int shownPeers = Math.min(peers.size(), Math.max(3, available - otherSections));
+    int shownTopics = Math.max(3, available - shownPeers - Math.min(notes.size(), minSection));
     var lines = new ArrayList<Line>();
-    lines.add(new Line(Tone.TITLE, head(overlay)));
-    lines.add(numbers(overlay));
-    lines.add(new Line(Tone.PLAIN, reach));
-    lines.addAll(first(peers, shownPeers));
+    lines.add(new Line(Tone.TITLE, title(overlay)));
+    lines.add(summary(overlay));
+    lines.add(new Line(Tone.PLAIN, updateReachability));
+    lines.addAll(truncate(peers, shownPeers));
     lines.add(new Line(Tone.PLAIN, ""));
-    lines.addAll(first(topics, shownTopics));
+    lines.addAll(truncate(topics, shownTopics));
     lines.add(new Line(Tone.PLAIN, ""));
     lines.addAll(notes.subList(0, Math.min(notes.size(), Math.max(3, height - lines.size()))));
     return lines.subList(0, Math.min(lines.size(), height));
   }
 
-  /** Says how the node is reached, as its API tells. */
-  void reach(JsonNode told) {
-    reach = clean(ReachabilityReport.line(told), 200);
+  /** Updates the reachability line from a response of {@code /api/reach}. */
+  void updateReachability(JsonNode response) {
+    updateReachability = sanitize(ReachabilityReport.summary(response), 200);
   }
 
-  private static String head(Overlay overlay) {
+  private static String title(Overlay overlay) {
     long dataCentres =
         overlay.peers().stream()
             .map(Member::dataCentre)
@@ -107,17 +111,17 @@ final class TopView {
             .count();
     return String.format(
         Locale.ROOT,
-        "Kaiku as %s sees it at %s: %s in %s",
+        "Kaiku overlay seen from %s at %s: %s in %s",
         nameOf(overlay, overlay.self()),
         CLOCK.format(Instant.ofEpochMilli(overlay.atMs())),
         plural(overlay.peers().size(), "peer"),
         plural(dataCentres, "data centre"));
   }
 
-  private static Line numbers(Overlay overlay) {
+  private static Line summary(Overlay overlay) {
     var delivered = overlay.deliveredPercent();
     return new Line(
-        overlay.missed() > 0 ? Tone.SERIOUS : Tone.PLAIN,
+        overlay.missed() > 0 ? Tone.ALERT : Tone.PLAIN,
         String.format(
             Locale.ROOT,
             "delivered %s   p99 between data centres %s   missed %,d",
@@ -130,27 +134,35 @@ final class TopView {
     var lines = new ArrayList<Line>();
     var title =
         String.format(
-            Locale.ROOT, PEERS, "PEER", "VERSION", "LINKS", "WORST RTT", "IN/S", "OUT/S", "SCORE");
+            Locale.ROOT,
+            PEER_ROW,
+            "PEER",
+            "VERSION",
+            "LINKS",
+            "WORST RTT",
+            "IN/S",
+            "OUT/S",
+            "SCORE");
     lines.add(new Line(Tone.TITLE, title));
     Comparator<String> unknownLast =
         Comparator.comparing(String::isEmpty).thenComparing(Function.identity());
-    Map<String, List<Member>> places =
+    Map<String, List<Member>> dataCentres =
         overlay.peers().stream()
             .sorted(Comparator.comparing(Member::name))
             .collect(
                 Collectors.groupingBy(
                     Member::dataCentre, () -> new TreeMap<>(unknownLast), Collectors.toList()));
     var scores = lowestScores(overlay);
-    places.forEach(
+    dataCentres.forEach(
         (name, members) -> {
-          var place = name.isEmpty() ? "data centre not known" : clean(name, 64);
-          lines.add(new Line(Tone.PLAIN, place));
+          var heading = name.isEmpty() ? "unknown data centre" : sanitize(name, 64);
+          lines.add(new Line(Tone.PLAIN, heading));
           members.forEach(member -> lines.add(row(member, scores.get(member.id()))));
         });
     return lines;
   }
 
-  /** For each peer, the lowest score that a neighbour gives it. */
+  /** Returns the lowest score that each peer has at any of its neighbours. */
   private static Map<String, Double> lowestScores(Overlay overlay) {
     Map<String, Double> lowest = new HashMap<>();
     for (Member member : overlay.peers()) {
@@ -175,12 +187,12 @@ final class TopView {
             .filter(Objects::nonNull)
             .max(Comparator.naturalOrder());
     return new Line(
-        score != null && score < 0 ? Tone.SERIOUS : Tone.PLAIN,
+        score != null && score < 0 ? Tone.ALERT : Tone.PLAIN,
         String.format(
             Locale.ROOT,
-            PEERS,
-            "  " + clean(member.name(), 20),
-            clean(member.version(), 16),
+            PEER_ROW,
+            "  " + sanitize(member.name(), 20),
+            sanitize(member.version(), 16),
             member.connections().size(),
             millis(worst.orElse(null)),
             member.reports() ? number(rate.received()) : "-",
@@ -197,7 +209,7 @@ final class TopView {
     }
     var lines = new ArrayList<Line>();
     var title =
-        String.format(Locale.ROOT, TOPICS, "TOPIC", "PEERS", "EVENTS/S", "EVENTS", "MISSED");
+        String.format(Locale.ROOT, TOPIC_ROW, "TOPIC", "PEERS", "EVENTS/S", "EVENTS", "MISSED");
     lines.add(new Line(Tone.TITLE, title));
     overlay.topics().stream()
         .sorted(Comparator.comparingLong(Overlay.Topic::published).reversed())
@@ -205,11 +217,11 @@ final class TopView {
             topic ->
                 lines.add(
                     new Line(
-                        topic.missed() > 0 ? Tone.SERIOUS : Tone.PLAIN,
+                        topic.missed() > 0 ? Tone.ALERT : Tone.PLAIN,
                         String.format(
                             Locale.ROOT,
-                            TOPICS,
-                            clean(topic.name(), 43),
+                            TOPIC_ROW,
+                            sanitize(topic.name(), 43),
                             topic.peers(),
                             number(
                                 all.getOrDefault(topic.name(), EventRates.Rate.NONE).published()),
@@ -220,24 +232,24 @@ final class TopView {
 
   private static List<Line> notes(Overlay overlay) {
     var lines = new ArrayList<Line>();
-    lines.add(new Line(Tone.TITLE, "WHAT HAPPENED"));
-    for (var note : overlay.notes().subList(0, Math.min(overlay.notes().size(), MOST_NOTES))) {
+    lines.add(new Line(Tone.TITLE, "RECENT ACTIVITY"));
+    for (var note : overlay.notes().subList(0, Math.min(overlay.notes().size(), MAX_NOTES))) {
       lines.add(
           new Line(
-              SERIOUS.contains(note.kind()) ? Tone.SERIOUS : Tone.PLAIN,
-              CLOCK.format(Instant.ofEpochMilli(note.atMs())) + " " + clean(note.text(), 512)));
+              SERIOUS.contains(note.kind()) ? Tone.ALERT : Tone.PLAIN,
+              CLOCK.format(Instant.ofEpochMilli(note.atMs())) + " " + sanitize(note.text(), 512)));
     }
     return lines;
   }
 
-  /** As many as there is room for, and how many more there are. */
-  private static List<Line> first(List<Line> lines, int room) {
-    if (lines.size() <= room) {
+  /** Truncates lines to the available height, ending with the number of omitted lines. */
+  private static List<Line> truncate(List<Line> lines, int available) {
+    if (lines.size() <= available) {
       return lines;
     }
-    var some = new ArrayList<>(lines.subList(0, room - 1));
-    some.add(new Line(Tone.PLAIN, "  and " + (lines.size() - some.size()) + " more"));
-    return some;
+    var shown = new ArrayList<>(lines.subList(0, available - 1));
+    shown.add(new Line(Tone.PLAIN, "  and " + (lines.size() - shown.size()) + " more"));
+    return shown;
   }
 
   private static String number(double value) {

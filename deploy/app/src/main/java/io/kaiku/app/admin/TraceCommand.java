@@ -19,20 +19,20 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Shows the way of an event through the network. */
+/** Shows the path that an event takes through the network. */
 @Command(
     name = "trace",
     description = {
-      "Publish an event through a running node and show its way: who got it from whom, and when.",
-      "Without EVENT nothing is published: the newest event of the topic is shown whose way members"
-          + " have noted."
+      "Publish an event through a running node, and show which peer received it from which, and"
+          + " when.",
+      "Without EVENT, publish nothing and show the topic's most recently traced event."
     },
     footer = {
       "",
-      "Example: kaiku trace orders \"is anybody there?\" --admin 9100 --admin-token-file token"
+      "Example: kaiku trace orders \"test event\" --admin 9100 --admin-token-file token"
     })
 public final class TraceCommand implements Callable<Integer> {
-  private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic of the event.")
   private String topic = "";
@@ -41,7 +41,7 @@ public final class TraceCommand implements Callable<Integer> {
       index = "1",
       paramLabel = "EVENT",
       arity = "0..1",
-      description = "What to publish; its subscribers get it as any other event.")
+      description = "The event to publish. Subscribers receive it like any other event.")
   private @Nullable String event;
 
   @Option(
@@ -49,115 +49,116 @@ public final class TraceCommand implements Callable<Integer> {
       paramLabel = "SECONDS",
       defaultValue = "10",
       description =
-          "How long to wait at most until all subscribers have it (default: ${DEFAULT-VALUE}).")
+          "Maximum time to wait for all subscribers to receive it (default: ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
       description =
-          "The file with the token of the node, for publishing, and for reading if the node"
-              + " requires it.")
+          "File with the node's token. Needed for publishing, and for reading if the node requires"
+              + " it.")
   private @Nullable Path tokenFile;
 
   @Mixin private final AdminClient node = new AdminClient();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
     if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
     var token = new TokenFile(tokenFile);
-    node.readWith(token);
+    node.setReadToken(token);
     if (event != null) {
-      if (!token.exists()) {
+      if (!token.isConfigured()) {
         throw new CommandException(
             ExitCode.USAGE,
-            "only who has the token of the node can publish through it; name its file with"
-                + " --admin-token-file, or leave EVENT out");
+            "publishing through the node needs its admin token; pass its file with"
+                + " --admin-token-file, or omit EVENT");
       }
-      token.check();
+      token.validate();
     }
-    var overlay = node.overlay(); // from now on members note the ways of events
-    var way = event == null ? newest(overlay) : follow(publish(overlay, token, event));
-    console.output().event(way.fields(), way::text);
-    return way.isWhole() ? ExitCode.OK : ExitCode.FAILED;
+    var overlay = node.overlay(); // this request makes the members start tracing events
+    var trace = event == null ? latest(overlay) : awaitTrace(publish(overlay, token, event));
+    outputOptions.output().event(trace.fields(), trace::text);
+    return trace.isComplete() ? ExitCode.OK : ExitCode.FAILED;
   }
 
-  /** Returns the id of the event. */
+  /** Publishes a traced event and returns its id. */
   private String publish(Overlay overlay, TokenFile token, String text) {
     var path = "/api/topics/" + URLEncoder.encode(topic, UTF_8).replace("+", "%20");
-    var handed = node.json(node.post(path + "/events?traced", token, text.getBytes(UTF_8)));
-    if (handed.path("received").isEmpty() && handed.path("sent").isEmpty()) {
-      throw nobody(overlay);
+    var result = node.json(node.post(path + "/events?traced", token, text.getBytes(UTF_8)));
+    if (result.path("received").isEmpty() && result.path("sent").isEmpty()) {
+      throw noSubscribers(overlay);
     }
-    return handed.path("id").asText();
+    return result.path("id").asText();
   }
 
-  private TraceTree newest(Overlay overlay) {
+  private TraceTree latest(Overlay overlay) {
     if (!subscribed(overlay).contains(topic)) {
-      throw nobody(overlay);
+      throw noSubscribers(overlay);
     }
-    return follow("");
+    return awaitTrace("");
   }
 
   /**
-   * Waits until all subscribers have an event, or it takes too long.
+   * Polls the overlay until all subscribers have received an event, or {@code --wait} expires.
    *
-   * @param id empty: the first that is seen
+   * @param id the id of the event, or empty for the first traced event of the topic
    */
-  private TraceTree follow(String id) {
+  private TraceTree awaitTrace(String id) {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(waitSeconds);
-    TraceTree way = null;
-    while ((way == null || !way.isWhole()) && System.nanoTime() - end < 0) {
-      if (way != null) {
-        LockSupport.parkNanos(LOOK_NANOS);
+    TraceTree trace = null;
+    while ((trace == null || !trace.isComplete()) && System.nanoTime() - end < 0) {
+      if (trace != null) {
+        LockSupport.parkNanos(POLL_NANOS);
       }
-      var wanted = way == null ? id : way.event().id();
+      var wanted = trace == null ? id : trace.event().id();
       var overlay = node.overlay();
       var found =
           overlay.events().stream()
-              .filter(one -> one.topic().equals(topic))
-              .filter(one -> wanted.isEmpty() || one.id().equals(wanted))
+              .filter(candidate -> candidate.topic().equals(topic))
+              .filter(candidate -> wanted.isEmpty() || candidate.id().equals(wanted))
               .findFirst();
       if (found.isPresent()) {
-        way = new TraceTree(overlay, found.get());
+        trace = new TraceTree(overlay, found.get());
       } else {
-        LockSupport.parkNanos(LOOK_NANOS);
+        LockSupport.parkNanos(POLL_NANOS);
       }
     }
-    if (way == null) {
+    if (trace == null) {
       throw new CommandException(
           ExitCode.FAILED,
           id.isEmpty()
               ? "no event of "
                   + topic
-                  + " came in "
+                  + " was traced within "
                   + waitSeconds
                   + " s; publish one with `kaiku trace TOPIC EVENT`, or raise --wait"
-              : "the event is published, but members note no ways in "
+              : "the event was published, but events of "
                   + topic
-                  + ": its events are not signed, or it names who may subscribe; use another"
-                  + " topic");
+                  + " cannot be traced because they are unsigned or the topic restricts its"
+                  + " subscribers; use another topic");
     }
-    return way;
+    return trace;
   }
 
   private static List<String> subscribed(Overlay overlay) {
     return overlay.topics().stream()
-        .filter(one -> one.peers() > 0)
+        .filter(candidate -> candidate.peers() > 0)
         .map(Overlay.Topic::name)
         .toList();
   }
 
-  private CommandException nobody(Overlay overlay) {
+  private CommandException noSubscribers(Overlay overlay) {
     var remedy =
         Spelling.closestMatch(topic, subscribed(overlay))
             .filter(meant -> !meant.equals(topic))
             .map(meant -> "did you mean " + meant + "?")
             .orElse("start a subscriber, such as `kaiku sub`, or choose another topic");
     return new CommandException(
-        ExitCode.FAILED, "nobody else subscribes to " + topic + "; " + TopView.clean(remedy, 512));
+        ExitCode.FAILED,
+        "no other peer subscribes to " + topic + "; " + TopView.sanitize(remedy, 512));
   }
 }

@@ -33,9 +33,10 @@ import kamon.tag.Tag;
 import org.slf4j.bridge.SLF4JBridgeHandler;
 
 /**
- * Sends the way of traced events to a collector of OpenTelemetry, each hop as a span. A member
- * tells of itself only: the numbers of trace and spans follow from the event and the peers, so what
- * members send separately is one tree, and nothing is added to the event.
+ * Exports traced events to an OpenTelemetry collector, one span per hop.
+ *
+ * <p>Each peer exports only its own hop. Trace and span ids are hashes of the event id and the
+ * PeerId, so the spans of all peers form one tree without any trace context in the event.
  */
 final class TraceExporter implements AutoCloseable {
   private static final int MAX_QUEUED_SPANS = 1_000;
@@ -49,10 +50,10 @@ final class TraceExporter implements AutoCloseable {
   private final NextIds ids = new NextIds();
   private final SdkTracerProvider provider;
   private final Tracer tracer;
-  private final Registration listening;
+  private final Registration registration;
 
   /**
-   * Starts to export.
+   * Starts exporting.
    *
    * @throws CommandException if a variable or setting is invalid
    */
@@ -65,7 +66,7 @@ final class TraceExporter implements AutoCloseable {
     }
     this.provider = provider(OtlpSettings.properties(environment, config), ids);
     this.tracer = provider.get("kaiku");
-    this.listening = peer.overlay().listen(this::export);
+    this.registration = peer.overlay().listen(this::export);
   }
 
   private static SdkTracerProvider provider(Map<String, String> settings, IdGenerator ids) {
@@ -133,13 +134,13 @@ final class TraceExporter implements AutoCloseable {
                     ids.trace, span, TraceFlags.getSampled(), TraceState.getDefault())));
   }
 
-  private static String identifier(String of, int bytes) {
-    return Sha256.of(Bytes.utf8(of)).slice(0, bytes).hex();
+  private static String identifier(String input, int bytes) {
+    return Sha256.of(Bytes.utf8(input)).slice(0, bytes).hex();
   }
 
   @Override
   public void close() {
-    listening.close();
+    registration.close();
     provider.shutdown().join(FLUSH_TIMEOUT_S, TimeUnit.SECONDS);
   }
 

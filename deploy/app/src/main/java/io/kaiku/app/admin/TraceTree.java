@@ -12,16 +12,16 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/** The way of an event, as members have told of it so far. */
+/** The propagation tree of one event, built from the arrivals that members have reported so far. */
 record TraceTree(Overlay overlay, Overlay.Event event) {
 
-  /** Whether it has come to all subscribers that tell of themselves. */
-  boolean isWhole() {
-    return without().stream().noneMatch(Member::reports);
+  /** Returns whether the event has reached every subscriber that sends reports. */
+  boolean isComplete() {
+    return missing().stream().noneMatch(Member::reports);
   }
 
-  /** The subscribers of which nobody has heard that they have it. */
-  private List<Member> without() {
+  /** Returns the subscribers for which no arrival has been reported. */
+  private List<Member> missing() {
     var reached = reached();
     return overlay.peers().stream()
         .filter(member -> !reached.contains(member.id()))
@@ -56,7 +56,7 @@ record TraceTree(Overlay overlay, Overlay.Event event) {
                 .toList())
         .put(
             "missing",
-            without().stream()
+            missing().stream()
                 .map(member -> peer(member.id()).put("reports", member.reports()))
                 .toList());
   }
@@ -80,34 +80,36 @@ record TraceTree(Overlay overlay, Overlay.Event event) {
     return overlay.peers().stream().filter(member -> member.id().equals(id)).findFirst();
   }
 
-  /** The tree, and who has it not. */
+  /** Renders the tree, followed by the subscribers that are missing from it. */
   String text() {
     var sentBy = event.arrivals().stream().collect(Collectors.groupingBy(Arrival::via));
     var drawn = new HashSet<String>();
     var text = new StringBuilder(label(event.publisher()) + " published it");
-    branches(text, event.publisher(), "", sentBy, drawn);
-    var untold = new TreeSet<>(sentBy.keySet()); // who sent it on without telling that he has it
-    untold.removeAll(reached());
-    for (var peer : untold) {
-      text.append('\n').append(label(peer)).append(" sent it on");
-      branches(text, peer, "", sentBy, drawn);
+    appendSubtree(text, event.publisher(), "", sentBy, drawn);
+    var unreported = new TreeSet<>(sentBy.keySet()); // forwarders that reported no arrival
+    unreported.removeAll(reached());
+    for (var peer : unreported) {
+      text.append('\n').append(label(peer)).append(" forwarded it");
+      appendSubtree(text, peer, "", sentBy, drawn);
     }
-    text.append("\n\nIt came to ").append(TopView.plural(event.arrivals().size(), "peer"));
+    text.append("\n\nDelivered to ").append(TopView.plural(event.arrivals().size(), "peer"));
     event.arrivals().stream()
         .mapToDouble(Arrival::afterMs)
         .max()
         .ifPresent(last -> text.append(" in ").append(TopView.millis(last)));
     text.append('.');
-    name(text, "Not to", without().stream().filter(Member::reports).toList());
+    name(text, "Not delivered to", missing().stream().filter(Member::reports).toList());
     name(
         text,
-        "Nothing is known of those that do not tell of themselves:",
-        without().stream().filter(member -> !member.reports()).toList());
+        "Unknown, because they send no reports:",
+        missing().stream().filter(member -> !member.reports()).toList());
     return text.toString();
   }
 
-  /** Each peer once: what members tell could go in circles. */
-  private void branches(
+  /**
+   * Appends the subtree below a peer. Each peer is expanded once, because reports may form a cycle.
+   */
+  private void appendSubtree(
       StringBuilder text,
       String from,
       String indent,
@@ -124,23 +126,21 @@ record TraceTree(Overlay overlay, Overlay.Event event) {
           .append("  ")
           .append(TopView.millis(arrival.afterMs()))
           .append(
-              scoreOfSender(arrival)
-                  .map(score -> "  (scores its sender " + score + ")")
-                  .orElse(""));
-      branches(text, arrival.peer(), indent + (last ? "   " : "│  "), sentBy, drawn);
+              scoreOfSender(arrival).map(score -> "  (sender's score: " + score + ")").orElse(""));
+      appendSubtree(text, arrival.peer(), indent + (last ? "   " : "│  "), sentBy, drawn);
     }
   }
 
   private String label(String peer) {
-    var place = member(peer).map(Member::dataCentre).orElse("");
+    var dataCentre = member(peer).map(Member::dataCentre).orElse("");
     return TopView.nameOf(overlay, peer)
-        + (place.isEmpty() ? "" : " (" + TopView.clean(place, 64) + ")");
+        + (dataCentre.isEmpty() ? "" : " (" + TopView.sanitize(dataCentre, 64) + ")");
   }
 
-  private void name(StringBuilder text, String what, List<Member> members) {
+  private void name(StringBuilder text, String heading, List<Member> members) {
     if (!members.isEmpty()) {
       text.append('\n')
-          .append(what)
+          .append(heading)
           .append(' ')
           .append(
               members.stream()

@@ -1,4 +1,7 @@
-/** What a node says and does over HTTP, for those who run it. */
+/**
+ * The admin server, which serves health probes, metrics, the HTTP API and the web console, and the
+ * commands that query it.
+ */
 @NullMarked
 package io.kaiku.app.admin;
 

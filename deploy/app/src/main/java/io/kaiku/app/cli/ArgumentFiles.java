@@ -76,7 +76,10 @@ public final class ArgumentFiles {
     }
   }
 
-  /** A lone "@" names nothing, although JDK 25 takes an empty path for the working directory. */
+  /**
+   * Returns whether an argument is {@code @} plus a readable file. A lone {@code @} is not,
+   * although JDK 25 resolves the empty path to the working directory.
+   */
   private static boolean namesFile(String argument) {
     return argument.startsWith("@")
         && argument.length() > 1
@@ -147,7 +150,10 @@ public final class ArgumentFiles {
     return new Counts(payloads, unmatched);
   }
 
-  /** A prefix of a command line usually lacks required parameters. */
+  /**
+   * Makes the parser tolerate errors, because a prefix of a command line usually lacks required
+   * parameters.
+   */
   private static void collectErrors(CommandLine command) {
     command.getCommandSpec().parser().collectErrors(true);
     command.getSubcommands().values().forEach(ArgumentFiles::collectErrors);

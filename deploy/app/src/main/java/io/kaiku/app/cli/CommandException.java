@@ -3,7 +3,8 @@ package io.kaiku.app.cli;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command cannot go on; the message is the one sentence that the user sees, and names the remedy.
+ * Ends a command with an exit code. The message is shown to the user, and should state the cause
+ * and the remedy.
  */
 public final class CommandException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -19,7 +20,7 @@ public final class CommandException extends RuntimeException {
     this.exitCode = exitCode;
   }
 
-  /** One of {@link ExitCode}. */
+  /** Returns one of the constants of {@link ExitCode}. */
   public int exitCode() {
     return exitCode;
   }

@@ -24,8 +24,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 
 /**
- * The file of {@code --config}: HOCON that stands in the place of {@code application.conf} for the
- * whole process, so that the peer, Pekko and Kamon read it, too.
+ * Loads the HOCON file given by {@code --config}. It replaces {@code application.conf} for the
+ * whole process, so the peer, Pekko and Kamon read it too.
  */
 public final class ConfigFile {
   private static final String ROOT = "kaiku";
@@ -35,16 +35,16 @@ public final class ConfigFile {
   private ConfigFile() {}
 
   /**
-   * Reads the file, again if it was read before.
+   * Loads or reloads the file.
    *
-   * @param names of the options that it may set
-   * @return what it says of them
+   * @param names the names of the options that the file may set
+   * @return the section {@code kaiku.options}
    */
   static Config options(Path file, CommandSpec command, Set<String> names) {
     if (!Files.isReadable(file)) {
       throw new ParameterException(
           command.commandLine(),
-          "there is no file " + file + " that can be read; correct --config");
+          "the file " + file + " does not exist or is not readable; correct --config");
     }
     try {
       if (!Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
@@ -53,13 +53,11 @@ public final class ConfigFile {
       System.setProperty("config.file", file.toString());
       ConfigFactory.invalidateCaches();
       var all = ConfigFactory.load();
-      refuseUnknown(ConfigFactory.defaultApplication().resolveWith(all), names);
+      rejectUnknown(ConfigFactory.defaultApplication().resolveWith(all), names);
       return all.hasPath(OPTIONS) ? all.getConfig(OPTIONS) : ConfigFactory.empty();
     } catch (IOException | ConfigException | IllegalArgumentException e) {
       throw new ParameterException(
-          command.commandLine(),
-          "the file " + file + " cannot be used: " + TextReader.describe(e),
-          e);
+          command.commandLine(), "cannot load " + file + ": " + TextReader.describe(e), e);
     }
   }
 
@@ -107,12 +105,12 @@ public final class ConfigFile {
   }
 
   /**
-   * Refuses what nobody reads, but for misspelt settings in known sections, which the peer refuses
-   * itself, and those of libraries.
+   * Rejects unknown sections and options. Unknown keys within a known section are left to the peer,
+   * and the settings of libraries are not checked.
    */
-  private static void refuseUnknown(Config file, Set<String> options) {
+  private static void rejectUnknown(Config file, Set<String> options) {
     var reference = ConfigFactory.defaultReferenceUnresolved();
-    var ours = reference.withOnlyPath(ROOT).resolve();
+    var kaiku = reference.withOnlyPath(ROOT).resolve();
     for (var key : keys(file)) {
       var path = ConfigUtil.splitPath(key);
       var section = path.size() < 2 ? "" : path.get(1);
@@ -121,18 +119,22 @@ public final class ConfigFile {
               ? reference.root().containsKey(path.getFirst())
               : section.equals("options")
                   ? path.size() == 3 && options.contains(path.getLast())
-                  : ours.getConfig(ROOT).root().containsKey(section);
+                  : kaiku.getConfig(ROOT).root().containsKey(section);
       if (!known) {
         List<String> all = new ArrayList<>();
         options.forEach(option -> all.add(OPTIONS + "." + option));
-        all.addAll(keys(ours));
+        all.addAll(keys(kaiku));
         throw new IllegalArgumentException(
             key
                 + " is not a setting; "
                 + Spelling.closestMatch(key, all)
-                    .or(() -> all.stream().filter(one -> one.endsWith("." + key)).findFirst())
-                    .map(meant -> "did you mean " + meant + "?")
-                    .orElse("reference.conf has them all"));
+                    .or(
+                        () ->
+                            all.stream()
+                                .filter(candidate -> candidate.endsWith("." + key))
+                                .findFirst())
+                    .map(suggestion -> "did you mean " + suggestion + "?")
+                    .orElse("see reference.conf for all settings"));
       }
     }
   }

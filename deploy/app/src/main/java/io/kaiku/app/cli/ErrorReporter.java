@@ -13,7 +13,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** Says what went wrong in one sentence with its remedy: on stderr, or as JSON on stdout. */
+/**
+ * Reports the failure of a command in one sentence, as text on stderr or as JSON on stdout, and
+ * maps it to an exit code.
+ */
 public final class ErrorReporter {
   private final boolean json;
 
@@ -24,14 +27,16 @@ public final class ErrorReporter {
                 OptionDefaults.normalizeBoolean(System.getenv().getOrDefault("KAIKU_JSON", "")));
   }
 
-  /** A command whose standard output carries bytes, so that errors go elsewhere, even as JSON. */
+  /**
+   * Marks a command whose stdout carries raw bytes, so that its errors go to stderr even as JSON.
+   */
   public interface BytesOnStdout {}
 
-  /** Hears what goes wrong in any command of this command line. */
-  public static void handle(CommandLine commandLine, String[] arguments) {
+  /** Installs the handlers for usage errors and execution failures on a command line. */
+  public static void install(CommandLine commandLine, String[] arguments) {
     var errors = new ErrorReporter(arguments);
     commandLine
-        .setParameterExceptionHandler((e, line) -> errors.wrongCommandLine(e))
+        .setParameterExceptionHandler((e, line) -> errors.usageError(e))
         .setExecutionExceptionHandler((e, line, result) -> errors.failed(e, line));
   }
 
@@ -40,15 +45,15 @@ public final class ErrorReporter {
     return new ErrorReporter(arguments).failed(failure, commandLine);
   }
 
-  /** What has really gone wrong, without the wrappings of futures. */
-  public static Throwable cause(Throwable failure) {
+  /** Unwraps {@link CompletionException} and {@link ExecutionException}. */
+  public static Throwable unwrap(Throwable failure) {
     var cause = failure.getCause();
     boolean wrapped =
         failure instanceof CompletionException || failure instanceof ExecutionException;
-    return wrapped && cause != null ? cause(cause) : failure;
+    return wrapped && cause != null ? unwrap(cause) : failure;
   }
 
-  private int wrongCommandLine(ParameterException e) {
+  private int usageError(ParameterException e) {
     var message = new StringBuilder(e.getMessage());
     if (e instanceof UnmatchedArgumentException unmatched) {
       var suggestions = unmatched.getSuggestions();
@@ -59,25 +64,25 @@ public final class ErrorReporter {
     message
         .append(" (`")
         .append(e.getCommandLine().getCommandSpec().qualifiedName())
-        .append(" --help` lists what there is)");
-    say(new Problem(ExitCode.USAGE, "", message.toString()), e.getCommandLine());
+        .append(" --help` shows the usage)");
+    print(new Problem(ExitCode.USAGE, "", message.toString()), e.getCommandLine());
     return ExitCode.USAGE;
   }
 
   private int failed(Exception e, CommandLine line) {
-    if (isProcessEnding()) {
-      return ExitCode.FAILED; // the signal ended the command, and says so by its own exit code
+    if (isShuttingDown()) {
+      return ExitCode.FAILED; // a signal ended the command and determines the exit code
     }
-    var cause = cause(e);
+    var cause = unwrap(e);
     var problem = Problem.of(cause);
-    say(problem, line);
+    print(problem, line);
     if (Logging.isVerbose() || cause.getMessage() == null) {
       cause.printStackTrace();
     }
     return problem.exitCode();
   }
 
-  private static boolean isProcessEnding() {
+  private static boolean isShuttingDown() {
     var probe = new Thread(() -> {});
     try {
       Runtime.getRuntime().addShutdownHook(probe);
@@ -88,7 +93,7 @@ public final class ErrorReporter {
     }
   }
 
-  private void say(Problem problem, CommandLine line) {
+  private void print(Problem problem, CommandLine line) {
     if (!json) {
       System.err.println("kaiku: " + Output.escapeControls(problem.text()));
       return;
@@ -97,7 +102,7 @@ public final class ErrorReporter {
     if (!problem.setting().isEmpty()) {
       fields.put("setting", problem.setting());
     }
-    fields.put("message", problem.sentence());
+    fields.put("message", problem.message());
     var output =
         line.getCommand() instanceof BytesOnStdout
             ? new Output(new PrintStream(System.err, true, StandardCharsets.UTF_8), true, false)
@@ -106,12 +111,12 @@ public final class ErrorReporter {
   }
 
   /**
-   * What went wrong, as the one at the terminal is told.
+   * A failure as it is shown to the user.
    *
-   * @param setting the option or parameter to look at; empty if none is to blame
-   * @param sentence what happened, and what to do
+   * @param setting the option or parameter at fault, or empty if there is none
+   * @param message the cause and the remedy
    */
-  private record Problem(int exitCode, String setting, String sentence) {
+  private record Problem(int exitCode, String setting, String message) {
 
     static Problem of(Throwable cause) {
       return switch (cause) {
@@ -120,11 +125,11 @@ public final class ErrorReporter {
         case KaikuException.KeyUnusable key
             when key.getCause() instanceof NoSuchFileException file ->
             new Problem(
-                ExitCode.NO_START,
+                ExitCode.START_FAILED,
                 "--key",
                 String.format(
                     Locale.ROOT,
-                    "there is no key file %1$s; make one with `kaiku key new %1$s`",
+                    "the key file %1$s does not exist; create it with `kaiku key new %1$s`",
                     file.getFile()));
         case KaikuException.KeyUnusable key
             when key.getCause() instanceof FileAlreadyExistsException file ->
@@ -133,10 +138,10 @@ public final class ErrorReporter {
                 "",
                 String.format(
                     Locale.ROOT,
-                    "%1$s exists; choose another name, or use it as it is",
+                    "%1$s already exists; choose another name, or use the existing file",
                     file.getFile()));
         case KaikuException known ->
-            new Problem(exitCode(known), option(known.setting()), sentence(known));
+            new Problem(exitCode(known), option(known.setting()), message(known));
         default ->
             new Problem(
                 ExitCode.FAILED,
@@ -145,11 +150,11 @@ public final class ErrorReporter {
       };
     }
 
-    /** The sentence with the setting it hangs on. */
+    /** Returns the message, followed by the setting at fault. */
     String text() {
-      // A name such as "start" or "maxBytes" is a method of the Java API, and no help here.
+      // A name such as "start" or "maxBytes" belongs to the Java API and would not help here.
       boolean isJavaName = setting.matches("[a-z][A-Za-z]*");
-      return setting.isEmpty() || isJavaName ? sentence : sentence + " (" + setting + ")";
+      return setting.isEmpty() || isJavaName ? message : message + " (" + setting + ")";
     }
 
     private static int exitCode(KaikuException cause) {
@@ -157,11 +162,11 @@ public final class ErrorReporter {
         case KaikuException.Misconfigured setting -> ExitCode.USAGE;
         case KaikuException.AlreadyServed protocol -> ExitCode.USAGE;
         case KaikuException.TopicRefused topic -> ExitCode.USAGE;
-        case KaikuException.KeyUnusable key -> ExitCode.NO_START;
-        case KaikuException.ListenFailed address -> ExitCode.NO_START;
+        case KaikuException.KeyUnusable key -> ExitCode.START_FAILED;
+        case KaikuException.ListenFailed address -> ExitCode.START_FAILED;
         case KaikuException.Unreachable peer -> ExitCode.UNREACHABLE;
         case KaikuException.SubstreamFailed protocol -> ExitCode.FAILED;
-        case KaikuException.Unanswered question -> ExitCode.FAILED;
+        case KaikuException.Unanswered request -> ExitCode.FAILED;
         case KaikuException.DatagramTooLarge datagram -> ExitCode.FAILED;
         case KaikuException.BacklogFull event -> ExitCode.FAILED;
         case KaikuException.PublishRefused event -> ExitCode.FAILED;
@@ -172,7 +177,7 @@ public final class ErrorReporter {
       };
     }
 
-    /** The option that sets what the API calls by another name. */
+    /** Maps the name of an API parameter or setting to the option that sets it. */
     private static String option(String setting) {
       return switch (setting) {
         case "listen", "kaiku.node.listen" -> "--listen";
@@ -195,8 +200,8 @@ public final class ErrorReporter {
       };
     }
 
-    /** The message of an API exception names the setting at its end in the words of the API. */
-    private static String sentence(KaikuException cause) {
+    /** Returns the exception's message without the name of the API setting at its end. */
+    private static String message(KaikuException cause) {
       var message = String.valueOf(cause.getMessage());
       var end = " [" + cause.setting() + "]";
       return message.endsWith(end)

@@ -1,19 +1,22 @@
 package io.kaiku.app.cli;
 
-/** What the exit codes of all commands mean; {@code kaiku --help} and README.md say the same. */
+/** The exit codes of all commands. Keep them consistent with the list in {@code kaiku --help}. */
 public final class ExitCode {
   public static final int OK = 0;
 
-  /** What was asked for did not succeed: no pong, an event that no peer took, events missed. */
+  /**
+   * The operation failed: for example, a ping was lost, no peer accepted an event, or events were
+   * missed.
+   */
   public static final int FAILED = 1;
 
-  /** The command line is wrong. */
+  /** The command line is invalid. */
   public static final int USAGE = 2;
 
-  /** The peer could not start: an address in use, a key file that cannot be read. */
-  public static final int NO_START = 3;
+  /** The peer could not start: for example, an address is in use or the key file is unreadable. */
+  public static final int START_FAILED = 3;
 
-  /** The other peer could not be reached. */
+  /** The remote peer is unreachable. */
   public static final int UNREACHABLE = 4;
 
   private ExitCode() {}

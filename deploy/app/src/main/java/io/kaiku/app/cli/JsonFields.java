@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The fields of one JSON object, in the order in which they were put. */
+/** Builds a JSON object whose fields keep their insertion order. */
 public final class JsonFields {
   private static final JsonMapper JSON = new JsonMapper();
 
@@ -15,7 +15,7 @@ public final class JsonFields {
 
   private JsonFields() {}
 
-  /** An object with no event name. */
+  /** Returns an empty object, without an {@code event} field. */
   public static JsonFields document() {
     return new JsonFields();
   }
@@ -24,7 +24,7 @@ public final class JsonFields {
     return new JsonFields().put("event", name);
   }
 
-  /** Puts a number, a text, a flag, a list, other fields, or null. */
+  /** Adds a number, string, boolean, list, nested object or null. */
   public JsonFields put(String name, @Nullable Object value) {
     values.put(name, plain(value));
     return this;
@@ -38,12 +38,12 @@ public final class JsonFields {
     };
   }
 
-  /** The object on one line. */
+  /** Serialises the object on a single line. */
   public String json() {
     try {
       return JSON.writeValueAsString(values);
     } catch (JsonProcessingException e) {
-      throw new IllegalStateException("the output is not JSON: " + values, e);
+      throw new IllegalStateException("cannot serialise as JSON: " + values, e);
     }
   }
 }

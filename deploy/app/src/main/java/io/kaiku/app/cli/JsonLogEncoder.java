@@ -6,11 +6,11 @@ import ch.qos.logback.core.encoder.EncoderBase;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Logs as one JSON object a line: what every line has, then whom and what this one is about, such
- * as {@code peer} and {@code topic}.
+ * Encodes each log event as one line of JSON: the standard fields, followed by the event's
+ * key-value pairs, such as {@code peer} and {@code topic}.
  */
 final class JsonLogEncoder extends EncoderBase<ILoggingEvent> {
-  private static final byte[] NOTHING = {};
+  private static final byte[] EMPTY = {};
 
   private final ThrowableProxyConverter exceptions = new ThrowableProxyConverter();
 
@@ -29,9 +29,9 @@ final class JsonLogEncoder extends EncoderBase<ILoggingEvent> {
             .put("logger", event.getLoggerName())
             .put("message", event.getFormattedMessage());
     event.getLoggerContextVO().getPropertyMap().forEach(fields::put);
-    var about = event.getKeyValuePairs();
-    if (about != null) {
-      about.forEach(pair -> fields.put(pair.key, String.valueOf(pair.value)));
+    var pairs = event.getKeyValuePairs();
+    if (pairs != null) {
+      pairs.forEach(pair -> fields.put(pair.key, String.valueOf(pair.value)));
     }
     if (event.getThrowableProxy() != null) {
       fields.put("exception", exceptions.convert(event));
@@ -41,11 +41,11 @@ final class JsonLogEncoder extends EncoderBase<ILoggingEvent> {
 
   @Override
   public byte[] headerBytes() {
-    return NOTHING;
+    return EMPTY;
   }
 
   @Override
   public byte[] footerBytes() {
-    return NOTHING;
+    return EMPTY;
   }
 }

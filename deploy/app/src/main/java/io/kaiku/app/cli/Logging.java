@@ -18,87 +18,90 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs to stderr, and only warnings unless told otherwise; in code, since reading XML would take a
- * tenth of a short command's time.
+ * Configures Logback to write to stderr, at level WARN by default. This is done in code because
+ * parsing XML would take a tenth of a short command's run time.
  */
 public final class Logging extends ContextAwareBase implements Configurator {
-  private static Level general = Level.toLevel(System.getProperty("kaiku.log"), Level.WARN);
+  private static Level rootLevel = Level.toLevel(System.getProperty("kaiku.log"), Level.WARN);
   private static boolean json;
-  private static @Nullable RecentLogAppender newest;
+  private static @Nullable RecentLogAppender recentLines;
 
-  /** Loggers that have the level of an option. */
-  private static final Set<String> TOLD = new TreeSet<>();
+  /** The loggers whose level was set by {@code --log-level}. */
+  private static final Set<String> CONFIGURED = new TreeSet<>();
 
-  /** Sets logging up before there are several threads, of which others would have to wait. */
-  public static void begin() {
+  /** Initialises logging before other threads start, which would otherwise have to wait for it. */
+  public static void initialize() {
     var unused = LoggerFactory.getILoggerFactory();
   }
 
-  /** Logs more; only before the first logger is made. */
-  static void verbose() {
-    general = Level.DEBUG;
+  /** Enables debug logging. Call it before the first logger is created. */
+  static void enableVerbose() {
+    rootLevel = Level.DEBUG;
   }
 
   static boolean isVerbose() {
-    return Level.DEBUG.isGreaterOrEqual(general);
+    return Level.DEBUG.isGreaterOrEqual(rootLevel);
   }
 
-  /** Logs text, or JSON; only before the first logger is made. */
-  static void format(String name) {
+  /** Selects the text or JSON format. Call it before the first logger is created. */
+  static void setFormat(String name) {
     var format = name.toLowerCase(Locale.ROOT);
     if (!format.equals("text") && !format.equals("json")) {
       throw new CommandException(
-          ExitCode.USAGE, "there is no log format " + name + "; use --log-format text or json");
+          ExitCode.USAGE, "unknown log format " + name + "; use --log-format text or json");
     }
     json = format.equals("json");
   }
 
-  /** Keeps the newest lines from now on. */
-  public static void remember() {
-    newest = new RecentLogAppender(encoder(context()));
-    newest.setContext(context());
-    newest.start();
-    context().getLogger(Logger.ROOT_LOGGER_NAME).addAppender(newest);
+  /** Starts keeping recent log lines in memory. */
+  public static void keepRecentLines() {
+    recentLines = new RecentLogAppender(encoder(context()));
+    recentLines.setContext(context());
+    recentLines.start();
+    context().getLogger(Logger.ROOT_LOGGER_NAME).addAppender(recentLines);
   }
 
-  /** The newest lines, the oldest first, if they are kept. */
-  public static List<String> newest() {
-    return newest == null ? List.of() : newest.lines();
+  /** Returns the recent log lines, oldest first, or an empty list if they are not kept. */
+  public static List<String> recentLines() {
+    return recentLines == null ? List.of() : recentLines.lines();
   }
 
-  /** Has every line of JSON say where it comes from. */
-  public static void origin(String peer, String dataCentre) {
+  /** Adds the local PeerId and data centre to every JSON log line. */
+  public static void setOrigin(String peer, String dataCentre) {
     context().putProperty("self", peer);
     context().putProperty("dataCentre", dataCentre);
   }
 
-  /** Replaces the levels of single loggers, each as {@code LOGGER=LEVEL}. */
-  public static synchronized void levels(List<String> levels) {
-    levels.forEach(one -> known(one.substring(one.indexOf('=') + 1)));
-    TOLD.forEach(logger -> context().getLogger(logger).setLevel(null));
-    TOLD.clear();
-    context().getLogger(Logger.ROOT_LOGGER_NAME).setLevel(general);
-    for (var one : levels) {
-      var logger = one.substring(0, Math.max(0, one.indexOf('=')));
-      level(
-          logger.isEmpty() ? Logger.ROOT_LOGGER_NAME : logger, one.substring(one.indexOf('=') + 1));
+  /**
+   * Replaces the levels set by the previous call. Each entry has the form {@code [LOGGER=]LEVEL}.
+   */
+  public static synchronized void setLevels(List<String> levels) {
+    levels.forEach(entry -> parseLevel(entry.substring(entry.indexOf('=') + 1)));
+    CONFIGURED.forEach(logger -> context().getLogger(logger).setLevel(null));
+    CONFIGURED.clear();
+    context().getLogger(Logger.ROOT_LOGGER_NAME).setLevel(rootLevel);
+    for (var entry : levels) {
+      var logger = entry.substring(0, Math.max(0, entry.indexOf('=')));
+      setLevel(
+          logger.isEmpty() ? Logger.ROOT_LOGGER_NAME : logger,
+          entry.substring(entry.indexOf('=') + 1));
       if (!logger.isEmpty() && !logger.equals(Logger.ROOT_LOGGER_NAME)) {
-        TOLD.add(logger);
+        CONFIGURED.add(logger);
       }
     }
   }
 
-  /** Has a logger and those below it log from this level on; {@code ROOT} is all. */
-  public static void level(String logger, String level) {
-    context().getLogger(logger).setLevel(known(level));
+  /** Sets the level of a logger and its descendants. {@code ROOT} names the root logger. */
+  public static void setLevel(String logger, String level) {
+    context().getLogger(logger).setLevel(parseLevel(level));
   }
 
-  private static Level known(String name) {
+  private static Level parseLevel(String name) {
     var level = Level.toLevel(name, null);
     if (level == null) {
       throw new CommandException(
           ExitCode.USAGE,
-          "there is no log level \"" + name + "\"; use TRACE, DEBUG, INFO, WARN, ERROR or OFF");
+          "unknown log level \"" + name + "\"; use TRACE, DEBUG, INFO, WARN, ERROR or OFF");
     }
     return level;
   }
@@ -115,7 +118,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
     appender.setEncoder(encoder(context));
     appender.start();
     var root = context.getLogger(Logger.ROOT_LOGGER_NAME);
-    root.setLevel(general);
+    root.setLevel(rootLevel);
     root.addAppender(appender);
     context.getLogger("io.netty").setLevel(Level.WARN);
     context.getLogger("kamon").setLevel(Level.ERROR);

@@ -25,9 +25,9 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 
 /**
- * What the options are that a command line does not give: {@code --data-centre} is as the
- * environment variable {@code KAIKU_DATA_CENTRE} says, else as {@code kaiku.options.data-centre} in
- * the file of {@code --config} does.
+ * Supplies the options that are not on the command line. For example, {@code --data-centre} comes
+ * from the environment variable {@code KAIKU_DATA_CENTRE}, or else from {@code
+ * kaiku.options.data-centre} in the file given by {@code --config}.
  */
 public final class OptionDefaults implements IDefaultValueProvider {
   private static final String PREFIX = "KAIKU_";
@@ -40,9 +40,9 @@ public final class OptionDefaults implements IDefaultValueProvider {
   private Config file = ConfigFactory.empty();
 
   /**
-   * Reads the file when the first option is asked for, and keeps what it says.
+   * Creates a provider that loads the configuration file on first use and caches it.
    *
-   * @param isReadElsewhere whether another command has an option for a variable
+   * @param isReadElsewhere tests whether another command has an option for a variable
    */
   public OptionDefaults(Map<String, String> environment, Predicate<String> isReadElsewhere) {
     this.environment = environment;
@@ -57,7 +57,10 @@ public final class OptionDefaults implements IDefaultValueProvider {
     initialiseFlags(commandLine);
   }
 
-  /** Toggling reads the value of a flag, and a flag that is declared on a method has none yet. */
+  /**
+   * Sets all flags to false. Toggling reads a flag's value, and a flag that is declared on a method
+   * has none yet.
+   */
   private static void initialiseFlags(CommandLine commandLine) {
     for (var option : commandLine.getCommandSpec().options()) {
       if (option.type() == boolean.class && option.getValue() == null) {
@@ -73,18 +76,18 @@ public final class OptionDefaults implements IDefaultValueProvider {
     if (!(argument instanceof OptionSpec option)
         || !isSettable(option)
         || command.commandLine().isUsageHelpRequested()
-        || command.usageMessage().hidden()) { // what one process tells another is complete
+        || command.usageMessage().hidden()) { // child processes get all options as arguments
       return null;
     }
     var values = values(option);
     if (option.isMultiValue() && !values.isEmpty()) {
-      option.setValue(values); // picocli would take them for one value
+      option.setValue(values); // picocli would treat a returned default as one value
       return null;
     }
     return values.isEmpty() ? null : values.getFirst();
   }
 
-  /** The variable that stands for an option. */
+  /** Returns the name of the environment variable that sets an option. */
   public static String variable(OptionSpec option) {
     return PREFIX + name(option).replace('-', '_').toUpperCase(Locale.ROOT);
   }
@@ -122,7 +125,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
       }
       return values;
     }
-    refuseMisspelt(option);
+    rejectMisspelt(option);
     var options = file(option.command());
     var name = name(option);
     if (!options.hasPath(name)) {
@@ -156,8 +159,11 @@ public final class OptionDefaults implements IDefaultValueProvider {
     return List.of(option.typeInfo().isBoolean() ? normalizeBoolean(text) : text);
   }
 
-  /** A variable that no option reads, and that is nearly the one of this option. */
-  private void refuseMisspelt(OptionSpec option) {
+  /**
+   * Rejects a variable that no option reads and that looks like a misspelling of this option's
+   * variable.
+   */
+  private void rejectMisspelt(OptionSpec option) {
     var read = options(option.command()).map(OptionDefaults::variable).collect(Collectors.toSet());
     var unread = new TreeSet<String>();
     for (var variable : environment.keySet()) {
@@ -171,7 +177,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
             misspelt -> {
               throw new ParameterException(
                   option.command().commandLine(),
-                  "nothing reads the environment variable "
+                  "unknown environment variable "
                       + misspelt
                       + "; did you mean "
                       + variable(option)
@@ -184,10 +190,11 @@ public final class OptionDefaults implements IDefaultValueProvider {
     var option = command.findOption("--config");
     if (option != null) {
       var given = option.<@Nullable Path>getValue();
-      var now = given == null ? environment.getOrDefault(variable(option), "").strip() : "" + given;
-      if (!now.equals(path)) {
-        path = now;
-        file = ConfigFile.options(Path.of(now), command, names(command));
+      var current =
+          given == null ? environment.getOrDefault(variable(option), "").strip() : "" + given;
+      if (!current.equals(path)) {
+        path = current;
+        file = ConfigFile.options(Path.of(current), command, names(command));
       }
     }
     return file;
@@ -204,7 +211,9 @@ public final class OptionDefaults implements IDefaultValueProvider {
     return command.options().stream().filter(OptionDefaults::isSettable);
   }
 
-  /** An image may well have a variable KAIKU_VERSION. */
+  /**
+   * Excludes {@code --help} and {@code --version}; an image may well define {@code KAIKU_VERSION}.
+   */
   private static boolean isSettable(OptionSpec option) {
     return !option.usageHelp() && !option.versionHelp();
   }

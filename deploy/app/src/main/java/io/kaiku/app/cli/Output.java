@@ -11,7 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Where a command says what it has to say: one JSON object a line, or text for people. Thread-safe.
+ * The output of a command: either one JSON object per line, or human-readable text. Thread-safe.
  */
 public final class Output {
   private static final int BUFFER = 64 << 10;
@@ -30,7 +30,7 @@ public final class Output {
     this.json = json;
   }
 
-  /** The standard output. */
+  /** Returns an output that writes to stdout. */
   static Output standard(boolean json) {
     var bytes = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), BUFFER);
     return new Output(
@@ -54,12 +54,12 @@ public final class Output {
     return json;
   }
 
-  /** For what is neither lines of JSON nor of text: tables, and the bytes of substreams. */
+  /** Returns the underlying stream, for tables and raw bytes. */
   public PrintStream stream() {
     return out;
   }
 
-  /** Prints an event at once: its fields as JSON, or the text; an empty text prints nothing. */
+  /** Prints and flushes an event, as JSON or as text. Empty text prints nothing. */
   public synchronized void event(JsonFields fields, Supplier<String> text) {
     var line = json ? fields.json() : text.get();
     if (!line.isEmpty()) {
@@ -69,8 +69,8 @@ public final class Output {
   }
 
   /**
-   * Says what is none of the data that was asked for: as an event among the others, or as text on
-   * stderr.
+   * Prints a status message that is not part of the requested data: as a JSON event on stdout, or
+   * as text on stderr.
    */
   public void notice(JsonFields fields, Supplier<String> text) {
     if (json) {
@@ -80,7 +80,7 @@ public final class Output {
     }
   }
 
-  /** Whether nobody reads any more. */
+  /** Returns whether a write has failed, typically because the reader closed the pipe. */
   public boolean isBroken() {
     return out.checkError();
   }

@@ -3,36 +3,36 @@ package io.kaiku.app.cli;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options about output, which every command takes. */
+/** The output and logging options that every command takes. */
 public final class OutputOptions {
-  @Option(names = "--json", description = "Print one JSON object a line, errors included.")
+  @Option(names = "--json", description = "Print one JSON object per line, including errors.")
   private boolean json;
 
   private @Nullable Output output;
 
-  @Option(names = "--verbose", description = "Log what happens to stderr.")
+  @Option(names = "--verbose", description = "Write debug logs to stderr.")
   void verbose(boolean verbose) {
     if (verbose) {
-      Logging.verbose();
+      Logging.enableVerbose();
     }
   }
 
   @Option(
       names = "--log-format",
       paramLabel = "text|json",
-      description = "How to log: text, or one JSON object a line (default: text).")
+      description = "Log format: text, or json for one object per line (default: text).")
   void logFormat(@Nullable String name) {
     if (name != null) {
-      Logging.format(name);
+      Logging.setFormat(name);
     }
   }
 
-  /** Whether somebody looks at the standard output; the launcher knows it. */
+  /** Returns whether stdout is a terminal, as detected by the launcher. */
   public static boolean isTerminal() {
     return Boolean.getBoolean("kaiku.terminal");
   }
 
-  /** The standard output, in the form that was asked for. */
+  /** Returns stdout in the requested format. */
   public synchronized Output output() {
     if (output == null) {
       output = Output.standard(json);

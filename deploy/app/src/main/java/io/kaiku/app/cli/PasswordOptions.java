@@ -18,27 +18,28 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /**
- * The password of an encrypted key file: from a file, or asked for at the terminal; never an
- * argument.
+ * The options that supply the password of an encrypted key file: from a file or a terminal prompt,
+ * but never as an argument.
  */
 public final class PasswordOptions {
   private static final int MAX_BYTES = 1 << 20;
 
-  /** A blank line, or a comment that is not a single word: "#x7Gq" may well be a password. */
+  /**
+   * Matches a blank line, or a comment that is not a single word: "#x7Gq" may well be a password.
+   */
   private static final Pattern SKIPPED = Pattern.compile("\\s*(#+|#.*\\s\\S.*)?\\s*");
 
   @Option(
       names = "--password-file",
       paramLabel = "FILE",
-      description = "The first line of FILE, after any comments, is the password of the key file.")
+      description =
+          "Read the key file's password from the first line of FILE that is not a comment.")
   private @Nullable Path file;
 
-  @Option(
-      names = "--ask-password",
-      description = "Ask at the terminal for the password of the key file.")
-  private boolean ask;
+  @Option(names = "--ask-password", description = "Prompt for the key file's password.")
+  private boolean prompt;
 
-  /** The key file, encrypted if a password is given. */
+  /** Returns the key file, which is encrypted if a password is given. */
   public Keys keys(Path key) {
     return password().map(secret -> Keys.encrypted(key, secret)).orElseGet(() -> Keys.plain(key));
   }
@@ -48,7 +49,7 @@ public final class PasswordOptions {
     return password().map(secret -> peer.keyFile(key, secret)).orElseGet(() -> peer.keyFile(key));
   }
 
-  /** Reads the key file, which may be encrypted with any reading of the password file. */
+  /** Loads the key file, trying each candidate password of the password file. */
   public Identity load(Path key) {
     if (file == null) {
       return keys(key).load();
@@ -68,7 +69,7 @@ public final class PasswordOptions {
     if (file != null) {
       return Optional.of(candidates(file).getFirst().toCharArray());
     }
-    return ask ? Optional.of(asked()) : Optional.empty();
+    return prompt ? Optional.of(readFromTerminal()) : Optional.empty();
   }
 
   /**
@@ -86,14 +87,16 @@ public final class PasswordOptions {
       var chosen = line == null ? first : line;
       if (first == null || chosen == null || chosen.bytes().isEmpty()) {
         throw new CommandException(
-            ExitCode.USAGE, "the password file " + file + " is empty; write the password into it");
+            ExitCode.USAGE, "the password file " + file + " is empty; write the password to it");
       }
       var password = chosen.verbatimText();
       var verbatim = (reader.hasByteOrderMark() ? "\uFEFF" : "") + first.bytes().utf8();
       return verbatim.equals(password) ? List.of(password) : List.of(password, verbatim);
     } catch (NoSuchFileException e) {
       throw new CommandException(
-          ExitCode.USAGE, "there is no password file " + file + "; name one that exists", e);
+          ExitCode.USAGE,
+          "the password file " + file + " does not exist; correct --password-file",
+          e);
     } catch (IOException | MalformedException e) {
       throw new CommandException(
           ExitCode.USAGE,
@@ -103,12 +106,13 @@ public final class PasswordOptions {
   }
 
   @SuppressWarnings("SystemConsoleNull") // it is null on JDK 21
-  private static char[] asked() {
+  private static char[] readFromTerminal() {
     Console console = System.console();
     char[] password = console == null ? null : console.readPassword("Password of the key file: ");
     if (password == null) {
       throw new CommandException(
-          ExitCode.USAGE, "there is no terminal to ask at; use --password-file instead");
+          ExitCode.USAGE,
+          "cannot prompt for a password without a terminal; use --password-file instead");
     }
     return password;
   }

@@ -11,12 +11,12 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * The newest lines of the log, for somebody who helps. What libraries say below a warning is left
- * out: it may have the headers of requests, and so the token.
+ * Keeps the most recent log lines for support bundles. Lines of libraries below WARN are omitted,
+ * because they may contain request headers and thus the admin token.
  */
 final class RecentLogAppender extends AppenderBase<ILoggingEvent> {
-  private static final int LINES = 500;
-  private static final int LONGEST = 4_000;
+  private static final int MAX_LINES = 500;
+  private static final int MAX_LINE_LENGTH = 4_000;
 
   private final Encoder<ILoggingEvent> encoder;
   private final Deque<String> lines = new ArrayDeque<>();
@@ -31,10 +31,11 @@ final class RecentLogAppender extends AppenderBase<ILoggingEvent> {
         || event.getLoggerName().startsWith("io.kaiku.")) {
       var line = new String(encoder.encode(event), UTF_8).stripTrailing();
       synchronized (lines) {
-        if (lines.size() == LINES) {
+        if (lines.size() == MAX_LINES) {
           lines.remove();
         }
-        lines.add(line.length() > LONGEST ? line.substring(0, LONGEST) + "…" : line);
+        lines.add(
+            line.length() > MAX_LINE_LENGTH ? line.substring(0, MAX_LINE_LENGTH) + "…" : line);
       }
     }
   }

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Properties;
 import picocli.CommandLine.IVersionProvider;
 
-/** What {@code --version} says: of Kaiku, and of the JVM that it runs on. */
+/** Provides the output of {@code --version}: the versions of Kaiku and of the JVM. */
 public final class Version implements IVersionProvider {
   @Override
   public String[] getVersion() {
@@ -14,20 +14,20 @@ public final class Version implements IVersionProvider {
       String.format(
           Locale.ROOT,
           "kaiku %s (Java %s, %s %s)",
-          ofKaiku(),
+          kaikuVersion(),
           System.getProperty("java.version"),
           System.getProperty("os.name"),
           System.getProperty("os.arch"))
     };
   }
 
-  /** The version of this build. */
-  public static String ofKaiku() {
+  /** Returns the version of this build. */
+  public static String kaikuVersion() {
     var properties = new Properties();
     try (var in = Version.class.getResourceAsStream("version.properties")) {
       properties.load(in);
     } catch (IOException e) {
-      throw new UncheckedIOException("version.properties cannot be read", e);
+      throw new UncheckedIOException("cannot read version.properties", e);
     }
     return properties.getProperty("version");
   }

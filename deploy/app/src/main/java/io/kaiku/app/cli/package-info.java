@@ -1,4 +1,7 @@
-/** What all commands have in common: output, exit codes, errors, logs, key files. */
+/**
+ * Infrastructure shared by all commands: option sources, output, exit codes, error reporting and
+ * logging.
+ */
 @NullMarked
 package io.kaiku.app.cli;
 

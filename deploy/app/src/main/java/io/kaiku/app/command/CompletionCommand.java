@@ -10,20 +10,20 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** Prints the script by which shells complete commands and options. */
+/** Prints the shell completion script. */
 @Command(
     name = "completion",
     description = "Print the completion script for bash and zsh.",
     footer = {"", "Example: source <(kaiku completion)"})
 public final class CompletionCommand implements Callable<Integer> {
   @Spec private CommandSpec spec = CommandSpec.create();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
     var root = spec.root();
     var script = AutoComplete.bash(root.name(), root.commandLine());
-    console
+    outputOptions
         .output()
         .event(
             JsonFields.event("completion").put("shells", "bash, zsh").put("script", script),

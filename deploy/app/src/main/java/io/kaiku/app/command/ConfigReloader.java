@@ -21,8 +21,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * Reads the file of {@code --config} again while the node runs, and has hold of it what can. What
- * was given on the command line stands.
+ * Reloads the {@code --config} file of a running node and applies the settings that can change at
+ * run time. Options on the command line keep their precedence.
  */
 final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   private static final String OPTIONS = "kaiku.options.";
@@ -31,22 +31,25 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   private final boolean isRelay;
   private final List<String> arguments;
 
-  /** What options hold, by name. */
-  private final Map<String, @Nullable Object> holding;
+  /** The effective value of each option, by name. */
+  private final Map<String, @Nullable Object> effective;
 
-  /** A node that runs as its command line was read. */
+  /** Creates a reloader for a node that was started with this parsed command. */
   ConfigReloader(Peer peer, CommandSpec command) {
     this.peer = peer;
     this.isRelay = command.userObject() instanceof RelayCommand;
     this.arguments = command.commandLine().getParseResult().expandedArgs();
-    this.holding = values(command);
+    this.effective = values(command);
   }
 
-  /** Does it, and says of each setting that has changed whether it holds now or after a restart. */
+  /**
+   * Reloads the file, and maps each changed key to true if it was applied or false if it needs a
+   * restart.
+   */
   @Override
   public synchronized SortedMap<String, Boolean> get() {
-    var again = isRelay ? new RelayCommand() : new NodeCommand();
-    var line = new CommandLine(again).setExpandAtFiles(false);
+    var reparsed = isRelay ? new RelayCommand() : new NodeCommand();
+    var line = new CommandLine(reparsed).setExpandAtFiles(false);
     new OptionDefaults(ProcessInput.environment(), variable -> true).install(line);
     line.parseArgs(arguments.toArray(String[]::new));
     var changed = new TreeMap<>(peer.reload());
@@ -54,38 +57,40 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     values(line.getCommandSpec())
         .forEach(
             (name, value) -> {
-              if (!Objects.equals(value, holding.get(name))) {
-                boolean taken = take(name, again);
-                changed.put(OPTIONS + name, taken);
-                if (taken) {
-                  holding.put(name, value);
+              if (!Objects.equals(value, effective.get(name))) {
+                boolean applied = apply(name, reparsed);
+                changed.put(OPTIONS + name, applied);
+                if (applied) {
+                  effective.put(name, value);
                 }
               }
             });
     return changed;
   }
 
-  /** What the node runs with, a line for each setting; none of them is a secret, but its file. */
+  /**
+   * Returns the effective settings, one per line. Secrets appear only as the names of their files.
+   */
   synchronized List<String> settings() {
     var all = new TreeMap<>(peer.settings());
-    holding.forEach(
+    effective.forEach(
         (name, value) -> {
           if (value != null) {
             all.put(OPTIONS + name, value.toString());
           }
         });
-    return all.entrySet().stream().map(one -> one.getKey() + " = " + one.getValue()).toList();
+    return all.entrySet().stream().map(entry -> entry.getKey() + " = " + entry.getValue()).toList();
   }
 
   /** Returns whether any seed is configured, including by the latest reload. */
   synchronized boolean hasSeeds() {
-    return holding.get("seed") instanceof List<?> seeds && !seeds.isEmpty();
+    return effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty();
   }
 
-  private boolean take(String option, NodeCommand again) {
+  private boolean apply(String option, NodeCommand reparsed) {
     switch (option) {
-      case "seed" -> peer.seeds(again.seeds().toArray(String[]::new));
-      case "log-level" -> Logging.levels(again.logLevels());
+      case "seed" -> peer.seeds(reparsed.seeds().toArray(String[]::new));
+      case "log-level" -> Logging.setLevels(reparsed.logLevels());
       default -> {
         return false;
       }
@@ -103,33 +108,36 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     return values;
   }
 
-  /** Does it at each SIGHUP, and says what came of it. */
-  void atHangup(Output output) {
-    onHangup(
+  /** Reloads on each SIGHUP and prints the result. */
+  void reloadOnSighup(Output output) {
+    onSighup(
         () -> {
           try {
-            get().forEach((key, taken) -> say(output, key, taken));
+            get().forEach((key, applied) -> printChange(output, key, applied));
           } catch (RuntimeException e) {
-            var why = String.valueOf(ErrorReporter.cause(e).getMessage());
+            var message = String.valueOf(ErrorReporter.unwrap(e).getMessage());
             output.notice(
-                JsonFields.event("reloadFailed").put("message", why),
-                () -> "nothing is reloaded: " + why);
+                JsonFields.event("reloadFailed").put("message", message),
+                () -> "reload failed, so no setting was changed: " + message);
           }
         });
   }
 
-  private static void say(Output output, String key, boolean taken) {
+  private static void printChange(Output output, String key, boolean applied) {
     output.notice(
-        JsonFields.event("reloaded").put("setting", key).put("taken", taken),
-        () -> key + (taken ? " holds now" : " holds after a restart"));
+        JsonFields.event("reloaded").put("setting", key).put("taken", applied),
+        () -> key + (applied ? " was applied" : " takes effect after a restart"));
   }
 
-  /** The only class of the JDK that hears signals is not for direct use, and not in every JDK. */
-  private static void onHangup(Runnable task) {
+  /**
+   * Installs a SIGHUP handler. It uses reflection because {@code sun.misc.Signal} is unsupported
+   * and may be absent.
+   */
+  private static void onSighup(Runnable task) {
     try {
       var signal = Class.forName("sun.misc.Signal");
       var handler = Class.forName("sun.misc.SignalHandler");
-      var ours =
+      var proxy =
           Proxy.newProxyInstance(
               ConfigReloader.class.getClassLoader(),
               new Class<?>[] {handler},
@@ -140,11 +148,11 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
       var unused =
           signal
               .getMethod("handle", signal, handler)
-              .invoke(null, signal.getConstructor(String.class).newInstance("HUP"), ours);
+              .invoke(null, signal.getConstructor(String.class).newInstance("HUP"), proxy);
     } catch (ReflectiveOperationException e) {
-      Logging.begin();
+      Logging.initialize();
       org.slf4j.LoggerFactory.getLogger(ConfigReloader.class)
-          .warn("SIGHUP cannot be heard here; POST /api/reload does the same", e);
+          .warn("Cannot handle SIGHUP on this JVM; use POST /api/reload instead", e);
     }
   }
 }

@@ -34,74 +34,88 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Finds and stores things in the DHT. */
+/** The {@code kaiku dht} commands, which look up and store records in the Kademlia DHT. */
 @Command(
     name = "dht",
-    description = "Find peers, values and providers in the DHT, and store values there.",
+    description = "Look up peers, values and providers in the DHT, and store values in it.",
     footer = {
       "",
       "Examples: kaiku dht find-peer 12D3KooW… --seed eu-1.example.org:4001",
       "          kaiku dht put /text/greeting 'good morning' --seed eu-1.example.org:4001"
     })
 public final class DhtCommand implements Runnable {
-  private static final long ANSWER_S = 60;
-  private static final String NAME = "A CID, or any other text, whose SHA-256 is then the key.";
-  private static final String KEY = "Such as /text/greeting, /pk/PEERID or /ipns/NAME.";
+  private static final long TIMEOUT_S = 60;
+  private static final String NAME_HELP =
+      "A CID, or any other text, whose SHA-256 hash is used as the key.";
+  private static final String KEY_HELP =
+      "The key, such as /text/greeting, /pk/PEERID or /ipns/NAME.";
 
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  /** What each of the commands needs. */
-  static final class Joining {
-    @Option(names = "--steps", description = "Tell on stderr who is asked, and who answers.")
+  /** The options that all subcommands share. Starts a peer, joins the DHT and runs an operation. */
+  static final class DhtSession {
+    @Option(
+        names = "--steps",
+        description = "Print each request and response of the lookup to stderr.")
     private boolean steps;
 
     @Mixin private final PeerOptions options = new PeerOptions();
-    @Mixin private final OutputOptions console = new OutputOptions();
+    @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-    /** What is to be done with the DHT. */
+    /** An operation on the DHT that returns an exit code. */
     @FunctionalInterface
-    interface Use {
+    interface Operation {
       int of(Dht dht, CommandPeer live, Output output);
     }
 
-    /** Leaves it to the servers to validate the values of these namespaces. */
-    int use(List<String> unvalidated, Use what) {
-      return use(options.peer().openNamespaces(unvalidated), what);
+    /**
+     * Runs an operation, leaving the validation of values in the given namespaces to the servers.
+     */
+    int run(List<String> unvalidated, Operation operation) {
+      return run(options.builder().openNamespaces(unvalidated), operation);
     }
 
-    int use(Use what) {
-      return use(options.peer(), what);
+    int run(Operation operation) {
+      return run(options.builder(), operation);
     }
 
-    private int use(PeerBuilder builder, Use what) {
+    private int run(PeerBuilder builder, Operation operation) {
       if (!options.hasSeeds()) {
         throw new CommandException(
-            ExitCode.USAGE, "there is nobody to ask; name a server of the DHT with --seed");
+            ExitCode.USAGE, "no DHT server to query; specify one with --seed");
       }
-      var output = console.output();
-      try (var live = CommandPeer.start(options.isInDht() ? builder : builder.dht(false))) {
+      var output = outputOptions.output();
+      try (var live = CommandPeer.start(options.hasDhtMode() ? builder : builder.dhtClient())) {
         if (output.isJson()) {
           live.announce(output, true);
         }
-        var unused = CommandFutures.await(live.peer().seeded(), "joining", ANSWER_S);
+        var unused = CommandFutures.await(live.peer().seeded(), "connecting to a seed", TIMEOUT_S);
         var dht = live.peer().dht();
-        return what.of(steps ? dht.watchedBy(Joining::tell) : dht, live, output);
+        return operation.of(steps ? dht.watchedBy(DhtSession::printStep) : dht, live, output);
       }
     }
 
-    private static void tell(Dht.Step step) {
+    private static String label(Dht.Step.What what) {
+      return switch (what) {
+        case ASKED -> "queried";
+        case ANSWERED -> "responded";
+        case FAILED -> "failed";
+      };
+    }
+
+    private static void printStep(Dht.Step step) {
       System.err.println(
           String.format(
               Locale.ROOT,
-              "%-8s %s%s",
-              step.what().name().toLowerCase(Locale.ROOT),
+              "%-9s %s%s",
+              label(step.what()),
               step.peer(),
-              step.what() == Dht.Step.What.ANSWERED ? " names " + step.closer() : ""));
+              step.what() == Dht.Step.What.ANSWERED ? ", closer peers: " + step.closer() : ""));
     }
   }
 
-  /** Turns the key arguments into bytes. */
-  static final class KeyForm {
+  /** Converts key arguments to DHT keys. */
+  static final class KeyParser {
     private static final Pattern LIKE_A_CID = Pattern.compile("(Qm|baf)\\w{40,}");
 
     @Option(
@@ -121,7 +135,9 @@ public final class DhtCommand implements Runnable {
     ValueKey valueKey(String text) {
       var parts = text.split("/", 3);
       if (parts.length < 3 || !parts[0].isEmpty()) {
-        throw new CommandException(ExitCode.USAGE, "a key is like /text/greeting, not " + text);
+        throw new CommandException(
+            ExitCode.USAGE,
+            "a key must have the form /NAMESPACE/NAME, such as /text/greeting, not " + text);
       }
       Bytes plain = Bytes.utf8(text);
       Bytes key = literal ? plain : Dht.valueKey(text);
@@ -129,7 +145,7 @@ public final class DhtCommand implements Runnable {
         return new ValueKey(key, List.of());
       }
       if (!literal && List.of("pk", "peer").contains(parts[1])) {
-        var unused = peerId(parts[2]); // throws, and names what is wrong with it
+        var unused = peerId(parts[2]); // throws a usage error that names the fault
       }
       if (!literal && parts[1].equals("ipns")) {
         System.err.println("kaiku: " + parts[2] + " is not an IPNS name; using it as plain text");
@@ -141,36 +157,37 @@ public final class DhtCommand implements Runnable {
   /**
    * The key of a value.
    *
-   * @param unvalidated its namespace, unless this peer knows how to validate its values
+   * @param unvalidated the key's namespace, or an empty list if this peer has a validator for it
    */
   record ValueKey(Bytes bytes, List<String> unvalidated) {}
 
   @Override
   public void run() {
     throw new CommandLine.ParameterException(
-        spec.commandLine(), "say find-peer, find-providers, provide, get, put or table");
+        spec.commandLine(),
+        "specify a subcommand: find-peer, find-providers, provide, get, put or table");
   }
 
-  @Command(name = "find-peer", description = "Find where a peer can be dialed.")
+  @Command(name = "find-peer", description = "Look up the addresses of a peer.")
   int findPeer(
-      @Parameters(paramLabel = "PEERID", description = "Who is sought.") String peer,
-      @Mixin Joining joining) {
-    var sought = peerId(peer);
-    return joining.use(
+      @Parameters(paramLabel = "PEERID", description = "The peer to look up.") String peer,
+      @Mixin DhtSession session) {
+    var target = peerId(peer);
+    return session.run(
         (dht, live, output) -> {
-          var found = dht.findPeer(sought).runWith(Sink.headOption(), live.peer().system());
-          var addresses = await(found, "the search").map(Located::addresses).orElse(List.of());
+          var found = dht.findPeer(target).runWith(Sink.headOption(), live.peer().system());
+          var addresses = await(found, "the lookup").map(Located::addresses).orElse(List.of());
           output.event(
               JsonFields.event("peer")
                   .put("peerId", peer)
                   .put("addresses", addresses.stream().map(Multiaddr::toString).toList()),
               () ->
                   addresses.isEmpty()
-                      ? "nobody knows " + peer
+                      ? "no addresses found for " + peer
                       : String.join(
                           System.lineSeparator(),
                           addresses.stream()
-                              .map(address -> address.withPeerId(sought).toString())
+                              .map(address -> address.withPeerId(target).toString())
                               .toList()));
           return addresses.isEmpty() ? ExitCode.FAILED : ExitCode.OK;
         });
@@ -178,46 +195,48 @@ public final class DhtCommand implements Runnable {
 
   @Command(
       name = "provide",
-      description = "Say that this peer has something, and be there for it until told to end.")
+      description =
+          "Announce this peer as a provider of some content, and keep running until interrupted.")
   int provide(
-      @Parameters(paramLabel = "NAME", description = NAME) String name,
-      @Mixin KeyForm form,
-      @Mixin Joining joining) {
-    var key = form.contentKey(name);
-    return joining.use(
+      @Parameters(paramLabel = "NAME", description = NAME_HELP) String name,
+      @Mixin KeyParser keys,
+      @Mixin DhtSession session) {
+    var key = keys.contentKey(name);
+    return session.run(
         (dht, live, output) -> {
-          int told = await(dht.provide(key), "providing");
+          int stored = await(dht.provide(key), "providing");
           output.event(
-              JsonFields.event("provided").put("name", name).put("told", told),
+              JsonFields.event("provided").put("name", name).put("told", stored),
               () ->
-                  told == 0
-                      ? "no server has stored the record; it is announced again once this peer has"
-                          + " an address (see --listen and --via); Ctrl-C ends that"
-                      : told
-                          + " peers know that "
+                  stored == 0
+                      ? "no server has stored the provider record; it is announced again once this"
+                          + " peer has an address (see --listen and --static-relay); press Ctrl-C"
+                          + " to stop"
+                      : stored
+                          + " peers stored the provider record of "
                           + live.peer().id()
-                          + " has it; Ctrl-C ends that");
-          awaitEnd();
+                          + "; press Ctrl-C to stop");
+          awaitShutdown();
           return ExitCode.OK;
         });
   }
 
-  @Command(name = "find-providers", description = "Find who has something.")
+  @Command(name = "find-providers", description = "Look up the providers of some content.")
   int findProviders(
-      @Parameters(paramLabel = "NAME", description = NAME) String name,
+      @Parameters(paramLabel = "NAME", description = NAME_HELP) String name,
       @Option(
               names = "--count",
               paramLabel = "N",
               defaultValue = "20",
-              description = "So many at most (default: ${DEFAULT-VALUE}).")
+              description = "Maximum number of providers (default: ${DEFAULT-VALUE}).")
           int count,
-      @Mixin KeyForm form,
-      @Mixin Joining joining) {
+      @Mixin KeyParser keys,
+      @Mixin DhtSession session) {
     if (count < 1) {
-      throw new CommandException(ExitCode.USAGE, "--count is at least 1");
+      throw new CommandException(ExitCode.USAGE, "--count must be at least 1");
     }
-    var key = form.contentKey(name);
-    return joining.use(
+    var key = keys.contentKey(name);
+    return session.run(
         (dht, live, output) -> {
           int found =
               await(
@@ -230,29 +249,29 @@ public final class DhtCommand implements Runnable {
                             return 1;
                           })
                       .runWith(Sink.fold(0, Integer::sum), live.peer().system()),
-                  "the search");
+                  "the lookup");
           output.notice(
               JsonFields.event("providers").put("count", found),
-              () -> found == 1 ? "1 peer has it" : found + " peers have it");
+              () -> found == 1 ? "1 provider found" : found + " providers found");
           return found > 0 ? ExitCode.OK : ExitCode.FAILED;
         });
   }
 
   @Command(name = "get", description = "Get the value of a key.")
   int get(
-      @Parameters(paramLabel = "KEY", description = KEY) String key,
+      @Parameters(paramLabel = "KEY", description = KEY_HELP) String key,
       @Option(
               names = "--output",
               paramLabel = "FILE",
               description = "Write the value to this file.")
           @Nullable Path file,
-      @Mixin KeyForm form,
-      @Mixin Joining joining) {
-    var parsed = form.valueKey(key);
-    return joining.use(
+      @Mixin KeyParser keys,
+      @Mixin DhtSession session) {
+    var parsed = keys.valueKey(key);
+    return session.run(
         parsed.unvalidated(),
         (dht, live, output) -> {
-          var value = await(dht.get(parsed.bytes()), "the search");
+          var value = await(dht.get(parsed.bytes()), "the lookup");
           if (file != null && value.isPresent()) {
             write(file, value.get());
           }
@@ -261,50 +280,48 @@ public final class DhtCommand implements Runnable {
                   .put("key", key)
                   .put("value", value.map(Bytes::utf8).orElse(null))
                   .put("base64", value.map(DhtCommand::base64).orElse(null)),
-              () ->
-                  value.map(bytes -> file == null ? bytes.utf8() : "").orElse("there is no value"));
+              () -> value.map(bytes -> file == null ? bytes.utf8() : "").orElse("no value found"));
           return value.isEmpty() ? ExitCode.FAILED : ExitCode.OK;
         });
   }
 
   @Command(
       name = "put",
-      description =
-          "Store a value of at most 8 KiB (IPNS: 10 KiB), which others keep for two days.")
+      description = "Store a value of at most 8 KiB (IPNS: 10 KiB). Servers keep it for two days.")
   int put(
-      @Parameters(index = "0", paramLabel = "KEY", description = KEY) String key,
+      @Parameters(index = "0", paramLabel = "KEY", description = KEY_HELP) String key,
       @Parameters(index = "1", arity = "0..1", paramLabel = "VALUE", description = "The value.")
           @Nullable String value,
-      @Option(names = "--file", paramLabel = "FILE", description = "The value is in this file.")
+      @Option(names = "--file", paramLabel = "FILE", description = "Read the value from this file.")
           @Nullable Path file,
-      @Mixin KeyForm form,
-      @Mixin Joining joining) {
+      @Mixin KeyParser keys,
+      @Mixin DhtSession session) {
     if ((value == null) == (file == null)) {
-      throw new CommandException(ExitCode.USAGE, "name a VALUE, or a --file that has it");
+      throw new CommandException(ExitCode.USAGE, "specify either VALUE or --file");
     }
     var bytes = file == null ? Bytes.utf8(String.valueOf(value)) : read(file);
-    var parsed = form.valueKey(key);
-    return joining.use(
+    var parsed = keys.valueKey(key);
+    return session.run(
         parsed.unvalidated(),
         (dht, live, output) -> {
-          int took = await(dht.put(parsed.bytes(), bytes), "storing");
+          int stored = await(dht.put(parsed.bytes(), bytes), "storing");
           output.event(
-              JsonFields.event("stored").put("key", key).put("took", took),
+              JsonFields.event("stored").put("key", key).put("took", stored),
               () ->
-                  took == 0
-                      ? "nobody took it: the servers may not know its namespace, or have a better"
-                          + " value"
-                      : took + " peers have it");
-          return took == 0 ? ExitCode.FAILED : ExitCode.OK;
+                  stored == 0
+                      ? "no server stored the value; the servers may not accept its namespace, or"
+                          + " may have a better value"
+                      : stored + " peers stored the value");
+          return stored == 0 ? ExitCode.FAILED : ExitCode.OK;
         });
   }
 
-  @Command(name = "table", description = "Show the servers that a peer knows once it has joined.")
-  int table(@Mixin Joining joining) {
-    return joining.use(
+  @Command(name = "table", description = "Join the DHT and print the resulting routing table.")
+  int table(@Mixin DhtSession session) {
+    return session.run(
         (dht, live, output) -> {
           await(dht.nearest(live.peer().id().bytes()), "joining the DHT");
-          var table = await(dht.table(), "reading the table");
+          var table = await(dht.table(), "reading the routing table");
           for (int shared = 0; shared < table.size(); shared++) {
             int bits = shared;
             for (var peer : table.get(shared)) {
@@ -317,11 +334,11 @@ public final class DhtCommand implements Runnable {
         });
   }
 
-  private static <T> T await(CompletionStage<T> stage, String what) {
-    return CommandFutures.await(stage, what, ANSWER_S);
+  private static <T> T await(CompletionStage<T> future, String operation) {
+    return CommandFutures.await(future, operation, TIMEOUT_S);
   }
 
-  private static void awaitEnd() {
+  private static void awaitShutdown() {
     try {
       new CountDownLatch(1).await();
     } catch (InterruptedException e) {
@@ -333,7 +350,8 @@ public final class DhtCommand implements Runnable {
     try {
       return PeerId.parse(text);
     } catch (MalformedException e) {
-      throw new CommandException(ExitCode.USAGE, text + " is no PeerId: " + e.getMessage(), e);
+      throw new CommandException(
+          ExitCode.USAGE, text + " is not a valid PeerId: " + e.getMessage(), e);
     }
   }
 
@@ -353,8 +371,7 @@ public final class DhtCommand implements Runnable {
     try {
       return Bytes.wrap(Files.readAllBytes(file));
     } catch (IOException e) {
-      throw new CommandException(
-          ExitCode.USAGE, "the file " + file + " cannot be read; name another", e);
+      throw new CommandException(ExitCode.USAGE, "cannot read " + file + "; correct --file", e);
     }
   }
 }

@@ -27,12 +27,12 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Finds peers by whatever exists. */
+/** Looks up peers and providers through the peerstore, mDNS and the DHT. */
 @Command(
     name = "discover",
     description = {
-      "Find where a peer is, or who has something, on the local network and in the DHT of a seed.",
-      "Without a name: show who is on the local network."
+      "Look up a peer, or the providers of some content, with mDNS and in the DHT of a seed.",
+      "Without TARGET, list the peers on the local network."
     },
     footer = {
       "",
@@ -40,82 +40,85 @@ import picocli.CommandLine.Parameters;
       "          kaiku discover 12D3KooW… --seed eu-1.example.org:4001"
     })
 public final class DiscoverCommand implements Callable<Integer> {
-  private static final long ANSWER_S = 10;
-  private static final Duration LOOK_AGAIN = Duration.ofMillis(500);
+  private static final long TIMEOUT_S = 10;
+  private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
 
   @Parameters(
       arity = "0..1",
-      paramLabel = "WHO",
-      description = "A PeerId, or the name of something that peers provide in the DHT.")
-  private @Nullable String who;
+      paramLabel = "TARGET",
+      description = "A PeerId, or the name of content that peers provide in the DHT.")
+  private @Nullable String target;
 
   @Option(
       names = "--wait",
       paramLabel = "SECONDS",
       defaultValue = "5",
-      description = "How long to look at most (default: ${DEFAULT-VALUE}).")
+      description = "Maximum time to search (default: ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
     if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
-    var output = console.output();
-    var builder = options.peer(CommandPeer.LOOPBACK).lan(true);
-    if (options.hasSeeds() && !options.isInDht()) {
-      builder.dht(false);
+    var output = outputOptions.output();
+    var builder = options.builder(CommandPeer.LOOPBACK).lan(true);
+    if (options.hasSeeds() && !options.hasDhtMode()) {
+      builder.dhtClient();
     }
     try (var live = CommandPeer.start(builder)) {
       if (output.isJson()) {
         live.announce(output, true);
       }
       if (options.hasSeeds()) {
-        var unused = CommandFutures.await(live.peer().seeded(), "joining", ANSWER_S);
+        var unused = CommandFutures.await(live.peer().seeded(), "connecting to a seed", TIMEOUT_S);
       }
       int count =
           CommandFutures.await(
-              found(live.peer())
+              results(live.peer())
                   .takeWithin(Duration.ofSeconds(waitSeconds))
                   .map(located -> print(located, output))
                   .runWith(Sink.fold(0, Integer::sum), live.peer().system()),
-              "the search",
-              waitSeconds + ANSWER_S);
+              "the lookup",
+              waitSeconds + TIMEOUT_S);
       output.notice(
           JsonFields.event("discovered").put("count", count),
           () ->
               switch (count) {
-                case 0 -> "nobody was found";
-                case 1 -> "1 answer";
-                default -> count + " answers";
+                case 0 -> "no peers found";
+                case 1 -> "1 result";
+                default -> count + " results";
               });
       return count == 0 ? ExitCode.FAILED : ExitCode.OK;
     }
   }
 
-  /** Until the time is up, for a peer may be found in several ways, and later. */
-  private Source<Located, NotUsed> found(Peer peer) {
+  /**
+   * Repeats the lookup indefinitely and emits each distinct result, because other sources may find
+   * a peer later.
+   */
+  private Source<Located, NotUsed> results(Peer peer) {
     Function<Peer, Source<Located, NotUsed>> search = search();
-    Set<Located> told = new HashSet<>(); // only for the stream
-    return Source.tick(Duration.ZERO, LOOK_AGAIN, peer)
+    Set<Located> seen = new HashSet<>(); // accessed only by the stream
+    return Source.tick(Duration.ZERO, RETRY_INTERVAL, peer)
         .flatMapConcat(search::apply)
-        .filter(told::add)
+        .filter(seen::add)
         .mapMaterializedValue(ticks -> NotUsed.getInstance());
   }
 
   private Function<Peer, Source<Located, NotUsed>> search() {
-    String sought = who;
-    if (sought == null) {
+    String query = target;
+    if (query == null) {
       return peer -> Source.from(peer.lan());
     }
     try {
-      PeerId id = PeerId.parse(sought);
+      PeerId id = PeerId.parse(query);
       return peer -> peer.find(id);
     } catch (MalformedException e) {
-      return peer -> peer.find(sought);
+      return peer -> peer.find(query);
     }
   }
 

@@ -44,17 +44,22 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Looks at this machine, its NAT and the way to a peer, and says what to do about each. */
+/**
+ * Diagnoses this host, its NAT and the connection to a peer, and prints a remedy for each problem.
+ */
 @Command(
     name = "doctor",
     description =
-        "Check this machine, its NAT and the way to a peer, and say what to do. Exits with 1 if a"
-            + " check fails.",
+        "Diagnose this host, its NAT and the connection to a peer, and suggest remedies. Exits with"
+            + " 1 if a check fails.",
     footer = {"", "Example: kaiku doctor relay.example.org:4001 --stun stun.example.org"})
 public final class DoctorCommand implements Callable<Integer> {
-  private static final long STEP_S = 30;
+  private static final long CHECK_TIMEOUT_S = 30;
 
-  /** A dial that a NAT drops takes 5 s to fail, and so does asking a router that is deaf. */
+  /**
+   * Exceeds the 5 s after which a dial that a NAT drops, or a request to an unresponsive gateway,
+   * times out.
+   */
   private static final long SETTLE_S = 9;
 
   private static final int UDP_BUFFER = 4 << 20;
@@ -63,19 +68,21 @@ public final class DoctorCommand implements Callable<Integer> {
       paramLabel = "ADDR",
       arity = "0..1",
       description =
-          "A peer to reach, which also tells what it sees of us: a multiaddr or host:port.")
+          "A peer to connect to, as a multiaddr or host:port. It also reports this host's observed"
+              + " address.")
   private @Nullable String address;
 
   @Option(
       names = "--lifetime",
       paramLabel = "SECONDS",
-      description = "With --stun: test for so long how long the NAT keeps a silent mapping.")
+      description =
+          "With --stun: spend up to this long measuring how long the NAT keeps an idle mapping.")
   private int lifetimeSeconds;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  private enum Verdict {
+  private enum Status {
     OK,
     NOTE,
     WARN,
@@ -88,93 +95,103 @@ public final class DoctorCommand implements Callable<Integer> {
   public Integer call() {
     Optional<Multiaddr> target =
         Optional.ofNullable(address).map(text -> AddressParser.parse("ADDR", text));
-    clock();
-    buffers();
+    checkClock();
+    checkUdpBuffers();
     boolean quic = hasQuic();
     try (var live =
         CommandPeer.start(
-            quic ? options.peer(options.everywhere(0)) : options.peer(CommandPeer.ANYWHERE))) {
+            quic
+                ? options.builder(options.wildcardAddresses(0))
+                : options.builder(CommandPeer.ALL_INTERFACES))) {
       Peer peer = live.peer();
-      say(
-          Verdict.OK,
+      report(
+          Status.OK,
           "addresses",
           peer.addresses().stream()
               .map(at -> at.withoutPeerId().toString())
               .collect(Collectors.joining(" ")));
       if (options.hasSeeds()) {
-        step("seeds", peer.seeded(), seed -> seed + " answers");
+        step("seeds", peer.seeded(), seed -> seed + " is reachable");
       }
-      if (dns(target) && address != null) {
-        step("connect", peer.connect(address), other -> other + " has proved who it is")
-            .ifPresent(other -> talk(peer, other));
+      if (checkDns(target) && address != null) {
+        step("connect", peer.connect(address), remote -> remote + " is connected and authenticated")
+            .ifPresent(remote -> checkConnection(peer, remote));
       }
-      nat(peer);
-      stun(peer);
-      mapping(peer);
+      checkNat(peer);
+      checkStun(peer);
+      checkPortMapping(peer);
     }
     return failed ? ExitCode.FAILED : ExitCode.OK;
   }
 
-  // This machine.
+  // Checks of this host
 
-  /** Vouchers of relays and certificates expire by the clock. */
-  private void clock() {
+  /** Checks the system clock, on which the expiry of relay vouchers and certificates depends. */
+  private void checkClock() {
     Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
     if (now.isBefore(Instant.parse("2026-01-01T00:00:00Z"))) {
-      say(Verdict.FAIL, "clock", now + " is before this program was made; set it, best by NTP");
+      report(
+          Status.FAIL,
+          "clock",
+          now + " is earlier than this release of Kaiku; set the clock, preferably with NTP");
       return;
     }
     switch (synchronised()) {
-      case "yes" -> say(Verdict.OK, "clock", now + ", synchronised");
-      case "no" -> say(Verdict.WARN, "clock", now + ", not synchronised: timedatectl set-ntp true");
+      case "yes" -> report(Status.OK, "clock", now + ", synchronised");
+      case "no" ->
+          report(Status.WARN, "clock", now + ", not synchronised; run timedatectl set-ntp true");
       default ->
-          say(Verdict.NOTE, "clock", now + "; the system does not say whether it is synchronised");
+          report(
+              Status.NOTE, "clock", now + "; cannot determine whether the clock is synchronised");
     }
   }
 
   private static String synchronised() {
-    try (var said =
+    try (var result =
         new ProcessBuilder("timedatectl", "show", "-p", "NTPSynchronized", "--value")
             .start()
             .inputReader(StandardCharsets.UTF_8)) {
-      return String.valueOf(said.readLine());
+      return String.valueOf(result.readLine());
     } catch (IOException noSystemd) {
       return "";
     }
   }
 
-  private void buffers() {
+  private void checkUdpBuffers() {
     try (var socket = new DatagramSocket()) {
       socket.setReceiveBufferSize(UDP_BUFFER);
       socket.setSendBufferSize(UDP_BUFFER);
       int given = Math.min(socket.getReceiveBufferSize(), socket.getSendBufferSize());
       String remedy =
-          ", so fast QUIC loses packets: sysctl -w net.core.rmem_max="
+          ", which drops QUIC packets at high rates; run sysctl -w net.core.rmem_max="
               + UDP_BUFFER
               + " net.core.wmem_max="
               + UDP_BUFFER;
-      say(
-          given < UDP_BUFFER ? Verdict.WARN : Verdict.OK,
+      report(
+          given < UDP_BUFFER ? Status.WARN : Status.OK,
           "udp-buffers",
           given / 1024 + " KiB" + (given < UDP_BUFFER ? remedy : ""));
     } catch (IOException e) {
-      say(Verdict.WARN, "udp-buffers", "there is no UDP here (" + e.getMessage() + "); use TCP");
+      report(
+          Status.WARN, "udp-buffers", "cannot open a UDP socket (" + e.getMessage() + "); use TCP");
     }
   }
 
   private boolean hasQuic() {
     try {
       CommandPeer.start(Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1")).close();
-      say(Verdict.OK, "quic", "its native library works");
+      report(Status.OK, "quic", "the native QUIC library is available");
       return true;
     } catch (KaikuException e) {
-      say(Verdict.WARN, "quic", String.valueOf(e.getMessage()));
+      report(Status.WARN, "quic", String.valueOf(e.getMessage()));
       return false;
     }
   }
 
-  /** Looks up the host of the target, or else {@code localhost}. */
-  private boolean dns(Optional<Multiaddr> target) {
+  /**
+   * Resolves the target's host name, or else {@code localhost}, and returns whether that succeeded.
+   */
+  private boolean checkDns(Optional<Multiaddr> target) {
     String name =
         target
             .map(at -> at.components().getFirst())
@@ -185,8 +202,8 @@ public final class DoctorCommand implements Callable<Integer> {
             .filter(host -> !host.startsWith("_"))
             .orElse("localhost");
     try {
-      say(
-          Verdict.OK,
+      report(
+          Status.OK,
           "dns",
           name
               + " is "
@@ -195,165 +212,182 @@ public final class DoctorCommand implements Callable<Integer> {
                   .toList());
       return true;
     } catch (UnknownHostException e) {
-      say(Verdict.FAIL, "dns", e.getMessage() + "; correct the name, or /etc/resolv.conf");
+      report(Status.FAIL, "dns", e.getMessage() + "; correct the name, or /etc/resolv.conf");
       return false;
     }
   }
 
-  // The way to a peer.
+  // Checks of the connection to the target
 
-  private void talk(Peer peer, PeerId other) {
+  private void checkConnection(Peer peer, PeerId remote) {
     step(
         "identify",
-        peer.identify(other),
-        said ->
-            said.agentVersion()
-                + said.observed().address().map(at -> " sees us at " + at).orElse(""));
-    boolean direct = CommandFutures.await(peer.reach().direct(other), "punching", STEP_S);
-    String how =
+        peer.identify(remote),
+        result ->
+            result.agentVersion()
+                + result.observed().address().map(at -> " observes this host at " + at).orElse(""));
+    boolean direct =
+        CommandFutures.await(peer.reach().direct(remote), "hole punching", CHECK_TIMEOUT_S);
+    String path =
         peer.reach().punches().stream()
-            .filter(one -> one.peer().equals(other))
+            .filter(punch -> punch.peer().equals(remote))
             .findFirst()
             .map(Object::toString)
             .orElse(
-                direct ? "direct" : "relayed: it has offered no public address to punch towards");
-    say(direct ? Verdict.OK : Verdict.WARN, "path", how);
+                direct
+                    ? "direct"
+                    : "relayed, because the remote peer offered no public address for hole"
+                        + " punching");
+    report(direct ? Status.OK : Status.WARN, "path", path);
     PingSummary pings =
-        CommandFutures.await(peer.ping(other, 1, Duration.ZERO, each -> {}), "the ping", STEP_S);
+        CommandFutures.await(
+            peer.ping(remote, 1, Duration.ZERO, each -> {}), "the ping", CHECK_TIMEOUT_S);
     if (pings.answered() == 0) {
-      say(
-          Verdict.FAIL,
+      report(
+          Status.FAIL,
           "ping",
-          "no answer; see whether the peer is frozen, or does not speak ping");
+          "no response; the peer may be frozen or may not support the ping protocol");
     } else {
-      say(Verdict.OK, "ping", pings.times().p50().toMillis() + " ms");
+      report(Status.OK, "ping", pings.times().p50().toMillis() + " ms");
     }
   }
 
-  // The NAT.
+  // Checks of the NAT
 
-  private void nat(Peer peer) {
+  private void checkNat(Peer peer) {
     Reach reach = peer.reach();
     boolean observed =
-        CommandFutures.await(peer.peers(), "reading the peerstore", STEP_S).stream()
-            .flatMap(other -> other.connections().stream())
+        CommandFutures.await(peer.peers(), "reading the peerstore", CHECK_TIMEOUT_S).stream()
+            .flatMap(remote -> remote.connections().stream())
             .anyMatch(link -> link.address().scope().isFar());
     if (observed) {
-      settle(
+      awaitCondition(
           () ->
               !reach.ports().isEmpty()
                   && reach.ports().stream()
                       .allMatch(port -> port.nat().filtering() != Nat.Filtering.UNKNOWN));
     }
     for (Port port : reach.ports()) {
-      say(verdictOn(port.nat()), "nat", port + "; " + adviceOn(port.nat()));
+      report(statusOf(port.nat()), "nat", port + "; " + adviceFor(port.nat()));
     }
     if (reach.ports().isEmpty()) {
-      say(
-          Verdict.NOTE,
+      report(
+          Status.NOTE,
           "nat",
-          "no peer has seen us from outside; name one with a public address, best three with"
-              + " --seed");
+          "no public peer has reported an observed address; specify one as ADDR, or preferably"
+              + " three with --seed");
     } else if (reach.ports().stream().noneMatch(port -> port.kind().isQuic())) {
-      say(
-          Verdict.NOTE,
+      report(
+          Status.NOTE,
           "nat",
-          "nobody has seen us over QUIC: UDP is blocked, or one side does not listen on it");
+          "no address was observed over QUIC: UDP is blocked, or one of the peers does not listen"
+              + " on QUIC");
     }
-    reach.relays().forEach(relay -> say(Verdict.OK, "relay", "others reach us through " + relay));
+    reach
+        .relays()
+        .forEach(relay -> report(Status.OK, "relay", "reachable through the relay " + relay));
   }
 
-  private void stun(Peer peer) {
+  private void checkStun(Peer peer) {
     if ("[]".equals(peer.settings().get("kaiku.reach.stun-servers"))) {
-      say(
-          Verdict.NOTE,
+      report(
+          Status.NOTE,
           "stun",
-          "not tried; --stun HOST also tests filtering, hairpin and lifetime");
+          "skipped; use --stun HOST to test filtering, hairpinning and mapping lifetime");
       return;
     }
     for (NatDiagnosis found :
         attempt("stun", peer.reach().diagnose(Duration.ofSeconds(lifetimeSeconds))).stream()
             .toList()) {
       if (found.hosts().isEmpty()) {
-        say(Verdict.WARN, "stun", "no server answers; if they run, UDP is blocked: use TCP");
+        report(
+            Status.WARN,
+            "stun",
+            "no STUN server responded; if they are running, UDP is blocked, so use TCP");
       } else {
-        say(verdictOn(found.nat()), "stun", found + "; " + adviceOn(found.nat()));
+        report(statusOf(found.nat()), "stun", found + "; " + adviceFor(found.nat()));
       }
-      found.remarks().forEach(remark -> say(Verdict.NOTE, "stun", remark));
+      found.remarks().forEach(remark -> report(Status.NOTE, "stun", remark));
     }
   }
 
-  private void mapping(Peer peer) {
+  private void checkPortMapping(Peer peer) {
     if (!"true".equals(peer.settings().get("kaiku.reach.port-mapping"))) {
-      say(
-          Verdict.NOTE,
+      report(
+          Status.NOTE,
           "mapping",
-          "not tried; --port-mapping asks the router to forward our ports");
+          "skipped; use --port-mapping to request port forwarding from the gateway");
       return;
     }
-    settle(() -> peer.reach().mapped().isPresent());
+    awaitCondition(() -> peer.reach().mapped().isPresent());
     peer.reach()
         .mapped()
         .ifPresentOrElse(
             mapped -> {
               boolean none = mapped.addresses().isEmpty();
-              say(
-                  none ? Verdict.WARN : Verdict.OK,
+              report(
+                  none ? Status.WARN : Status.OK,
                   "mapping",
                   (none ? "" : mapped.addresses() + " ") + mapped.how());
             },
             () ->
-                say(
-                    Verdict.NOTE,
+                report(
+                    Status.NOTE,
                     "mapping",
-                    "we listen at no private IPv4 address, or the router is slow"));
+                    "no result: this peer does not listen on a private IPv4 address, or the gateway"
+                        + " is slow"));
   }
 
-  private static Verdict verdictOn(Nat nat) {
-    return nat.mapping() == Nat.Mapping.ENDPOINT_DEPENDENT ? Verdict.WARN : Verdict.OK;
+  private static Status statusOf(Nat checkNat) {
+    return checkNat.mapping() == Nat.Mapping.ENDPOINT_DEPENDENT ? Status.WARN : Status.OK;
   }
 
-  private static String adviceOn(Nat nat) {
-    if (nat.filtering() == Nat.Filtering.ENDPOINT_INDEPENDENT) {
-      return "others can dial us";
+  private static String adviceFor(Nat checkNat) {
+    if (checkNat.filtering() == Nat.Filtering.ENDPOINT_INDEPENDENT) {
+      return "remote peers can dial this host";
     }
-    return switch (nat.mapping()) {
+    return switch (checkNat.mapping()) {
       case NONE, ENDPOINT_INDEPENDENT, SEQUENTIAL ->
-          "with a relay, holes can be punched to most peers";
+          "with a relay, hole punching works with most peers";
       case ENDPOINT_DEPENDENT ->
-          "most peers behind NATs stay relayed: forward a port, or run `kaiku relay --unlimited`";
-      case UNKNOWN -> "a second observer would tell the mapping";
+          "connections to most peers behind NATs stay relayed; forward a port, or run `kaiku relay"
+              + " --unlimited`";
+      case UNKNOWN -> "a second observing peer is needed to determine the mapping behaviour";
     };
   }
 
-  private static void settle(BooleanSupplier known) {
+  private static void awaitCondition(BooleanSupplier condition) {
     long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_S);
-    while (!known.getAsBoolean() && System.nanoTime() - endNanos < 0) {
+    while (!condition.getAsBoolean() && System.nanoTime() - endNanos < 0) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
     }
   }
 
   private <T> Optional<T> step(
-      String check, CompletionStage<T> stage, Function<T, String> finding) {
-    Optional<T> result = attempt(check, stage);
-    result.ifPresent(found -> say(Verdict.OK, check, finding.apply(found)));
+      String check, CompletionStage<T> future, Function<T, String> finding) {
+    Optional<T> result = attempt(check, future);
+    result.ifPresent(found -> report(Status.OK, check, finding.apply(found)));
     return result;
   }
 
-  /** Failures of a peer name the step of the handshake and the remedy themselves. */
-  private <T> Optional<T> attempt(String check, CompletionStage<T> stage) {
+  /**
+   * Awaits a check and reports its failure. The exception's message already names the failed step
+   * and the remedy.
+   */
+  private <T> Optional<T> attempt(String check, CompletionStage<T> future) {
     try {
-      return Optional.of(CommandFutures.await(stage, check, STEP_S + Math.max(0, lifetimeSeconds)));
+      return Optional.of(
+          CommandFutures.await(future, check, CHECK_TIMEOUT_S + Math.max(0, lifetimeSeconds)));
     } catch (KaikuException | CommandException e) {
-      say(Verdict.FAIL, check, String.valueOf(e.getMessage()));
+      report(Status.FAIL, check, String.valueOf(e.getMessage()));
       return Optional.empty();
     }
   }
 
-  private void say(Verdict verdict, String check, String finding) {
-    failed |= verdict == Verdict.FAIL;
-    String word = verdict.name().toLowerCase(Locale.ROOT);
-    console
+  private void report(Status status, String check, String finding) {
+    failed |= status == Status.FAIL;
+    String word = status.name().toLowerCase(Locale.ROOT);
+    outputOptions
         .output()
         .event(
             JsonFields.event("check")

@@ -11,7 +11,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicMessage;
@@ -23,40 +22,43 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
-/** Takes part in topics and prints their events, and as JSON also who comes and goes. */
+/**
+ * Subscribes to topics and prints their events. In JSON mode it also prints connections and remote
+ * subscriptions.
+ */
 final class EventPrinter {
   private final Output output;
   private final Peer peer;
-  private final long enough;
+  private final long limit;
 
-  /** Completes when enough events have been printed, or nobody reads them any more. */
+  /** Completes when the limit is reached or stdout is closed. */
   private final CompletableFuture<Void> done = new CompletableFuture<>();
 
   private long printed;
   private volatile boolean missed;
 
-  private EventPrinter(Output output, Peer peer, long enough) {
+  private EventPrinter(Output output, Peer peer, long limit) {
     this.output = output;
     this.peer = peer;
-    this.enough = enough;
+    this.limit = limit;
   }
 
   /**
-   * Prints until there are enough, or nobody reads any more.
+   * Prints events until the limit is reached or stdout is closed.
    *
-   * @param enough events; 0: no end
-   * @return the exit code, which says whether every event was printed
+   * @param limit the number of events to print, or 0 for no limit
+   * @return the exit code, which indicates failure if any event was missed
    */
   static int print(
-      CommandPeer live, TopicOptions options, List<String> topics, Output output, long enough)
+      CommandPeer live, TopicOptions options, List<String> topics, Output output, long limit)
       throws ExecutionException, InterruptedException {
-    var printer = new EventPrinter(output, live.peer(), enough);
+    var printer = new EventPrinter(output, live.peer(), limit);
     if (output.isJson()) {
       printPeers(live.peer(), output);
     }
     for (var name : topics) {
       var topic = options.topic(live, name);
-      var unused = topic.subscribe(Buffer.of(Overflow.BACKPRESSURE), printer.subscriber(name));
+      var unused = topic.subscribe(Buffer.spilling(), printer.subscriber(name));
       if (output.isJson()) {
         printSubscribers(topic, output);
       }
@@ -65,35 +67,35 @@ final class EventPrinter {
     return printer.missed ? ExitCode.FAILED : ExitCode.OK;
   }
 
-  /** Prints who connects and disconnects, beginning with those who are there. */
+  /** Prints each peer that connects or disconnects, starting with those already connected. */
   static void printPeers(Peer peer, Output output) {
     var unused =
         peer.onPeers(
             change -> {
               switch (change) {
-                case PeerChange.Connected(var who) ->
+                case PeerChange.Connected(var remote) ->
                     output.event(
-                        JsonFields.event("connected").put("peerId", who.toString()),
-                        () -> "connected " + who);
-                case PeerChange.Disconnected(var who, var how) ->
+                        JsonFields.event("connected").put("peerId", remote.toString()),
+                        () -> "connected " + remote);
+                case PeerChange.Disconnected(var remote, var reason) ->
                     output.event(
                         JsonFields.event("disconnected")
-                            .put("peerId", who.toString())
-                            .put("code", how.code().name())
-                            .put("reason", how.sentence()),
-                        () -> "disconnected " + who + ": " + how.sentence());
+                            .put("peerId", remote.toString())
+                            .put("code", reason.code().name())
+                            .put("reason", reason.sentence()),
+                        () -> "disconnected " + remote + ": " + reason.sentence());
               }
             });
   }
 
-  /** Prints each remote peer that subscribes to a topic we joined. */
+  /** Prints each remote peer that subscribes to the topic. */
   private static void printSubscribers(Topic topic, Output output) {
     var known = new HashSet<PeerId>();
     var unused =
         topic.onPeers(
-            now -> {
-              known.retainAll(now.peers());
-              for (var peer : now.peers()) {
+            current -> {
+              known.retainAll(current.peers());
+              for (var peer : current.peers()) {
                 if (known.add(peer)) {
                   output.event(
                       JsonFields.event("subscribed")
@@ -120,7 +122,12 @@ final class EventPrinter {
             missed = true;
             output.notice(
                 JsonFields.event("missed").put("topic", topic).put("count", count),
-                () -> "missed " + count + " events of " + topic + "; read faster");
+                () ->
+                    "missed "
+                        + count
+                        + " events of "
+                        + topic
+                        + " because the output was read too slowly");
           }
         }
       }
@@ -135,9 +142,12 @@ final class EventPrinter {
     };
   }
 
-  /** One at a time: topics have threads of their own, and the last event ends the command. */
+  /**
+   * Prints one event. It is synchronized because each topic has its own thread, and no event may
+   * follow the last one.
+   */
   private synchronized void print(TopicMessage message) {
-    if (enough > 0 && printed == enough) {
+    if (limit > 0 && printed == limit) {
       return;
     }
     printed++;
@@ -154,7 +164,7 @@ final class EventPrinter {
       fields.put("encoding", "base64");
     }
     output.event(fields, () -> data);
-    if (printed == enough || output.isBroken()) {
+    if (printed == limit || output.isBroken()) {
       done.complete(null);
     }
   }

@@ -14,60 +14,63 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** Asks a peer who it is. */
+/** Runs the identify protocol against a peer and prints the response. */
 @Command(
     name = "identify",
-    description = "Ask a peer who it is (/ipfs/id/1.0.0).",
+    description = "Print a peer's agent version, addresses and protocols (/ipfs/id/1.0.0).",
     footer = {"", "Example: kaiku identify eu-1.example.org:4001"})
 public final class IdentifyCommand implements Callable<Integer> {
-  private static final long ANSWER_S = 15;
+  private static final long TIMEOUT_S = 15;
 
-  @Parameters(paramLabel = "ADDR", description = "The peer: a multiaddr or host:port.")
+  @Parameters(paramLabel = "ADDR", description = "The remote peer, as a multiaddr or host:port.")
   private String address = "";
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    var target = CommandPeer.target(address);
-    var output = console.output();
-    try (var live = CommandPeer.start(options.peer())) {
+    var target = CommandPeer.checkAddress(address);
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder())) {
       if (output.isJson()) {
         live.announce(output, true);
       }
       var remote = live.connect(target);
-      var said = CommandFutures.await(live.peer().identify(remote), "identify", ANSWER_S);
-      output.event(fields(said), () -> text(said));
+      var identification =
+          CommandFutures.await(live.peer().identify(remote), "identify", TIMEOUT_S);
+      output.event(fields(identification), () -> text(identification));
       return ExitCode.OK;
     }
   }
 
-  private static JsonFields fields(Identification said) {
+  private static JsonFields fields(Identification identification) {
     return JsonFields.event("identify")
-        .put("peerId", said.peer().toString())
-        .put("agentVersion", said.agentVersion())
-        .put("protocolVersion", said.protocolVersion())
-        .put("protocols", said.protocols())
-        .put("addresses", said.addresses().stream().map(Multiaddr::toString).toList())
-        .put("observedAddress", said.observed().address().map(Multiaddr::toString).orElse(null))
-        .put("signedRecord", said.observed().signedRecord());
+        .put("peerId", identification.peer().toString())
+        .put("agentVersion", identification.agentVersion())
+        .put("protocolVersion", identification.protocolVersion())
+        .put("protocols", identification.protocols())
+        .put("addresses", identification.addresses().stream().map(Multiaddr::toString).toList())
+        .put(
+            "observedAddress",
+            identification.observed().address().map(Multiaddr::toString).orElse(null))
+        .put("signedRecord", identification.observed().signedRecord());
   }
 
-  private static String text(Identification said) {
+  private static String text(Identification identification) {
     var lines = new StringBuilder();
-    line(lines, "peer", said.peer().toString());
-    line(lines, "agent", said.agentVersion());
-    line(lines, "version", said.protocolVersion());
-    line(lines, "record", said.observed().signedRecord() ? "signed" : "none");
-    line(lines, "sees us at", said.observed().address().map(Multiaddr::toString).orElse(""));
-    said.addresses().forEach(address -> line(lines, "listens on", address.toString()));
-    said.protocols().forEach(protocol -> line(lines, "speaks", protocol));
+    line(lines, "peer", identification.peer().toString());
+    line(lines, "agent", identification.agentVersion());
+    line(lines, "version", identification.protocolVersion());
+    line(lines, "record", identification.observed().signedRecord() ? "signed" : "none");
+    line(
+        lines, "observed", identification.observed().address().map(Multiaddr::toString).orElse(""));
+    identification.addresses().forEach(address -> line(lines, "listens on", address.toString()));
+    identification.protocols().forEach(protocol -> line(lines, "protocol", protocol));
     return lines.toString().stripTrailing();
   }
 
   private static void line(StringBuilder lines, String name, String value) {
-    lines.append(
-        String.format(Locale.ROOT, "%-12s%s%n", name, value.isEmpty() ? "(not said)" : value));
+    lines.append(String.format(Locale.ROOT, "%-12s%s%n", name, value.isEmpty() ? "(none)" : value));
   }
 }

@@ -18,12 +18,15 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Makes and shows the key files that give a peer its PeerId, and makes keys of networks. */
+/**
+ * The {@code kaiku key} commands, which create and inspect peer keys and create pre-shared network
+ * keys.
+ */
 @Command(
     name = "key",
     description = {
-      "Make and show the key files that give a peer its PeerId,",
-      "and make the key that all members of a private network share."
+      "Create and inspect the key file that determines a PeerId,",
+      "or create the pre-shared key of a private network."
     },
     footer = {"", "Examples: kaiku key new eu-1.key", "          kaiku key network swarm.key"})
 public final class KeyCommand implements Runnable {
@@ -31,11 +34,14 @@ public final class KeyCommand implements Runnable {
 
   @Override
   public void run() {
-    throw new CommandLine.ParameterException(spec.commandLine(), "say new, show or network");
+    throw new CommandLine.ParameterException(
+        spec.commandLine(), "specify a subcommand: new, show or network");
   }
 
-  @Command(name = "new", description = "Make a key and write it to a file that only you can read.")
-  int make(
+  @Command(
+      name = "new",
+      description = "Generate a key and write it to a file that only its owner can read.")
+  int create(
       @Parameters(paramLabel = "FILE", description = "The file to write; it must not exist.")
           Path file,
       @Option(
@@ -45,8 +51,8 @@ public final class KeyCommand implements Runnable {
               description = "ed25519, secp256k1, ecdsa or rsa (default: ${DEFAULT-VALUE}).")
           String type,
       @Mixin PasswordOptions password,
-      @Mixin OutputOptions console) {
-    show(file, password.keys(file).create(keyType(type)), console);
+      @Mixin OutputOptions outputOptions) {
+    show(file, password.keys(file).create(keyType(type)), outputOptions);
     return ExitCode.OK;
   }
 
@@ -54,32 +60,33 @@ public final class KeyCommand implements Runnable {
   int show(
       @Parameters(paramLabel = "FILE", description = "The key file.") Path file,
       @Mixin PasswordOptions password,
-      @Mixin OutputOptions console) {
-    show(file, password.load(file), console);
+      @Mixin OutputOptions outputOptions) {
+    show(file, password.load(file), outputOptions);
     return ExitCode.OK;
   }
 
   @Command(
       name = "network",
       description =
-          "Make the key of a private network. Give each member a copy, and --network-key FILE.")
+          "Generate the pre-shared key of a private network. Start each member with a copy and"
+              + " --network-key FILE.")
   int network(
       @Parameters(paramLabel = "FILE", description = "The file to write; it must not exist.")
           Path file,
-      @Mixin OutputOptions console) {
+      @Mixin OutputOptions outputOptions) {
     Keys.createNetworkKey(file);
-    console
+    outputOptions
         .output()
         .event(
             JsonFields.event("networkKey").put("file", file.toString()),
-            () -> "network key  " + file + "  (who has it can join: keep it secret)");
+            () -> "network key  " + file + "  (keep it secret: it grants access to the network)");
     return ExitCode.OK;
   }
 
-  private static void show(Path file, Identity identity, OutputOptions console) {
+  private static void show(Path file, Identity identity, OutputOptions outputOptions) {
     var peerId = identity.peerId();
     var type = identity.publicKey().type().name().toLowerCase(Locale.ROOT);
-    console
+    outputOptions
         .output()
         .event(
             JsonFields.event("key")
@@ -96,7 +103,7 @@ public final class KeyCommand implements Runnable {
     } catch (IllegalArgumentException e) {
       throw new CommandException(
           ExitCode.USAGE,
-          "there is no key type " + name + "; use --type ed25519, secp256k1, ecdsa or rsa",
+          "unknown key type " + name + "; use --type ed25519, secp256k1, ecdsa or rsa",
           e);
     }
   }

@@ -12,25 +12,26 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** Waits for one substream of a protocol and connects it to the standard input and output. */
+/** Accepts one substream of a protocol and connects it to stdin and stdout. */
 @Command(
     name = "listen",
-    description = "Connect stdin and stdout to the first substream that a peer opens, then end.",
+    description =
+        "Connect stdin and stdout to the first inbound substream, and exit when it closes.",
     footer = {"", "Example: kaiku listen /backup/1.0.0 --listen /ip4/0.0.0.0/tcp/4001 | tar x"})
 public final class ListenCommand implements Callable<Integer>, ErrorReporter.BytesOnStdout {
   @Parameters(paramLabel = "PROTOCOL", description = "The protocol id, such as /chat/1.0.0.")
   private String protocol = "";
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() throws Exception {
     StdioPipe.checkProtocol(protocol);
-    var output = console.output();
+    var output = outputOptions.output();
     var first = new CompletableFuture<PeerSubstream>();
-    try (var live = CommandPeer.start(options.peer(CommandPeer.ANYWHERE))) {
-      var registration = live.peer().accept(substream -> take(first, substream), protocol);
+    try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
+      var registration = live.peer().accept(substream -> acceptFirst(first, substream), protocol);
       live.announce(output, false);
       var substream = first.get();
       registration.close();
@@ -38,7 +39,7 @@ public final class ListenCommand implements Callable<Integer>, ErrorReporter.Byt
     }
   }
 
-  private static void take(CompletableFuture<PeerSubstream> first, PeerSubstream substream) {
+  private static void acceptFirst(CompletableFuture<PeerSubstream> first, PeerSubstream substream) {
     if (!first.complete(substream)) {
       substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     }

@@ -19,7 +19,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Runs a peer until the process is told to end. */
+/** Runs a peer until the process receives SIGINT or SIGTERM. */
 @Command(
     name = "node",
     description = "Run a peer until SIGINT or SIGTERM.",
@@ -35,40 +35,42 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       names = "--config",
       paramLabel = "FILE",
       description =
-          "Settings in HOCON over those of reference.conf; below kaiku.options stands what these"
-              + " options say, such as data-centre = eu.")
+          "HOCON file that overrides reference.conf. Its section kaiku.options sets command-line"
+              + " options, such as data-centre = eu.")
   private @Nullable Path config;
 
-  @Option(names = "--echo", description = "Answer " + ECHO + ": send back what comes.")
+  @Option(
+      names = "--echo",
+      description = "Serve " + ECHO + ", which sends back all bytes that it receives.")
   private boolean echo;
 
   @Option(
       names = "--topic",
       paramLabel = "TOPIC",
       arity = "1..*",
-      description = "Take part in these topics and print their events.")
+      description = "Subscribe to these topics and print their events.")
   private List<String> topics = new ArrayList<>();
 
   @Option(
       names = "--log-level",
       paramLabel = "[LOGGER=]LEVEL",
       arity = "1..*",
-      description = "Log from these levels on, such as io.kaiku=INFO (default: WARN).")
+      description = "Set log levels, such as io.kaiku=INFO (default: WARN).")
   private List<String> logLevels = new ArrayList<>();
 
   @Spec private CommandSpec spec = CommandSpec.create();
   @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() throws Exception {
-    topicOptions.check();
+    topicOptions.validate();
     if (!logLevels.isEmpty()) {
-      Logging.levels(logLevels);
+      Logging.setLevels(logLevels);
     }
-    var output = console.output();
+    var output = outputOptions.output();
     boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
@@ -81,25 +83,25 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
                     ECHO);
       }
       var peer = live.peer();
-      Logging.origin(peer.id().toString(), peer.dataCentre(peer.id()));
+      Logging.setOrigin(peer.id().toString(), peer.dataCentre(peer.id()));
       var reload = new ConfigReloader(peer, spec);
       admin.start(live, reload::hasSeeds, reload, reload::settings);
       if (config != null) {
-        reload.atHangup(output); // before anybody hears that we are ready, for else it ends us
+        reload.reloadOnSighup(output); // before announcing readiness: an unhandled SIGHUP is fatal
       }
       live.announce(output, true);
       if (newKey) {
         output.notice(
             JsonFields.event("key").put("peerId", peer.id().toString()),
-            () -> "there was no key file, so one was made for this new peer");
+            () -> "the key file did not exist, so a new key was generated");
       }
       admin.announce(output);
       return EventPrinter.print(live, topicOptions, topics, output, 0);
     }
   }
 
-  PeerBuilder peer(PeerOptions given) {
-    return given.peerAsConfigured();
+  PeerBuilder peer(PeerOptions peerOptions) {
+    return peerOptions.builderWithoutDefaults();
   }
 
   List<String> seeds() {

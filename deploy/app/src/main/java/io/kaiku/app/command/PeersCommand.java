@@ -31,77 +31,80 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Joins a network and shows who is there. */
+/** Joins a network and lists its peers. */
 @Command(
     name = "peers",
-    description = "Join the network of a seed and show the peers it has.",
+    description = "Join the network of a seed and list its peers.",
     footer = {"", "Example: kaiku peers --seed eu-1.example.org:4001"})
 public final class PeersCommand implements Callable<Integer> {
-  private static final long ANSWER_S = 10;
-  private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long TIMEOUT_S = 10;
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /** The picture is whole when nothing new was heard of for this long. */
+  /** Discovery is considered complete when the list of peers has not changed for this long. */
   private static final long QUIET_NANOS = TimeUnit.MILLISECONDS.toNanos(1_500);
 
   @Option(
       names = "--wait",
       paramLabel = "SECONDS",
       defaultValue = "5",
-      description = "How long to listen for peers at most (default: ${DEFAULT-VALUE}).")
+      description = "Maximum time to discover peers (default: ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
   @Option(
       names = "--why",
       paramLabel = "PEER",
-      description = "Reach this PeerId, and show the odds and the evidence behind each decision.")
-  private @Nullable String why;
+      description =
+          "Connect to this PeerId and explain each dialing decision, with its success probability"
+              + " and evidence.")
+  private @Nullable String explainPeer;
 
   @Option(
       names = "--admin",
       paramLabel = "[HOST:]PORT",
-      description = "With --why: show the decisions of the node that serves there.")
+      description =
+          "With --explain: show the decisions of the running node with this admin address.")
   private @Nullable String admin;
 
   @Option(
       names = "--admin-token-file",
       paramLabel = "FILE",
-      description =
-          "With --admin: the file with a token of that node, if it requires one for reading.")
+      description = "With --admin: file with a token of that node, if it requires one for reading.")
   private @Nullable Path tokenFile;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    PeerId sought = why == null ? null : peerId(why);
-    if (sought != null && admin != null) {
-      return explain(ReachabilityReport.why(admin, tokenFile, sought));
+    PeerId target = explainPeer == null ? null : peerId(explainPeer);
+    if (target != null && admin != null) {
+      return explain(ReachabilityReport.decisions(admin, tokenFile, target));
     }
     if (!options.hasSeeds()) {
       throw new CommandException(
-          ExitCode.USAGE, "there is nobody to ask; name a running peer with --seed");
+          ExitCode.USAGE, "no peer to query; specify a running peer with --seed");
     }
     if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
-    var output = console.output();
+    var output = outputOptions.output();
     try (var live =
-        CommandPeer.start(sought == null ? options.peer() : options.peer(CommandPeer.ANYWHERE))) {
+        CommandPeer.start(
+            target == null ? options.builder() : options.builder(CommandPeer.ALL_INTERFACES))) {
       if (output.isJson()) {
         live.announce(output, true);
       }
-      var unused = CommandFutures.await(live.peer().seeded(), "joining", ANSWER_S);
-      var peers = settled(live.peer());
-      if (sought != null) {
+      var unused = CommandFutures.await(live.peer().seeded(), "connecting to a seed", TIMEOUT_S);
+      var peers = discoverPeers(live.peer());
+      if (target != null) {
         var reach = live.peer().reach();
-        var over =
+        var connected =
             live.peer()
-                .connect(sought)
+                .connect(target)
                 .thenCompose(reach::direct)
                 .exceptionally(unreachable -> false);
-        var unusedPath = CommandFutures.await(over, "reaching it", 6 * ANSWER_S);
-        return explain(ReachabilityReport.why(reach, sought));
+        var unusedPath = CommandFutures.await(connected, "connecting to the peer", 6 * TIMEOUT_S);
+        return explain(ReachabilityReport.decisions(reach, target));
       }
       var roundTrips = roundTrips(live.peer(), peers);
       for (var peer : peers) {
@@ -120,7 +123,7 @@ public final class PeersCommand implements Callable<Integer> {
     try {
       return PeerId.parse(text);
     } catch (MalformedException e) {
-      throw new CommandException(ExitCode.USAGE, "--why needs a PeerId: " + e.getMessage(), e);
+      throw new CommandException(ExitCode.USAGE, "--explain needs a PeerId: " + e.getMessage(), e);
     }
   }
 
@@ -128,12 +131,14 @@ public final class PeersCommand implements Callable<Integer> {
     if (decisions.isEmpty()) {
       throw new CommandException(
           ExitCode.FAILED,
-          "nothing was decided about " + why + ": it has dialed us, or no address of it is known");
+          "no dialing decisions are recorded for "
+              + explainPeer
+              + ": its connection is inbound, or it has no known address");
     }
     for (JsonNode decision : decisions) {
       var fields = JsonFields.event("decision");
-      decision.properties().forEach(one -> fields.put(one.getKey(), one.getValue()));
-      console
+      decision.properties().forEach(field -> fields.put(field.getKey(), field.getValue()));
+      outputOptions
           .output()
           .event(
               fields,
@@ -145,17 +150,17 @@ public final class PeersCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  private List<RemotePeer> settled(Peer peer) {
+  private List<RemotePeer> discoverPeers(Peer peer) {
     long start = System.nanoTime();
-    long since = start;
+    long lastChange = start;
     var known = peers(peer);
     for (long now = start;
-        now - start < TimeUnit.SECONDS.toNanos(waitSeconds) && now - since < QUIET_NANOS;
+        now - start < TimeUnit.SECONDS.toNanos(waitSeconds) && now - lastChange < QUIET_NANOS;
         now = System.nanoTime()) {
-      LockSupport.parkNanos(LOOK_NANOS);
+      LockSupport.parkNanos(POLL_NANOS);
       var latest = peers(peer);
       if (!labels(known).equals(labels(latest))) {
-        since = now;
+        lastChange = now;
       }
       known = latest;
     }
@@ -163,14 +168,17 @@ public final class PeersCommand implements Callable<Integer> {
   }
 
   private static List<RemotePeer> peers(Peer peer) {
-    return CommandFutures.await(peer.peers(), "reading the peerstore", ANSWER_S);
+    return CommandFutures.await(peer.peers(), "reading the peerstore", TIMEOUT_S);
   }
 
   private static Map<PeerId, RemotePeer.Labels> labels(List<RemotePeer> peers) {
     return peers.stream().collect(Collectors.toMap(RemotePeer::id, RemotePeer::labels));
   }
 
-  /** One ping to each that is connected, all at the same time: milliseconds, or null if lost. */
+  /**
+   * Pings all connected peers concurrently. Each future yields the RTT in milliseconds, or null if
+   * the ping was lost.
+   */
   private static Map<PeerId, CompletableFuture<@Nullable Double>> roundTrips(
       Peer self, List<RemotePeer> peers) {
     var pings = new HashMap<PeerId, CompletableFuture<@Nullable Double>>();
@@ -184,7 +192,7 @@ public final class PeersCommand implements Callable<Integer> {
                     summary ->
                         summary.answered() == 0 ? null : summary.times().p50().toNanos() / 1e6)
                 .exceptionally(failure -> null)
-                .completeOnTimeout(null, ANSWER_S, TimeUnit.SECONDS));
+                .completeOnTimeout(null, TIMEOUT_S, TimeUnit.SECONDS));
       }
     }
     return pings;

@@ -21,16 +21,16 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Measures round trips to a peer. */
+/** Measures the round-trip time to a peer. */
 @Command(
     name = "ping",
-    description = "Measure round trips to a peer (/ipfs/ping/1.0.0).",
+    description = "Measure the round-trip time to a peer (/ipfs/ping/1.0.0).",
     footer = {"", "Example: kaiku ping eu-1.example.org:4001 --count 10"})
 public final class PingCommand implements Callable<Integer> {
-  /** How long one ping may take, with room for the deadline of the protocol. */
-  private static final long PING_S = 15;
+  /** The time allowed per ping, which exceeds the protocol's own timeout. */
+  private static final long PING_TIMEOUT_S = 15;
 
-  @Parameters(paramLabel = "ADDR", description = "The peer: a multiaddr or host:port.")
+  @Parameters(paramLabel = "ADDR", description = "The remote peer, as a multiaddr or host:port.")
   private String address = "";
 
   @Option(
@@ -44,28 +44,28 @@ public final class PingCommand implements Callable<Integer> {
       names = "--interval",
       paramLabel = "MILLIS",
       defaultValue = "500",
-      description = "From one ping to the next (default: ${DEFAULT-VALUE} ms).")
+      description = "Time between pings (default: ${DEFAULT-VALUE} ms).")
   private long intervalMs;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
     if (count < 1 || intervalMs < 0) {
       throw new CommandException(
-          ExitCode.USAGE, "--count is at least 1, and --interval at least 0");
+          ExitCode.USAGE, "--count must be at least 1, and --interval at least 0");
     }
-    var target = CommandPeer.target(address);
-    var output = console.output();
-    try (var live = CommandPeer.start(options.peerFor(address))) {
+    var target = CommandPeer.checkAddress(address);
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builderForDialing(address))) {
       if (output.isJson()) {
         live.announce(output, true);
       }
       var remote = live.connect(target);
       var sequence = new AtomicInteger();
-      var unread = new CompletableFuture<Integer>();
-      var over =
+      var outputClosed = new CompletableFuture<Integer>();
+      var finished =
           live.peer()
               .ping(
                   remote,
@@ -74,7 +74,7 @@ public final class PingCommand implements Callable<Integer> {
                   result -> {
                     print(output, remote, sequence.incrementAndGet(), result);
                     if (output.isBroken()) {
-                      unread.complete(ExitCode.OK);
+                      outputClosed.complete(ExitCode.OK);
                     }
                   })
               .thenApply(
@@ -83,9 +83,9 @@ public final class PingCommand implements Callable<Integer> {
                     return summary.failed() == 0 ? ExitCode.OK : ExitCode.FAILED;
                   });
       return CommandFutures.await(
-          over.applyToEither(unread, exitCode -> exitCode),
+          finished.applyToEither(outputClosed, exitCode -> exitCode),
           "pinging " + remote,
-          count * (intervalMs / 1000 + PING_S));
+          count * (intervalMs / 1000 + PING_TIMEOUT_S));
     }
   }
 

@@ -43,15 +43,16 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Publishes lines of text. */
+/** Publishes each argument, or each line of stdin, as an event. */
 @Command(
     name = "pub",
-    description = "Publish lines of text as events; success means that each was taken by a peer.",
+    description =
+        "Publish lines of text as events. Succeeds if every event was sent to at least one peer.",
     footer = {"", "Example: kaiku pub news \"hello world\" --seed eu-1.example.org:4001"})
 public final class PubCommand implements Callable<Integer> {
-  private static final long PONG_S = 5;
-  private static final int AT_A_TIME = 64;
-  private static final int MAX_LINE = 4 << 20;
+  private static final long PING_TIMEOUT_S = 5;
+  private static final int MAX_IN_FLIGHT = 64;
+  private static final int MAX_LINE_BYTES = 4 << 20;
 
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic.")
   private String topic = "";
@@ -60,94 +61,100 @@ public final class PubCommand implements Callable<Integer> {
       index = "1..*",
       paramLabel = "EVENT",
       converter = AsTyped.class,
-      description = "The events, one a line (default: the lines of stdin).")
+      description = "The events to publish (default: one per line of stdin).")
   private List<Bytes> events = new ArrayList<>();
 
   @Option(
       names = "--wait",
       paramLabel = "SECONDS",
       defaultValue = "20",
-      description = "How long to wait for a first peer (default: ${DEFAULT-VALUE}).")
+      description = "Maximum time to wait for a subscriber (default: ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  /** Events that may be under way; whoever has all places sees what became of every event. */
-  private final Semaphore places = new Semaphore(AT_A_TIME);
+  /** Limits the events in flight. Acquiring all permits makes the results of all events visible. */
+  private final Semaphore permits = new Semaphore(MAX_IN_FLIGHT);
 
-  private final Set<PeerId> takers = new TreeSet<>();
-  private final Set<String> beyond = new TreeSet<>();
+  private final Set<PeerId> recipients = new TreeSet<>();
+  private final Set<String> remoteDataCentres = new TreeSet<>();
   private long accepted;
   private long failed;
   private @Nullable Throwable lastFailure;
-  private volatile boolean unheard;
+  private volatile boolean noRecipients;
 
   @Override
   public Integer call() throws IOException {
-    topicOptions.check();
+    topicOptions.validate();
     if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait is at least 1 second");
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
-    if (!options.canMeet()) {
+    if (!options.canFindPeers()) {
       throw new CommandException(
-          ExitCode.USAGE, "nobody could hear it; name a peer with --seed, or --listen for some");
+          ExitCode.USAGE,
+          "no peer could receive the events; specify one with --seed, or accept connections with"
+              + " --listen");
     }
-    var output = console.output();
-    try (var live = CommandPeer.start(options.peer())) {
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder())) {
       var peer = live.peer();
       if (output.isJson()) {
         live.announce(output, true);
         EventPrinter.printPeers(peer, output);
       }
       var joined = topicOptions.topic(live, topic);
-      var nobody = awaitPeer(peer);
+      var notReady = awaitSubscriber(peer);
       publishAll(joined);
-      awaitArrived(peer);
+      awaitArrival(peer);
       summarise(peer, output);
       if (failed > 0) {
-        throw nobody.orElseGet(this::failure);
+        throw notReady.orElseGet(this::failure);
       }
       return ExitCode.OK;
     }
   }
 
-  /** Why no peer is there after that time, if none is. */
-  private Optional<RuntimeException> awaitPeer(Peer peer) {
+  /** Waits for a subscriber, and returns the failure if none appears in time. */
+  private Optional<RuntimeException> awaitSubscriber(Peer peer) {
     try {
       var unused = Blocking.join(peer.topic(topic).ready(1, Duration.ofSeconds(waitSeconds)));
       return Optional.empty();
-    } catch (KaikuException.NotReady nobody) {
+    } catch (KaikuException.NotReady notReady) {
       throwIfSeedsAreDown(peer);
-      return Optional.of(nobody);
+      return Optional.of(notReady);
     }
   }
 
-  /** Who cannot reach a seed should be told of that, and not of a topic without peers. */
+  /**
+   * Throws the dial failure if no seed is reachable, which explains more than a lack of subscribers
+   * does.
+   */
   private void throwIfSeedsAreDown(Peer peer) {
     var seeded = peer.seeded().toCompletableFuture();
     if (options.hasSeeds()
         && seeded.isCompletedExceptionally()
-        && ErrorReporter.cause(seeded.exceptionNow()) instanceof KaikuException unreachable) {
+        && ErrorReporter.unwrap(seeded.exceptionNow()) instanceof KaikuException unreachable) {
       throw unreachable;
     }
   }
 
-  /** Returns when all lines are published, or when an event has found nobody. */
-  private void publishAll(Topic to) throws IOException {
-    var lines = TextReader.ofPayloads(input(), MAX_LINE);
-    for (var line = lines.nextLine(); line != null && !unheard; line = lines.nextLine()) {
-      places.acquireUninterruptibly();
+  /** Publishes all lines and awaits their results. Stops early if an event has no recipient. */
+  private void publishAll(Topic target) throws IOException {
+    var lines = TextReader.ofPayloads(input(), MAX_LINE_BYTES);
+    for (var line = lines.nextLine(); line != null && !noRecipients; line = lines.nextLine()) {
+      permits.acquireUninterruptibly();
       var unused =
-          to.publish(line.bytes())
+          target
+              .publish(line.bytes())
               .whenComplete(
-                  (handed, failure) -> {
-                    answered(handed, failure);
-                    places.release();
+                  (result, failure) -> {
+                    onResult(result, failure);
+                    permits.release();
                   });
     }
-    places.acquireUninterruptibly(AT_A_TIME);
+    permits.acquireUninterruptibly(MAX_IN_FLIGHT);
   }
 
   /** Returns stdin, or the arguments as lines. */
@@ -175,60 +182,62 @@ public final class PubCommand implements Callable<Integer> {
     }
   }
 
-  private synchronized void answered(@Nullable Handed handed, @Nullable Throwable failure) {
-    if (handed == null) {
+  private synchronized void onResult(@Nullable Handed result, @Nullable Throwable failure) {
+    if (result == null) {
       failed++;
-      lastFailure = failure == null ? null : ErrorReporter.cause(failure);
-    } else if (handed.received().isEmpty() && handed.sent().isEmpty()) {
+      lastFailure = failure == null ? null : ErrorReporter.unwrap(failure);
+    } else if (result.received().isEmpty() && result.sent().isEmpty()) {
       failed++;
-      unheard = true;
+      noRecipients = true;
       lastFailure =
           new CommandException(ExitCode.FAILED, "no peer subscribes to " + topic + " any more");
     } else {
       accepted++;
-      takers.addAll(handed.received());
-      takers.addAll(handed.sent());
-      beyond.addAll(handed.beyond());
+      recipients.addAll(result.received());
+      recipients.addAll(result.sent());
+      remoteDataCentres.addAll(result.beyond());
     }
   }
 
   /**
-   * Waits until what was written has arrived: pongs come after it. That it is also read, the stop
-   * of the peer waits for, as far as the other libraries let it. One that is gone is not waited
-   * for.
+   * Waits until the events have reached each recipient, by sending a ping behind them. Disconnected
+   * peers are skipped. Stopping the peer then waits until the events have also been read, as far as
+   * other libp2p implementations allow.
    */
-  private void awaitArrived(Peer peer) {
+  private void awaitArrival(Peer peer) {
     var pongs =
-        takers.stream()
-            .map(taker -> peer.ping(taker, 1, Duration.ZERO, pong -> {}).toCompletableFuture())
+        recipients.stream()
+            .map(
+                recipient ->
+                    peer.ping(recipient, 1, Duration.ZERO, pong -> {}).toCompletableFuture())
             .map(pong -> pong.handle((summary, failure) -> true))
             .toArray(CompletableFuture<?>[]::new);
-    CompletableFuture.allOf(pongs).completeOnTimeout(null, PONG_S, TimeUnit.SECONDS).join();
+    CompletableFuture.allOf(pongs).completeOnTimeout(null, PING_TIMEOUT_S, TimeUnit.SECONDS).join();
   }
 
   private void summarise(Peer peer, Output output) {
-    var dataCentres = new TreeSet<>(peer.dataCentres(takers).toCompletableFuture().join());
-    dataCentres.addAll(beyond);
+    var dataCentres = new TreeSet<>(peer.dataCentres(recipients).toCompletableFuture().join());
+    dataCentres.addAll(remoteDataCentres);
     output.event(
         JsonFields.event("published")
             .put("topic", topic)
             .put("events", accepted + failed)
             .put("accepted", accepted)
             .put("failed", failed)
-            .put("peers", takers.size())
+            .put("peers", recipients.size())
             .put("dataCentres", dataCentres),
         () ->
             String.format(
                 Locale.ROOT,
-                "%d events to %d peers%s",
+                "published %d events to %d peers%s",
                 accepted,
-                takers.size(),
+                recipients.size(),
                 dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres)));
   }
 
   private RuntimeException failure() {
     return lastFailure instanceof RuntimeException known
         ? known
-        : new CommandException(ExitCode.FAILED, failed + " events were taken by no peer");
+        : new CommandException(ExitCode.FAILED, failed + " events were not sent to any peer");
   }
 }

@@ -10,30 +10,31 @@ import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** A node that is a relay. */
+/** Runs a node with the circuit relay v2 service enabled. */
 @Command(
     name = "relay",
     description =
-        "Run a relay, through which peers behind NATs meet and punch holes; on port 4001 of TCP and"
-            + " QUIC unless told.",
+        "Run a circuit relay, through which peers behind NATs connect and coordinate hole punching."
+            + " Listens on TCP and QUIC port 4001 by default.",
     footer = {"", "Example: kaiku relay --key relay.key --network-key network.key --unlimited"})
 public final class RelayCommand extends NodeCommand {
   @Option(
       names = "--unlimited",
       description =
-          "Limit neither time nor bytes of circuits, and take thousands of peers: for a network of"
-              + " your own (default: 2 minutes and 128 KiB, 128 peers, 8 of one address).")
+          "Remove the duration and data limits of circuits and accept thousands of reservations;"
+              + " meant for private networks (default: 2 minutes and 128 KiB per circuit, 128"
+              + " reservations, 8 per IP address).")
   private boolean unlimited;
 
   @Option(
       names = "--trust",
       paramLabel = "PEERID",
       arity = "1..*",
-      description = "Do not limit the circuits of these peers.")
+      description = "Exempt the circuits of these peers from the limits.")
   private List<String> trusted = new ArrayList<>();
 
   @Override
-  PeerBuilder peer(PeerOptions given) {
+  PeerBuilder peer(PeerOptions peerOptions) {
     Map<String, Object> serve = new HashMap<>();
     if (unlimited) {
       serve.putAll(
@@ -52,8 +53,8 @@ public final class RelayCommand extends NodeCommand {
     if (!trusted.isEmpty()) {
       serve.put("trusted", trusted);
     }
-    return given
-        .peer(given.everywhere(4001))
+    return peerOptions
+        .builder(peerOptions.wildcardAddresses(4001))
         .relay(true)
         .config(ConfigFactory.parseMap(serve).atPath("kaiku.relay.serve"));
   }

@@ -13,24 +13,26 @@ import java.util.concurrent.ExecutionException;
 import org.apache.pekko.stream.javadsl.StreamConverters;
 
 /**
- * The standard input and output as a substream, back-pressured both ways: the end of the input
- * closes our direction, and the end of theirs closes the output.
+ * Connects stdin and stdout to a substream, with back-pressure in both directions. The end of stdin
+ * half-closes the substream, and the remote peer's half-close closes stdout.
  */
 final class StdioPipe {
   private static final int CHUNK_BYTES = 64 << 10;
 
   private StdioPipe() {}
 
-  /** Refuses what is no protocol id; to be asked before the peer starts. */
+  /** Throws a usage error if the protocol id is invalid. Call it before starting the peer. */
   static void checkProtocol(String protocol) {
     if (!protocol.startsWith("/") || protocol.length() < 2) {
       throw new CommandException(
           ExitCode.USAGE,
-          "'" + protocol + "' is no protocol id; one begins with a slash, such as /echo/1.0.0");
+          "'"
+              + protocol
+              + "' is not a protocol id; it must start with a slash, such as /echo/1.0.0");
     }
   }
 
-  /** Runs until both directions have ended; the result is the exit code. */
+  /** Copies bytes until both directions are closed, and returns the exit code. */
   static int run(Peer peer, PeerSubstream substream) {
     var written =
         StreamConverters.fromInputStream(() -> new FileInputStream(FileDescriptor.in), CHUNK_BYTES)
@@ -49,7 +51,7 @@ final class StdioPipe {
     } catch (ExecutionException e) {
       substream.reset(ErrorCode.NO_ERROR);
       throw new CommandException(
-          ExitCode.FAILED, String.valueOf(ErrorReporter.cause(e).getMessage()), e);
+          ExitCode.FAILED, String.valueOf(ErrorReporter.unwrap(e).getMessage()), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       substream.reset(ErrorCode.NO_ERROR);

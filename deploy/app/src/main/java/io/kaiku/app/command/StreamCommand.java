@@ -10,13 +10,16 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Connects the standard input and output to a substream of a peer. */
+/** Opens a substream to a peer and connects it to stdin and stdout. */
 @Command(
     name = "stream",
     description = "Connect stdin and stdout to a substream of a peer: netcat over libp2p.",
     footer = {"", "Example: tar c . | kaiku stream eu-1.example.org:4001 /backup/1.0.0"})
 public final class StreamCommand implements Callable<Integer>, ErrorReporter.BytesOnStdout {
-  @Parameters(index = "0", paramLabel = "ADDR", description = "The peer: a multiaddr or host:port.")
+  @Parameters(
+      index = "0",
+      paramLabel = "ADDR",
+      description = "The remote peer, as a multiaddr or host:port.")
   private String address = "";
 
   @Parameters(
@@ -27,18 +30,20 @@ public final class StreamCommand implements Callable<Integer>, ErrorReporter.Byt
 
   @Option(
       names = "--limited",
-      description = "Also use a relay that limits time and bytes (usually 2 minutes and 128 KiB).")
+      description =
+          "Allow a relayed connection with duration and data limits (usually 2 minutes and 128"
+              + " KiB).")
   private boolean limited;
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    var target = CommandPeer.target(address);
+    var target = CommandPeer.checkAddress(address);
     StdioPipe.checkProtocol(protocol);
-    var output = console.output();
-    try (var live = CommandPeer.start(options.peerFor(address))) {
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builderForDialing(address))) {
       if (output.isJson()) {
         live.announce(output, false);
       }

@@ -14,10 +14,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Prints the events of topics. */
+/** Subscribes to topics and prints their events. */
 @Command(
     name = "sub",
-    description = "Print the events of topics, one a line.",
+    description = "Subscribe to topics and print their events, one per line.",
     footer = {"", "Example: kaiku sub news --seed eu-1.example.org:4001 --count 10 --json"})
 public final class SubCommand implements Callable<Integer> {
   @Parameters(paramLabel = "TOPIC", arity = "1..*", description = "The topics.")
@@ -26,21 +26,21 @@ public final class SubCommand implements Callable<Integer> {
   @Option(
       names = "--count",
       paramLabel = "N",
-      description = "End after so many events (default: never).")
+      description = "Exit after this many events (default: no limit).")
   private long count;
 
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() throws Exception {
-    topicOptions.check();
+    topicOptions.validate();
     if (count < 0) {
-      throw new CommandException(ExitCode.USAGE, "--count is at least 1, or 0 for no end");
+      throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
     }
-    var output = console.output();
-    try (var live = CommandPeer.start(options.peer(CommandPeer.ANYWHERE))) {
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       live.announce(output, output.isJson());
       return EventPrinter.print(live, topicOptions, topics, output, count);
     }

@@ -1,4 +1,4 @@
-/** The commands, one class each. */
+/** The commands that run a node or talk to remote peers, one class each. */
 @NullMarked
 package io.kaiku.app.command;
 

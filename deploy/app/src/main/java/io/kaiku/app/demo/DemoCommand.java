@@ -27,73 +27,75 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * Three data centres of two peers each, which are processes that know only the first one's address
- * and become one mesh. Every event is expected at all others that are in it by then, unless people
- * break something by the page. However this process ends, theirs end with it.
+ * Runs six peers in three data centres as child processes, which form one mesh from a single seed.
+ * Each event must reach every peer that had joined when it was published, unless the user injects
+ * faults. The child processes exit with this process, however it ends.
  */
 @Command(
     name = "demo",
-    description = "Start three data centres that become one mesh and exchange events.",
+    description =
+        "Run six peers in three data centres on this machine, and exchange events among them.",
     footer = {"", "Example: kaiku demo --seconds 30 --rate 200"})
 public final class DemoCommand implements Callable<Integer> {
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   static final int PEERS = 2 * DATA_CENTRES.size();
 
-  private static final long START_S = 120;
+  private static final long START_TIMEOUT_S = 120;
 
-  /** How long deliveries may stand still before what is missing counts as missed. */
-  private static final long STILL_NANOS = TimeUnit.SECONDS.toNanos(15);
+  /** How long deliveries may stall before the outstanding ones count as missed. */
+  private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  /** Deliveries that may be outstanding before the next event is published. */
-  private static final long MAX_UNDER_WAY = 200;
+  /** The maximum number of outstanding deliveries at which the next event is published. */
+  private static final long MAX_IN_FLIGHT = 200;
 
-  /** How much later than its children this process may hear of the same signal. */
-  private static final long SIGNAL_MS = 2_000;
+  /** How much later than its children this process may receive the same signal. */
+  private static final long SIGNAL_DELAY_MS = 2_000;
 
-  private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   private static final long DEFAULT_SECONDS = 20;
 
   @Option(
       names = "--input",
       paramLabel = "FILE",
-      description = "Events, one a line; - is stdin (default: a stream of orders).")
+      description = "File with one event per line, or - for stdin (default: generated orders).")
   private @Nullable String input;
 
   @Option(
       names = "--seconds",
       paramLabel = "N",
-      description = "How long to publish (default: 20; with --input: until its end).")
+      description = "How long to publish (default: 20, or until the end of --input).")
   private @Nullable Long seconds;
 
   @Option(
       names = "--rate",
       paramLabel = "N",
       defaultValue = "100",
-      description = "Events a second at most (default: ${DEFAULT-VALUE}).")
+      description = "Maximum events per second (default: ${DEFAULT-VALUE}).")
   private double rate;
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   private final List<DemoPeer> members = new CopyOnWriteArrayList<>();
   private long published;
-  private final FaultInjector breakdowns = new FaultInjector(members, () -> published);
-  private final CountDownLatch ending = new CountDownLatch(1);
+  private final FaultInjector faults = new FaultInjector(members, () -> published);
+  private final CountDownLatch shuttingDown = new CountDownLatch(1);
 
   @Override
   public Integer call() throws IOException {
     if ((seconds != null && seconds < 1) || !(rate > 0)) {
-      throw new CommandException(ExitCode.USAGE, "--seconds is at least 1, and --rate more than 0");
+      throw new CommandException(
+          ExitCode.USAGE, "--seconds must be at least 1, and --rate greater than 0");
     }
-    var output = console.output();
+    var output = outputOptions.output();
     var source = open();
-    say(output, "starting " + String.join(", ", DATA_CENTRES) + " …");
-    var folder = Files.createTempDirectory("kaiku-demo"); // for its owner only
-    var hook = new Thread(() -> end(folder), "demo-shutdown");
+    printText(output, "starting " + String.join(", ", DATA_CENTRES) + " …");
+    var directory = Files.createTempDirectory("kaiku-demo"); // accessible only to its owner
+    var hook = new Thread(() -> stopPeers(directory), "demo-shutdown");
     Runtime.getRuntime().addShutdownHook(hook);
     try {
-      startMembers(output, folder);
-      say(output, "the data centres are one mesh, and a second peer joins in each");
+      startMembers(output, directory);
+      printText(output, "the data centres have formed one mesh; a second peer is joining in each");
       var table = new DemoTable(output.stream(), OutputOptions.isTerminal(), members);
       publish(source, output.isJson() ? () -> {} : table::refresh);
       if (!output.isJson()) {
@@ -101,7 +103,7 @@ public final class DemoCommand implements Callable<Integer> {
       }
       return summary(output);
     } finally {
-      end(hook, folder);
+      stopPeers(hook, directory);
     }
   }
 
@@ -110,137 +112,143 @@ public final class DemoCommand implements Callable<Integer> {
       return DemoInput.open(input);
     } catch (NoSuchFileException e) {
       throw new CommandException(
-          ExitCode.USAGE, "there is no file " + input + "; name one, or - for stdin", e);
+          ExitCode.USAGE,
+          "the file " + input + " does not exist; correct --input, or use - for stdin",
+          e);
     } catch (AccessDeniedException e) {
       throw new CommandException(
-          ExitCode.USAGE, "the file " + input + " may not be read; name another", e);
+          ExitCode.USAGE, "no permission to read " + input + "; correct --input", e);
     }
   }
 
-  /** Starts a peer in each data centre, and when these are one mesh, a second one. */
-  private void startMembers(Output output, Path folder) throws IOException {
+  /**
+   * Starts one peer in each data centre, waits until they form a mesh, and then starts a second one
+   * in each.
+   */
+  private void startMembers(Output output, Path directory) throws IOException {
     var token = UUID.randomUUID().toString();
-    Files.writeString(folder.resolve(DemoPeer.TOKEN), token);
-    var others = List.of("--others", "" + (DATA_CENTRES.size() - 1));
-    List<String> page = output.isJson() ? List.of() : List.of("--admin", "0");
-    var first = start(DATA_CENTRES.getFirst() + "-1", folder, others, page);
+    Files.writeString(directory.resolve(DemoPeer.TOKEN_FILE), token);
+    var meshArguments = List.of("--others", "" + (DATA_CENTRES.size() - 1));
+    List<String> adminArguments = output.isJson() ? List.of() : List.of("--admin", "0");
+    var first = start(DATA_CENTRES.getFirst() + "-1", directory, meshArguments, adminArguments);
     var seed = List.of("--seed", await(first.process.address));
     if (!output.isJson()) {
-      say(
+      printText(
           output,
-          "see it live, and break it, at "
-              + await(first.process.page)
+          "watch it and inject faults in the web console: "
+              + await(first.process.consoleUrl)
               + "#token="
               + token
-              + " (--seconds N: for longer)");
+              + " (use --seconds N to run longer)");
     }
     for (var dataCentre : DATA_CENTRES.subList(1, DATA_CENTRES.size())) {
-      start(dataCentre + "-1", folder, others, seed);
+      start(dataCentre + "-1", directory, meshArguments, seed);
     }
     for (var member : members) {
       await(member.process.meshed);
-      member.take(0);
+      member.activate(0);
     }
     for (var dataCentre : DATA_CENTRES) {
-      breakdowns.awaitMesh(start(dataCentre + "-2", folder, List.of(), seed));
+      faults.awaitMesh(start(dataCentre + "-2", directory, List.of(), seed));
     }
   }
 
-  private DemoPeer start(String name, Path folder, List<String> others, List<String> more)
+  private DemoPeer start(
+      String name, Path directory, List<String> meshArguments, List<String> extraArguments)
       throws IOException {
-    var all = new ArrayList<>(others);
-    all.addAll(more);
-    var member = DemoPeer.start(name, folder, breakdowns::asked, all);
+    var all = new ArrayList<>(meshArguments);
+    all.addAll(extraArguments);
+    var member = DemoPeer.start(name, directory, faults::request, all);
     members.add(member);
     return member;
   }
 
   private static <T> T await(CompletableFuture<T> future) {
-    return CommandFutures.await(future, "making one mesh of the data centres", START_S);
+    return CommandFutures.await(future, "forming the mesh", START_TIMEOUT_S);
   }
 
   /**
-   * Publishes events from the source, round and round over the peers, until it ends or the time is
-   * up, and then waits until all are delivered, or nothing more comes.
+   * Publishes events from the peers in round-robin order until the input ends or the time is up. It
+   * then waits until all are delivered or deliveries stall.
    *
-   * @param look called again and again meanwhile
+   * @param refresh called repeatedly to update the display
    */
-  private void publish(DemoInput source, Runnable look) throws IOException {
+  private void publish(DemoInput source, Runnable refresh) throws IOException {
     long forSeconds = seconds != null ? seconds : input == null ? DEFAULT_SECONDS : 0;
-    long nanos = TimeUnit.SECONDS.toNanos(forSeconds); // 0: until the source is over
+    long nanos = TimeUnit.SECONDS.toNanos(forSeconds); // 0 means until the input ends
     long start = System.nanoTime();
-    while (!source.isOver() && (nanos == 0 || System.nanoTime() - start < nanos)) {
-      throwIfGone();
-      breakdowns.look();
-      look.run();
+    while (!source.isExhausted() && (nanos == 0 || System.nanoTime() - start < nanos)) {
+      throwIfPeerExited();
+      faults.runDueTasks();
+      refresh.run();
       long wait = (long) (published * 1e9 / rate) - (System.nanoTime() - start);
       if (wait > 0) {
-        LockSupport.parkNanos(Math.min(wait, LOOK_NANOS));
+        LockSupport.parkNanos(Math.min(wait, POLL_NANOS));
         continue;
       }
-      var event = source.poll(LOOK_NANOS);
+      var event = source.poll(POLL_NANOS);
       if (event != null) {
-        awaitDelivered(MAX_UNDER_WAY, look);
-        publish(event, look);
+        awaitDelivered(MAX_IN_FLIGHT, refresh);
+        publish(event, refresh);
       }
     }
-    awaitDelivered(0, look);
+    awaitDelivered(0, refresh);
   }
 
-  private void publish(String event, Runnable look) {
-    var able = members.stream().filter(DemoPeer::isTaking).toList();
-    while (able.isEmpty()) { // people have killed all of them
-      attend(look);
-      able = members.stream().filter(DemoPeer::isTaking).toList();
+  private void publish(String event, Runnable refresh) {
+    var active = members.stream().filter(DemoPeer::isActive).toList();
+    while (active.isEmpty()) { // the user has killed all peers
+      tick(refresh);
+      active = members.stream().filter(DemoPeer::isActive).toList();
     }
-    var publisher = able.get((int) (published % able.size()));
-    publisher.process.tell("publish " + published + " " + event);
-    members.stream().filter(member -> member != publisher).forEach(DemoPeer::owe);
+    var publisher = active.get((int) (published % active.size()));
+    publisher.process.send("publish " + published + " " + event);
+    members.stream().filter(member -> member != publisher).forEach(DemoPeer::expectDelivery);
     published++;
   }
 
-  /** What is to be done all the time, and a little rest. */
-  private void attend(Runnable look) {
-    throwIfGone();
-    breakdowns.look();
-    look.run();
-    LockSupport.parkNanos(LOOK_NANOS);
+  /** Checks the peers, runs due faults, updates the display and then pauses briefly. */
+  private void tick(Runnable refresh) {
+    throwIfPeerExited();
+    faults.runDueTasks();
+    refresh.run();
+    LockSupport.parkNanos(POLL_NANOS);
   }
 
   /**
-   * Waits until no more deliveries than these are under way, or nothing has come for {@link
-   * #STILL_NANOS}. So a machine that is too slow for the pace sets its own: events wait here, and
-   * not in queues that drop them.
+   * Waits until at most {@code limit} deliveries are outstanding, or none has arrived for {@link
+   * #STALL_TIMEOUT_NANOS}. This throttles publishing on a slow machine, so that events wait here
+   * rather than in queues that drop them.
    */
-  private void awaitDelivered(long most, Runnable look) {
+  private void awaitDelivered(long limit, Runnable refresh) {
     long since = System.nanoTime();
     long before = -1;
-    while (members.stream().mapToLong(DemoPeer::underWay).sum() > most
-        || (most == 0 && members.stream().anyMatch(DemoPeer::isInTrouble))) {
+    while (members.stream().mapToLong(DemoPeer::outstandingDeliveries).sum() > limit
+        || (limit == 0 && members.stream().anyMatch(DemoPeer::hasFault))) {
       long delivered = total().delivered();
       long now = System.nanoTime();
       if (delivered != before) {
         before = delivered;
         since = now;
-      } else if (now - since >= STILL_NANOS) {
+      } else if (now - since >= STALL_TIMEOUT_NANOS) {
         return;
       }
-      attend(look);
+      tick(refresh);
     }
   }
 
-  private void throwIfGone() {
+  private void throwIfPeerExited() {
     for (var member : members) {
-      if (member.isGone() && !(member.process.isInterrupted() && isEnding())) {
-        throw new CommandException(ExitCode.FAILED, member.process.gone());
+      if (member.hasCrashed() && !(member.process.wasSignalled() && isShuttingDown())) {
+        throw new CommandException(ExitCode.FAILED, member.process.exitMessage());
       }
     }
   }
 
-  /** Whether this process is told to end, now or within a moment. */
-  private boolean isEnding() {
+  /** Returns whether this process is shutting down or starts to within {@link #SIGNAL_DELAY_MS}. */
+  private boolean isShuttingDown() {
     try {
-      return ending.await(SIGNAL_MS, TimeUnit.MILLISECONDS);
+      return shuttingDown.await(SIGNAL_DELAY_MS, TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return true;
@@ -248,45 +256,45 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   private DemoStats total() {
-    var total = DemoStats.NOTHING;
+    var total = DemoStats.ZERO;
     for (var member : members) {
-      total = total.plus(member.report());
+      total = total.plus(member.stats());
     }
     return total;
   }
 
-  /** Ends the members, unless the hook is at work already. */
-  private void end(Thread hook, Path folder) {
+  /** Stops the peers, unless the shutdown hook is already doing so. */
+  private void stopPeers(Thread hook, Path directory) {
     try {
       Runtime.getRuntime().removeShutdownHook(hook);
     } catch (IllegalStateException e) {
       return;
     }
-    end(folder);
+    stopPeers(directory);
   }
 
-  private void end(Path folder) {
-    ending.countDown();
-    members.forEach(member -> member.process.endInput());
-    members.forEach(member -> member.process.awaitEnd());
-    try (var files = Files.list(folder)) {
+  private void stopPeers(Path directory) {
+    shuttingDown.countDown();
+    members.forEach(member -> member.process.closeStdin());
+    members.forEach(member -> member.process.awaitExit());
+    try (var files = Files.list(directory)) {
       for (var file : files.toList()) {
         Files.delete(file);
       }
-      Files.delete(folder);
+      Files.delete(directory);
     } catch (IOException e) {
-      // it holds keys that nobody uses any more
+      // The directory contains only keys that are no longer in use.
     }
   }
 
   private int summary(Output output) {
     var total = total();
-    long expected = members.stream().mapToLong(DemoPeer::owed).sum();
+    long expected = members.stream().mapToLong(DemoPeer::expectedDeliveries).sum();
     long missed = Math.max(0, expected - total.delivered());
     double p50 = total.latencies().percentileMillis(50);
     double p99 = total.latencies().percentileMillis(99);
     if (total.failed() > 0) {
-      System.err.println("kaiku: " + total.failed() + " events were taken by no peer");
+      System.err.println("kaiku: " + total.failed() + " events were not sent to any peer");
     }
     output.event(
         JsonFields.document()
@@ -308,18 +316,19 @@ public final class DemoCommand implements Callable<Integer> {
                 missed,
                 p50,
                 p99));
-    if (breakdowns.done.isEmpty()) {
+    if (faults.injected.isEmpty()) {
       return missed == 0 ? ExitCode.OK : ExitCode.FAILED;
     }
-    say(
+    printText(
         output,
-        "by hand: "
-            + String.join(", ", breakdowns.done)
-            + "; nothing is expected at a peer that is down, and who is slow misses events");
+        "injected faults: "
+            + String.join(", ", faults.injected)
+            + "; a peer is not expected to receive events while it is down, and a slowed peer"
+            + " misses events");
     return ExitCode.OK;
   }
 
-  private static void say(Output output, String text) {
+  private static void printText(Output output, String text) {
     if (!output.isJson()) {
       output.event(JsonFields.document(), () -> text);
     }

@@ -16,27 +16,27 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the events of the demo come from: a file, the standard input, or the bundled orders, which
- * never end. They are read ahead on a thread of their own: an input may be silent for long.
+ * The source of the demo's events: a file, stdin, or an endless stream of generated orders. A
+ * separate thread reads ahead, because reading may block for a long time.
  */
 final class DemoInput {
-  private static final int AHEAD = 256;
+  private static final int READ_AHEAD = 256;
   private static final int MAX_LINE_BYTES = 4 << 20;
   private static final String[] ITEMS = {
     "espresso", "teapot", "notebook", "lamp", "bicycle bell", "umbrella", "chess set", "kettle"
   };
 
-  /** What was read; empty is the end. */
-  private final BlockingQueue<Optional<String>> events = new ArrayBlockingQueue<>(AHEAD);
+  /** The events that have been read ahead. An empty value marks the end of the input. */
+  private final BlockingQueue<Optional<String>> events = new ArrayBlockingQueue<>(READ_AHEAD);
 
   private volatile @Nullable IOException failure;
-  private boolean over;
+  private boolean exhausted;
 
   private DemoInput(Input input) {
     Thread.ofPlatform().daemon().name("demo-input").start(() -> read(input));
   }
 
-  /** Opens {@code -} as the standard input, and null as the bundled orders. */
+  /** Opens a file, stdin for {@code -}, or the generated orders for null. */
   static DemoInput open(@Nullable String input) throws IOException {
     if (input == null) {
       return new DemoInput(
@@ -65,7 +65,7 @@ final class DemoInput {
     void copyTo(BlockingQueue<Optional<String>> sink) throws IOException, InterruptedException;
   }
 
-  /** One JSON object each, the same in every demo. */
+  /** Generates the same sequence of JSON orders in every run. */
   private static Stream<String> orders() {
     var random = new SplittableRandom(1);
     return Stream.iterate(1L, number -> number + 1)
@@ -81,7 +81,7 @@ final class DemoInput {
   }
 
   /**
-   * The next event; null if there is none within so long, or at the end.
+   * Returns the next event, or null after the timeout or at the end of the input.
    *
    * @throws IOException if the input cannot be read
    */
@@ -94,17 +94,17 @@ final class DemoInput {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    over = true;
+    exhausted = true;
     var cause = failure;
     if (cause != null) {
-      throw new IOException("the input cannot be read: " + cause.getMessage(), cause);
+      throw new IOException("cannot read the input: " + cause.getMessage(), cause);
     }
     return null;
   }
 
-  /** Whether there will be no more. */
-  boolean isOver() {
-    return over;
+  /** Returns whether the end of the input has been reached. */
+  boolean isExhausted() {
+    return exhausted;
   }
 
   private void read(Input input) {

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Arrays;
 
 /**
- * How long events took, in microseconds, as counts of buckets that are at most 1/16 wide: small
- * enough to be sent with every report, and to be added up.
+ * A log-linear histogram of latencies in microseconds, with a relative bucket width of at most
+ * 1/16. It is small enough to send with every report, and histograms can be merged.
  */
 final class DemoLatencyHistogram {
-  /** Buckets; the last one takes all that is longer than about 17 minutes. */
+  /** The number of buckets. The last one counts all latencies above about 17 minutes. */
   static final int BUCKETS = 16 * 27;
 
   private final long[] counts;
@@ -22,7 +22,7 @@ final class DemoLatencyHistogram {
     this.counts = counts;
   }
 
-  /** The counts that {@link #counts()} gave; missing ones are zero. */
+  /** Restores a histogram from {@link #counts()}. */
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   static DemoLatencyHistogram of(long[] counts) {
     return new DemoLatencyHistogram(Arrays.copyOf(counts, BUCKETS));
@@ -38,7 +38,7 @@ final class DemoLatencyHistogram {
     }
   }
 
-  /** A copy of the counts without the zeros at the end. */
+  /** Returns a copy of the counts without trailing zeros. */
   @JsonValue
   long[] counts() {
     int size = BUCKETS;
@@ -49,8 +49,8 @@ final class DemoLatencyHistogram {
   }
 
   /**
-   * The value below which so many percent of the latencies are, in milliseconds; 0 when there are
-   * none.
+   * Returns the upper bound of the bucket that contains the percentile, in milliseconds, or 0 if
+   * the histogram is empty.
    */
   double percentileMillis(double percent) {
     long total = Arrays.stream(counts).sum();
@@ -65,7 +65,10 @@ final class DemoLatencyHistogram {
     return 0;
   }
 
-  /** Values below 16 have a bucket each; above, 16 buckets divide each power of two. */
+  /**
+   * Returns the bucket of a value. Values below 16 have one each; above that, each power of two has
+   * 16.
+   */
   private static int bucket(long micros) {
     if (micros < 16) {
       return (int) micros;

@@ -12,79 +12,82 @@ import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
 
 /**
- * A peer of the demo over its lives: a process each, which may be killed and started again, and the
- * events that it should have got in them. Confined to one thread, but for {@link #process}.
+ * One peer of the demo across restarts: its current process, and the deliveries that it is expected
+ * to receive. Confined to the demo's main thread, except for {@link #process}.
  */
 final class DemoPeer {
   /**
-   * Peers that all leave at once miss one another, which nobody need be told. That six processes
-   * start quickly counts more than how fast each can be.
+   * Suppresses the warnings about lost connections when all peers exit together, and favours the
+   * start-up time of six JVMs over their peak speed.
    */
-  private static final List<String> JVM =
+  private static final List<String> JVM_OPTIONS =
       List.of("-Dkaiku.log=ERROR", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
 
-  /** The file in which who serves the page finds its token. */
-  static final String TOKEN = "token";
+  /** The name of the file that contains the admin token. */
+  static final String TOKEN_FILE = "token";
 
   final String name;
 
-  /** The present life. */
+  /** The current process. */
   volatile DemoPeerProcess process;
 
   private final List<String> arguments;
-  private final BiConsumer<DemoPeerProcess, JsonNode> orders;
+  private final BiConsumer<DemoPeerProcess, JsonNode> faultRequests;
 
-  /** The first life, whose addresses the later ones have, too. */
+  /** The first process, whose addresses are reused after a restart. */
   private final DemoPeerProcess first;
 
-  private DemoStats before = DemoStats.NOTHING;
+  private DemoStats earlierStats = DemoStats.ZERO;
   private boolean killed;
-  private boolean taking;
-  private long owed;
+  private boolean active;
+  private long expectedDeliveries;
 
-  /** Troubles that people have made and that are not over. */
-  private int troubles;
+  /** The number of injected faults that are still active. */
+  private int faults;
 
-  /** What it did not get in its troubles, and will not get any more. */
+  /** The number of deliveries that were lost during faults. */
   private long lost;
 
   private DemoPeer(
       String name,
       List<String> arguments,
-      List<String> more,
-      BiConsumer<DemoPeerProcess, JsonNode> orders)
+      List<String> extraArguments,
+      BiConsumer<DemoPeerProcess, JsonNode> faultRequests)
       throws IOException {
     this.name = name;
     this.arguments = arguments;
-    this.orders = orders;
-    this.first = begin(more);
+    this.faultRequests = faultRequests;
+    this.first = startProcess(extraArguments);
     this.process = first;
   }
 
   /**
    * Starts a peer.
    *
-   * @param name that of its data centre, and a number
-   * @param folder where it keeps its key, by which it is the same in its next life
-   * @param orders hears what people want to break who use its page
+   * @param name its data centre and a number, such as {@code eu-1}
+   * @param directory where it stores its key, so that it keeps its PeerId across restarts
+   * @param faultRequests receives the fault requests from its web console
    */
   static DemoPeer start(
-      String name, Path folder, BiConsumer<DemoPeerProcess, JsonNode> orders, List<String> more)
+      String name,
+      Path directory,
+      BiConsumer<DemoPeerProcess, JsonNode> faultRequests,
+      List<String> extraArguments)
       throws IOException {
     var arguments = new ArrayList<>(List.of("demo-member", "--json"));
     arguments.addAll(List.of("--data-centre", name.replaceFirst("-.*", ""), "--name", name));
-    arguments.addAll(List.of("--key", folder.resolve(name + ".key").toString()));
-    arguments.addAll(List.of("--admin-token-file", folder.resolve(TOKEN).toString()));
-    return new DemoPeer(name, arguments, more, orders);
+    arguments.addAll(List.of("--key", directory.resolve(name + ".key").toString()));
+    arguments.addAll(List.of("--admin-token-file", directory.resolve(TOKEN_FILE).toString()));
+    return new DemoPeer(name, arguments, extraArguments, faultRequests);
   }
 
-  private DemoPeerProcess begin(List<String> more) throws IOException {
+  private DemoPeerProcess startProcess(List<String> extraArguments) throws IOException {
     var all = new ArrayList<>(arguments);
-    all.addAll(more);
-    return DemoPeerProcess.start(name, ChildJvm.command(JVM, all), orders);
+    all.addAll(extraArguments);
+    return DemoPeerProcess.start(name, ChildJvm.command(JVM_OPTIONS, all), faultRequests);
   }
 
-  /** Where it can be dialed, once it listens. */
+  /** Returns the peer's address, blocking until it listens. */
   String address() {
     return first.address.join();
   }
@@ -93,80 +96,91 @@ final class DemoPeer {
     return address().replaceFirst(".*/", "");
   }
 
-  /** Where it serves the page, if it does. */
-  Optional<URI> page() {
-    return first.page.state() == Future.State.SUCCESS
-        ? Optional.of(URI.create(first.page.join()))
+  /** Returns the URL of the web console, if this peer serves it. */
+  Optional<URI> consoleUrl() {
+    return first.consoleUrl.state() == Future.State.SUCCESS
+        ? Optional.of(URI.create(first.consoleUrl.join()))
         : Optional.empty();
   }
 
-  /** From the event of this number on it should get all that others publish. */
-  void take(long next) {
-    taking = true;
-    process.tell("take " + next);
+  /**
+   * Activates the peer: it is expected to receive all events of other peers from this number on.
+   */
+  void activate(long next) {
+    active = true;
+    process.send("take " + next);
   }
 
-  /** Whether it should get events, and may be given some to publish. */
-  boolean isTaking() {
-    return taking;
+  /** Returns whether the peer is expected to receive events and may publish. */
+  boolean isActive() {
+    return active;
   }
 
-  /** Another one publishes an event. */
-  void owe() {
-    owed += taking ? 1 : 0;
+  /** Records that another peer has published an event. */
+  void expectDelivery() {
+    expectedDeliveries += active ? 1 : 0;
   }
 
-  /** How many events it should have got; while it is down, no more than it has. */
-  long owed() {
-    return taking ? owed : settled();
+  /**
+   * Returns the number of expected deliveries. While the peer is down, that is the number already
+   * delivered or missed.
+   */
+  long expectedDeliveries() {
+    return active ? expectedDeliveries : deliveredOrMissed();
   }
 
-  /** How many events others should wait for it to get; for who is in trouble they do not. */
-  long underWay() {
-    return taking && troubles == 0 ? owed - settled() - lost : 0;
+  /**
+   * Returns the number of outstanding deliveries, or 0 during a fault, so that publishing does not
+   * wait for this peer.
+   */
+  long outstandingDeliveries() {
+    return active && faults == 0 ? expectedDeliveries - deliveredOrMissed() - lost : 0;
   }
 
-  /** It is made slow or cut off, so that others do not wait for it. */
-  void trouble() {
-    troubles++;
+  /** Records that the peer has been slowed down or disconnected. */
+  void beginFault() {
+    faults++;
   }
 
-  void troubleOver() {
-    troubles--;
-    lost = owed() - settled();
+  void endFault() {
+    faults--;
+    lost = expectedDeliveries() - deliveredOrMissed();
   }
 
-  boolean isInTrouble() {
-    return troubles > 0;
+  boolean hasFault() {
+    return faults > 0;
   }
 
-  private long settled() {
-    var report = report();
+  private long deliveredOrMissed() {
+    var report = stats();
     return report.delivered() + report.missed();
   }
 
-  /** What it did in all its lives. */
-  DemoStats report() {
-    return before.plus(process.report);
+  /** Returns the statistics of all of this peer's processes. */
+  DemoStats stats() {
+    return earlierStats.plus(process.stats);
   }
 
-  /** No event is given to it any more, since nobody could tell whether it was published. */
-  void retire() {
-    taking = false;
+  /**
+   * Deactivates the peer before it is killed. It gets no more events to publish, because their
+   * outcome would be unknown.
+   */
+  void deactivate() {
+    active = false;
     killed = true;
   }
 
-  /** Starts the next life, some time after the end of the last one. */
-  void startAgain(List<String> more) throws IOException {
-    owed = owed();
+  /** Starts a new process, after the previous one has exited. */
+  void restart(List<String> extraArguments) throws IOException {
+    expectedDeliveries = expectedDeliveries();
     lost = 0;
-    before = report();
-    process = begin(more);
+    earlierStats = stats();
+    process = startProcess(extraArguments);
     killed = false;
   }
 
-  /** Whether it has ended though nobody wanted that. */
-  boolean isGone() {
+  /** Returns whether the process has exited unexpectedly. */
+  boolean hasCrashed() {
     return !killed && !process.isAlive();
   }
 }

@@ -38,42 +38,47 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * A peer of the demo, started by it: it does what the lines of the standard input say, which is
- * mostly to publish an event with the time and its number, and counts the events of others.
+ * The child process of one demo peer. It executes the commands on its stdin, mostly to publish an
+ * event with a timestamp and a sequence number, and reports the events that it receives.
  */
-@Command(name = "demo-member", hidden = true, description = "A peer of the demo.")
+@Command(name = "demo-member", hidden = true, description = "Run one peer of the demo.")
 public final class DemoPeerCommand implements Callable<Integer> {
-  /** For how long people can make a peer slow, or cut it off from another one. */
-  static final long TROUBLE_MS = 10_000;
+  /** How long an injected slowdown or disconnection lasts. */
+  static final long FAULT_MS = 10_000;
 
   private static final String TOPIC = "orders";
 
-  /** More than the demo has under way, so that only who is made slow misses events. */
+  /**
+   * Larger than the demo's limit on outstanding deliveries, so that only a slowed peer misses
+   * events.
+   */
   private static final Buffer BUFFER =
       Buffer.of(Overflow.DROP_OLDEST).withEvents(256).withBytes(16L << 20).withoutOwn();
 
-  /** How long a slow subscriber takes for an event. */
+  /** The time that a slowed subscriber spends on each event. */
   private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private static final String DENIED = "kaiku.swarm.gater.deny-peers.";
   private static final long REPORT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** The time in microseconds and the number, before what was published. */
+  /**
+   * The format of an event: the timestamp in microseconds, the sequence number, and the payload.
+   */
   private static final Pattern EVENT =
       Pattern.compile("(\\d{1,18}) (\\d{1,18}) .*", Pattern.DOTALL);
 
-  @Option(names = "--others", description = "How many others make the mesh.")
+  @Option(names = "--others", description = "The number of other subscribers to wait for.")
   private int others = DemoCommand.PEERS - 1;
 
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  /** What people want to break by the page, until the demo says what is in the way. */
-  private final Queue<CompletableFuture<String>> asked = new ConcurrentLinkedQueue<>();
+  /** The fault requests from the web console that await the parent's response, oldest first. */
+  private final Queue<CompletableFuture<String>> pendingRequests = new ConcurrentLinkedQueue<>();
 
-  /** Whom the gater denies. */
+  /** The PeerIds that the connection gater currently denies. */
   private final Set<String> cutOff = new LinkedHashSet<>();
 
   private final DemoLatencyHistogram latencies = new DemoLatencyHistogram();
@@ -83,51 +88,54 @@ public final class DemoPeerCommand implements Callable<Integer> {
   private long missed;
   private long failed;
 
-  /** The number of the first event that is expected here. */
-  private long first = Long.MAX_VALUE;
+  /** The sequence number of the first event that this peer is expected to receive. */
+  private long firstExpected = Long.MAX_VALUE;
 
   @Override
   public Integer call() throws IOException {
-    var output = console.output();
+    var output = outputOptions.output();
     admin.prepare();
     var unused = options.createKeyIfMissing();
     try (admin;
-        var live = CommandPeer.start(options.peer(CommandPeer.LOOPBACK))) {
+        var live = CommandPeer.start(options.builder(CommandPeer.LOOPBACK))) {
       var topic = topicOptions.topic(live, TOPIC);
-      var unusedSubscription = topic.subscribe(BUFFER, new Counting());
+      var unusedSubscription = topic.subscribe(BUFFER, new CountingSubscriber());
       live.announce(output, true);
-      admin.startBreakable(live, (action, peers) -> ask(output, action, peers));
+      admin.startForDemo(live, (action, peers) -> requestFault(output, action, peers));
       admin.announce(output);
-      var unusedStage =
+      var unusedFuture =
           meshed(topic).thenRun(() -> output.event(JsonFields.event("meshed"), () -> "meshed"));
       Thread.ofPlatform().daemon().name("demo-report").start(() -> reportForever(output));
       try (var lines =
           new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
         for (var line = lines.readLine(); line != null; line = lines.readLine()) {
           var words = line.split(" ", 2);
-          follow(live.peer(), topic, words[0], words[words.length - 1]);
+          execute(live.peer(), topic, words[0], words[words.length - 1]);
         }
       }
       return ExitCode.OK;
     }
   }
 
-  private void follow(Peer peer, Topic topic, String order, String what) {
-    switch (order) {
-      case "publish" -> publish(topic, what);
-      case "take" -> take(Long.parseLong(what));
-      case "slow" -> slowUntilNanos = System.nanoTime() + TROUBLE_MS * 1_000_000;
-      case "cut" -> Thread.ofVirtual().start(() -> cutOff(peer, what));
-      case "answer" -> asked.remove().complete(what);
-      default -> throw new IllegalArgumentException(order);
+  private void execute(Peer peer, Topic topic, String command, String argument) {
+    switch (command) {
+      case "publish" -> publish(topic, argument);
+      case "take" -> activate(Long.parseLong(argument));
+      case "slow" -> slowUntilNanos = System.nanoTime() + FAULT_MS * 1_000_000;
+      case "cut" -> Thread.ofVirtual().start(() -> cutOff(peer, argument));
+      case "answer" -> pendingRequests.remove().complete(argument);
+      default -> throw new IllegalArgumentException(command);
     }
   }
 
-  /** Hands on what people want to break, and answers what is in the way, or nothing. */
-  private CompletionStage<String> ask(Output output, String action, JsonNode peers) {
-    var answer = new CompletableFuture<String>();
-    synchronized (asked) { // the demo answers in order
-      asked.add(answer);
+  /**
+   * Forwards a fault request to the parent process. Completes with the reason for rejecting it, or
+   * with an empty string.
+   */
+  private CompletionStage<String> requestFault(Output output, String action, JsonNode peers) {
+    var response = new CompletableFuture<String>();
+    synchronized (pendingRequests) { // the parent responds in request order
+      pendingRequests.add(response);
       output.event(
           JsonFields.event("order")
               .put("action", action)
@@ -135,18 +143,18 @@ public final class DemoPeerCommand implements Callable<Integer> {
               .put("other", peers.path("other").asText()),
           () -> "");
     }
-    return answer;
+    return response;
   }
 
-  /** Has the gater deny another peer for a while. */
+  /** Makes the connection gater deny a peer for {@link #FAULT_MS}. */
   private void cutOff(Peer peer, String other) {
-    gate(peer, () -> cutOff.add(other));
-    CompletableFuture.delayedExecutor(TROUBLE_MS, TimeUnit.MILLISECONDS)
-        .execute(() -> gate(peer, () -> cutOff.remove(other)));
+    updateGater(peer, () -> cutOff.add(other));
+    CompletableFuture.delayedExecutor(FAULT_MS, TimeUnit.MILLISECONDS)
+        .execute(() -> updateGater(peer, () -> cutOff.remove(other)));
   }
 
-  /** Changes whom it denies by its settings, as those who run a node do. */
-  private void gate(Peer peer, Runnable change) {
+  /** Changes the deny list by reloading the settings, as an operator would. */
+  private void updateGater(Peer peer, Runnable change) {
     synchronized (cutOff) {
       change.run();
       System.getProperties().keySet().removeIf(key -> key.toString().startsWith(DENIED));
@@ -158,17 +166,17 @@ public final class DemoPeerCommand implements Callable<Integer> {
     }
   }
 
-  /** Completes when enough others subscribe to the topic, and the mesh has begun. */
+  /** Completes when enough peers subscribe to the topic and the mesh is not empty. */
   private CompletableFuture<Void> meshed(Topic topic) {
     var meshed = new CompletableFuture<Void>();
-    var watching =
+    var registration =
         topic.onPeers(
             now -> {
               if (now.peers().size() >= others && !now.mesh().isEmpty()) {
                 meshed.complete(null);
               }
             });
-    return meshed.whenComplete((nothing, failure) -> watching.close());
+    return meshed.whenComplete((nothing, failure) -> registration.close());
   }
 
   private void publish(Topic topic, String event) {
@@ -178,20 +186,20 @@ public final class DemoPeerCommand implements Callable<Integer> {
     var unused =
         topic
             .publish(Bytes.utf8(nowMicros() + " " + event))
-            .whenComplete((handed, failure) -> answered(failure != null));
+            .whenComplete((result, failure) -> onPublished(failure != null));
   }
 
-  private synchronized void answered(boolean hasFailed) {
+  private synchronized void onPublished(boolean hasFailed) {
     failed += hasFailed ? 1 : 0;
   }
 
-  private synchronized void take(long next) {
-    first = next;
+  private synchronized void activate(long next) {
+    firstExpected = next;
   }
 
   private synchronized void received(Bytes event) {
-    var parts = EVENT.matcher(event.utf8()); // people may publish here, too
-    if (parts.matches() && Long.parseLong(parts.group(2)) >= first) {
+    var parts = EVENT.matcher(event.utf8()); // users may also publish to this topic
+    if (parts.matches() && Long.parseLong(parts.group(2)) >= firstExpected) {
       delivered++;
       latencies.add(nowMicros() - Long.parseLong(parts.group(1)));
     }
@@ -215,12 +223,12 @@ public final class DemoPeerCommand implements Callable<Integer> {
     }
   }
 
-  /** The clock that all processes of this machine share. */
+  /** Returns the wall-clock time, which is comparable across the processes of one machine. */
   private static long nowMicros() {
     return ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
   }
 
-  private final class Counting implements Flow.Subscriber<Received> {
+  private final class CountingSubscriber implements Flow.Subscriber<Received> {
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
       subscription.request(Long.MAX_VALUE);

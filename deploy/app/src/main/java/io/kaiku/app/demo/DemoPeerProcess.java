@@ -13,52 +13,55 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 
-/** One peer as a process of its own; it ends when its input ends, so it never outlives the demo. */
+/**
+ * The parent's handle to the process of one demo peer. The process exits when its stdin closes, so
+ * it never outlives the demo.
+ */
 final class DemoPeerProcess {
   private static final JsonMapper JSON = new JsonMapper();
-  private static final long END_S = 10;
+  private static final long EXIT_TIMEOUT_S = 10;
 
-  /** A process that a signal has ended says the number of the signal above this. */
+  /** A process that is killed by a signal exits with this value plus the signal number. */
   private static final int SIGNALLED = 128;
 
   private final String name;
 
-  /** Where it listens. */
+  /** Completes with the peer's listen address. */
   final CompletableFuture<String> address = new CompletableFuture<>();
 
-  /** Where it serves the page, if it was told to. */
-  final CompletableFuture<String> page = new CompletableFuture<>();
+  /** Completes with the URL of the web console, if this peer serves it. */
+  final CompletableFuture<String> consoleUrl = new CompletableFuture<>();
 
-  /** Completes when it has all others in its topic. */
+  /** Completes when the peer has joined the mesh. */
   final CompletableFuture<Void> meshed = new CompletableFuture<>();
 
-  /** The newest report. */
-  volatile DemoStats report = DemoStats.NOTHING;
+  /** The most recently reported statistics. */
+  volatile DemoStats stats = DemoStats.ZERO;
 
   private final Process process;
   private final BufferedWriter input;
 
-  private final BiConsumer<DemoPeerProcess, JsonNode> orders;
+  private final BiConsumer<DemoPeerProcess, JsonNode> faultRequests;
 
   private DemoPeerProcess(
-      String name, Process process, BiConsumer<DemoPeerProcess, JsonNode> orders) {
+      String name, Process process, BiConsumer<DemoPeerProcess, JsonNode> faultRequests) {
     this.name = name;
-    this.orders = orders;
+    this.faultRequests = faultRequests;
     this.process = process;
     this.input = process.outputWriter(StandardCharsets.UTF_8);
   }
 
   /**
-   * Starts it.
+   * Starts the process.
    *
-   * @param orders hears what people want to break who use the page that it serves
+   * @param faultRequests receives the fault requests from its web console
    */
   static DemoPeerProcess start(
-      String name, List<String> command, BiConsumer<DemoPeerProcess, JsonNode> orders)
+      String name, List<String> command, BiConsumer<DemoPeerProcess, JsonNode> faultRequests)
       throws IOException {
     var process =
         new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-    var member = new DemoPeerProcess(name, process, orders);
+    var member = new DemoPeerProcess(name, process, faultRequests);
     // A platform thread: a blocked pipe read holds its carrier and can starve all virtual threads.
     Thread.ofPlatform().daemon().name("demo-" + name).start(member::read);
     return member;
@@ -68,20 +71,23 @@ final class DemoPeerProcess {
     return process.isAlive();
   }
 
-  /** Whether a signal ended it, such as the Ctrl-C that the demo gets, too. */
-  boolean isInterrupted() {
+  /**
+   * Returns whether the process was ended by a signal, such as a Ctrl-C that the demo also
+   * receives.
+   */
+  boolean wasSignalled() {
     return !process.isAlive() && process.exitValue() > SIGNALLED;
   }
 
-  /** Ends it as a crash does. */
+  /** Kills the process to simulate a crash. */
   void kill() {
     process.destroyForcibly();
   }
 
-  /** Tells it what to do; nothing comes of it if the process is gone. */
-  void tell(String order) {
+  /** Sends a command, which has no effect if the process has exited. */
+  void send(String command) {
     try {
-      input.write(order);
+      input.write(command);
       input.newLine();
       input.flush();
     } catch (IOException e) {
@@ -89,13 +95,13 @@ final class DemoPeerProcess {
     }
   }
 
-  /** What to say when it ends too early. */
-  String gone() {
-    return "the peer " + name + " ended before the demo did";
+  /** Returns the error message for an unexpected exit. */
+  String exitMessage() {
+    return "the peer " + name + " exited unexpectedly";
   }
 
-  /** Ends its input, which makes it leave in order. */
-  void endInput() {
+  /** Closes the process's stdin, which makes it shut down gracefully. */
+  void closeStdin() {
     try {
       input.close();
     } catch (IOException e) {
@@ -103,10 +109,10 @@ final class DemoPeerProcess {
     }
   }
 
-  /** Waits for its end, or makes an end of it. */
-  void awaitEnd() {
+  /** Waits for the process to exit, and kills it after a timeout. */
+  void awaitExit() {
     try {
-      if (!process.waitFor(END_S, TimeUnit.SECONDS)) {
+      if (!process.waitFor(EXIT_TIMEOUT_S, TimeUnit.SECONDS)) {
         process.destroyForcibly();
       }
     } catch (InterruptedException e) {
@@ -118,34 +124,34 @@ final class DemoPeerProcess {
   private void read() {
     try (var lines = process.inputReader(StandardCharsets.UTF_8)) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        heard(JSON.readTree(line));
+        onEvent(JSON.readTree(line));
       }
-      ended(gone());
+      fail(exitMessage());
     } catch (JsonProcessingException e) {
-      ended("the peer " + name + " said what is no JSON: " + e.getMessage());
+      fail("the peer " + name + " printed invalid JSON: " + e.getMessage());
     } catch (IOException e) {
-      ended("the peer " + name + " cannot be heard: " + e.getMessage());
+      fail("cannot read the output of the peer " + name + ": " + e.getMessage());
     }
   }
 
-  private void heard(JsonNode event) throws JsonProcessingException {
+  private void onEvent(JsonNode event) throws JsonProcessingException {
     switch (event.path("event").asText()) {
       case "ready" -> address.complete(event.path("addresses").path(0).asText());
-      case "admin" -> page.complete(event.path("url").asText());
+      case "admin" -> consoleUrl.complete(event.path("url").asText());
       case "meshed" -> meshed.complete(null);
-      case "order" -> orders.accept(this, event);
-      case "report" -> report = JSON.treeToValue(event.path("report"), DemoStats.class);
-      case "error" -> ended("the peer " + name + ": " + event.path("message").asText());
+      case "order" -> faultRequests.accept(this, event);
+      case "report" -> stats = JSON.treeToValue(event.path("report"), DemoStats.class);
+      case "error" -> fail("the peer " + name + ": " + event.path("message").asText());
       default -> {
-        // a later version may say more
+        // Other events need no action.
       }
     }
   }
 
-  private void ended(String why) {
-    var failure = new CommandException(ExitCode.FAILED, why);
+  private void fail(String message) {
+    var failure = new CommandException(ExitCode.FAILED, message);
     address.completeExceptionally(failure);
-    page.completeExceptionally(failure);
+    consoleUrl.completeExceptionally(failure);
     meshed.completeExceptionally(failure);
   }
 }

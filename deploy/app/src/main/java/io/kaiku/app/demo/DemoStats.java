@@ -10,7 +10,7 @@ package io.kaiku.app.demo;
  */
 record DemoStats(
     long published, long delivered, long missed, long failed, DemoLatencyHistogram latencies) {
-  static final DemoStats NOTHING = new DemoStats(0, 0, 0, 0, new DemoLatencyHistogram());
+  static final DemoStats ZERO = new DemoStats(0, 0, 0, 0, new DemoLatencyHistogram());
 
   DemoStats plus(DemoStats other) {
     var sum = new DemoLatencyHistogram();

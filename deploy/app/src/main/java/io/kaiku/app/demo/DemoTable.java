@@ -6,14 +6,14 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The live table of the demo: drawn over itself at a terminal, as a new one each few seconds
- * elsewhere.
+ * The demo's live statistics table. It is redrawn in place on a terminal, and printed anew every
+ * few seconds otherwise.
  */
 final class DemoTable {
-  private static final long AT_A_TERMINAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-  private static final long ELSEWHERE_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final long TERMINAL_REFRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+  private static final long PIPE_REFRESH_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private static final String HEAD =
+  private static final String HEADER =
       String.format(
           Locale.ROOT,
           "  %-12s %10s %10s %10s %10s %10s",
@@ -28,7 +28,7 @@ final class DemoTable {
   private final boolean terminal;
   private final List<DemoPeer> members;
   private long drawnAt = System.nanoTime();
-  private int drawn;
+  private int drawnLines;
 
   DemoTable(PrintStream out, boolean terminal, List<DemoPeer> members) {
     this.out = out;
@@ -36,26 +36,26 @@ final class DemoTable {
     this.members = members;
   }
 
-  /** Draws what the members have reported, if the last drawing is old enough. */
+  /** Draws the table if the refresh interval has passed. */
   void refresh() {
-    if (System.nanoTime() - drawnAt >= (terminal ? AT_A_TERMINAL_NANOS : ELSEWHERE_NANOS)) {
+    if (System.nanoTime() - drawnAt >= (terminal ? TERMINAL_REFRESH_NANOS : PIPE_REFRESH_NANOS)) {
       draw();
     }
   }
 
-  /** Draws what the members have reported. */
+  /** Draws the table. */
   void draw() {
     drawnAt = System.nanoTime();
-    if (terminal && drawn > 0) {
-      out.print("\033[" + drawn + "A");
+    if (terminal && drawnLines > 0) {
+      out.print("\033[" + drawnLines + "A");
     }
-    drawn = 0;
-    line(HEAD);
-    var total = DemoStats.NOTHING;
+    drawnLines = 0;
+    line(HEADER);
+    var total = DemoStats.ZERO;
     for (var member : members) {
-      var report = member.report();
+      var report = member.stats();
       total = total.plus(report);
-      line(row(member.isTaking() ? member.name : member.name + " away", report));
+      line(row(member.isActive() ? member.name : member.name + " (down)", report));
     }
     line(row("all", total));
     out.flush();
@@ -63,7 +63,7 @@ final class DemoTable {
 
   private void line(String text) {
     out.println(terminal ? "\033[2K" + text : text);
-    drawn++;
+    drawnLines++;
   }
 
   private static String row(String name, DemoStats report) {

@@ -14,66 +14,70 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What people break in the demo by its page, and how it heals. All of it happens in {@link #look},
- * on the thread of the demo.
+ * Injects the faults that a user requests in the demo's web console, and ends them again. All work
+ * runs in {@link #runDueTasks}, on the demo's main thread.
  */
 final class FaultInjector {
-  /** Until then it has published what it was given, and the page has its answer. */
-  private static final long LAST_WORDS_MS = 300;
+  /**
+   * The delay before a kill, in which the peer publishes its pending events and the web console
+   * gets its response.
+   */
+  private static final long KILL_DELAY_MS = 300;
 
-  private static final long DOWN_MS = 5_000;
+  private static final long DOWNTIME_MS = 5_000;
 
-  /** After it a subscriber that was slow has had the time to take what waits for it. */
-  private static final long TROUBLE_MS = DemoPeerCommand.TROUBLE_MS + 2_000;
+  /** The duration of a fault, plus time for a slowed subscriber to drain its buffer. */
+  private static final long RECOVERY_MS = DemoPeerCommand.FAULT_MS + 2_000;
 
   private final List<DemoPeer> members;
   private final LongSupplier nextEvent;
   private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
 
-  /** What people did, in words. */
-  final List<String> done = new ArrayList<>();
+  /** Descriptions of the injected faults, for the summary. */
+  final List<String> injected = new ArrayList<>();
 
   FaultInjector(List<DemoPeer> members, LongSupplier nextEvent) {
     this.members = members;
     this.nextEvent = nextEvent;
   }
 
-  /** Does what is to be done by now. */
-  void look() {
+  /** Runs the tasks that are due. */
+  void runDueTasks() {
     for (var task = tasks.poll(); task != null; task = tasks.poll()) {
       task.run();
     }
   }
 
   /**
-   * The page of this process is asked to break something; it is told what is in the way, if any.
+   * Queues a fault request from a peer's web console. The peer is sent the reason for a rejection,
+   * or an empty string.
    */
-  void asked(DemoPeerProcess page, JsonNode order) {
-    tasks.add(() -> page.tell("answer " + begin(order)));
+  void request(DemoPeerProcess requester, JsonNode request) {
+    tasks.add(() -> requester.send("answer " + inject(request)));
   }
 
-  private String begin(JsonNode order) {
-    var peer = find(order.path("peer").asText());
-    var other = find(order.path("other").asText());
+  private String inject(JsonNode request) {
+    var peer = find(request.path("peer").asText());
+    var other = find(request.path("other").asText());
     if (peer == null) {
-      return "this peer is down now, or none of the demo";
+      return "this peer is down or is not part of the demo";
     }
-    switch (order.path("action").asText()) {
+    switch (request.path("action").asText()) {
       case "kill" -> kill(peer);
       case "slow" -> {
-        done.add(peer.name + " was slowed down");
-        trouble(peer, "slow");
+        injected.add(peer.name + " was slowed down");
+        startFault(peer, "slow");
       }
       case "cut" -> {
         if (other == null || other == peer) {
-          return "the other end is down now, or none of the demo";
+          return "the other peer is down or is not part of the demo";
         }
-        done.add(peer.name + " and " + other.name + " were cut apart");
-        trouble(peer, "cut " + other.id());
-        trouble(other, "cut " + peer.id());
+        injected.add(peer.name + " and " + other.name + " were disconnected");
+        startFault(peer, "cut " + other.id());
+        startFault(other, "cut " + peer.id());
       }
       default -> {
-        return "people can kill, slow and cut here";
+        return "unknown action; use kill, slow or cut";
       }
     }
     return "";
@@ -81,45 +85,51 @@ final class FaultInjector {
 
   private @Nullable DemoPeer find(String id) {
     return members.stream()
-        .filter(member -> member.isTaking() && member.id().equals(id))
+        .filter(member -> member.isActive() && member.id().equals(id))
         .findFirst()
         .orElse(null);
   }
 
-  private void trouble(DemoPeer member, String order) {
-    member.process.tell(order);
-    member.trouble();
-    later(TROUBLE_MS, member::troubleOver);
+  private void startFault(DemoPeer member, String request) {
+    member.process.send(request);
+    member.beginFault();
+    schedule(RECOVERY_MS, member::endFault);
   }
 
   private void kill(DemoPeer member) {
-    done.add(member.name + " was killed");
-    member.retire();
-    later(LAST_WORDS_MS, member.process::kill);
-    later(DOWN_MS, () -> startAgain(member));
+    injected.add(member.name + " was killed");
+    member.deactivate();
+    schedule(KILL_DELAY_MS, member.process::kill);
+    schedule(DOWNTIME_MS, () -> restart(member));
   }
 
-  /** At the same address, as others know it; they tell it of one another. */
-  private void startAgain(DemoPeer member) {
-    var more = new ArrayList<>(List.of("--listen", member.address(), "--seed"));
-    members.stream().filter(other -> other != member).forEach(other -> more.add(other.address()));
-    member.page().ifPresent(url -> more.addAll(List.of("--admin", "" + url.getPort())));
+  /**
+   * Restarts a peer at its previous address, which the other peers still know, with them as its
+   * seeds.
+   */
+  private void restart(DemoPeer member) {
+    var arguments = new ArrayList<>(List.of("--listen", member.address(), "--seed"));
+    members.stream()
+        .filter(other -> other != member)
+        .forEach(other -> arguments.add(other.address()));
+    member.consoleUrl().ifPresent(url -> arguments.addAll(List.of("--admin", "" + url.getPort())));
     try {
-      member.startAgain(more);
+      member.restart(arguments);
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.FAILED, member.name + " cannot be started again: " + e.getMessage(), e);
+          ExitCode.FAILED, member.name + " could not be restarted: " + e.getMessage(), e);
     }
     awaitMesh(member);
   }
 
-  /** Has a peer take part as soon as it is in the mesh. */
+  /** Activates a peer as soon as it has joined the mesh. */
   void awaitMesh(DemoPeer member) {
     var unused =
-        member.process.meshed.thenRun(() -> tasks.add(() -> member.take(nextEvent.getAsLong())));
+        member.process.meshed.thenRun(
+            () -> tasks.add(() -> member.activate(nextEvent.getAsLong())));
   }
 
-  private void later(long ms, Runnable task) {
+  private void schedule(long ms, Runnable task) {
     CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS, tasks::add).execute(task);
   }
 }

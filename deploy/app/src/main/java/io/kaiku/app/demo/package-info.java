@@ -1,4 +1,6 @@
-/** The demo: three data centres as processes, and what they report to the one that started them. */
+/**
+ * The {@code kaiku demo} command, which runs six peers in three data centres as child processes.
+ */
 @NullMarked
 package io.kaiku.app.demo;
 

@@ -12,23 +12,24 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 
 /**
- * Takes one or several addresses after one option, and leaves to the command the parameters that it
- * needs: in {@code ping --seed A B} the peer to ping is B.
+ * Consumes the addresses that follow an option, but leaves the command its required positional
+ * parameters: in {@code ping --seed A B}, B is the peer to ping.
  */
-@SuppressWarnings("JdkObsolete") // picocli gives a Stack
+@SuppressWarnings("JdkObsolete") // picocli's interface takes a Stack
 final class AddressListConsumer implements IParameterConsumer {
   @Override
   public void consumeParameters(Stack<String> arguments, ArgSpec option, CommandSpec command) {
-    int run = addresses(arguments);
-    if (run == 0 && (arguments.isEmpty() || isOption(arguments.peek(), command))) {
+    int available = countAddresses(arguments);
+    if (available == 0 && (arguments.isEmpty() || isOption(arguments.peek(), command))) {
       throw new ParameterException(
           command.commandLine(),
           ((OptionSpec) option).longestName() + " needs an address",
           option,
           null);
     }
-    int owed = owed(command) - parametersBelow(arguments, run, command);
-    int taken = Math.max(1, Math.min(run, run - owed));
+    int missingParameters =
+        missingParameters(command) - parametersAfter(arguments, available, command);
+    int taken = Math.max(1, Math.min(available, available - missingParameters));
     List<String> all = new ArrayList<>(option.<List<String>>getValue());
     for (int i = 0; i < taken; i++) {
       all.add(arguments.pop());
@@ -36,17 +37,18 @@ final class AddressListConsumer implements IParameterConsumer {
     option.setValue(all);
   }
 
-  /** How many addresses come next. */
-  private static int addresses(Stack<String> arguments) {
-    int run = 0;
-    while (run < arguments.size() && isAddress(arguments.get(arguments.size() - 1 - run))) {
-      run++;
+  /** Counts the consecutive addresses at the top of the stack. */
+  private static int countAddresses(Stack<String> arguments) {
+    int available = 0;
+    while (available < arguments.size()
+        && isAddress(arguments.get(arguments.size() - 1 - available))) {
+      available++;
     }
-    return run;
+    return available;
   }
 
-  /** How many parameters the command needs and has not got. */
-  private static int owed(CommandSpec command) {
+  /** Counts the required positional parameters that have no value yet. */
+  private static int missingParameters(CommandSpec command) {
     return command.positionalParameters().stream()
         .filter(parameter -> parameter.arity().min() > 0)
         .mapToInt(parameter -> isGiven(parameter.getValue()) ? 0 : 1)
@@ -57,10 +59,10 @@ final class AddressListConsumer implements IParameterConsumer {
     return value instanceof List<?> list ? !list.isEmpty() : !value.toString().isEmpty();
   }
 
-  /** How many parameters stand behind the run of addresses, options and their values apart. */
-  private static int parametersBelow(Stack<String> arguments, int run, CommandSpec command) {
+  /** Counts the positional arguments after the addresses, skipping options and their values. */
+  private static int parametersAfter(Stack<String> arguments, int available, CommandSpec command) {
     int parameters = 0;
-    for (int i = arguments.size() - 1 - run; i >= 0; i--) {
+    for (int i = arguments.size() - 1 - available; i >= 0; i--) {
       var argument = arguments.get(i);
       var option = command.findOption(argument);
       if (option != null && option.arity().max() > 0) {

@@ -8,30 +8,33 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Waits for what a peer does. */
+/** Blocks on futures and converts their failures to errors for the user. */
 public final class CommandFutures {
   private CommandFutures() {}
 
   /**
-   * Waits for the answer; {@code what} is under way.
+   * Waits for a future and returns its result.
    *
-   * @throws RuntimeException what the stage failed with
+   * @param operation what is being awaited, such as "starting the peer", for error messages
+   * @throws CommandException on a timeout, an interrupt or a checked exception; unchecked
+   *     exceptions are rethrown
    */
-  public static <T> T await(CompletionStage<T> stage, String what, long seconds) {
+  public static <T> T await(CompletionStage<T> future, String operation, long seconds) {
     try {
-      return stage.toCompletableFuture().get(seconds, TimeUnit.SECONDS);
+      return future.toCompletableFuture().get(seconds, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
-      var cause = ErrorReporter.cause(e);
-      if (cause instanceof RuntimeException known) {
-        throw known;
+      var cause = ErrorReporter.unwrap(e);
+      if (cause instanceof RuntimeException unchecked) {
+        throw unchecked;
       }
-      throw new CommandException(ExitCode.FAILED, what + " failed: " + cause.getMessage(), cause);
+      throw new CommandException(
+          ExitCode.FAILED, operation + " failed: " + cause.getMessage(), cause);
     } catch (TimeoutException e) {
       throw new CommandException(
-          ExitCode.FAILED, what + " took more than " + seconds + " s; try again", e);
+          ExitCode.FAILED, operation + " timed out after " + seconds + " s; try again", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new CommandException(ExitCode.FAILED, what + " was interrupted", e);
+      throw new CommandException(ExitCode.FAILED, operation + " was interrupted", e);
     }
   }
 }

@@ -19,18 +19,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * The peer of a command, which ends in order with the command or when the process is told to end.
+ * The peer that a command runs. It stops gracefully when it is closed or when the JVM shuts down.
  */
 public final class CommandPeer implements AutoCloseable {
-  /** Listens on all interfaces, at a free port. */
-  public static final List<String> ANYWHERE = List.of("/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0");
+  /** The addresses of all interfaces, with a free port. */
+  public static final List<String> ALL_INTERFACES = List.of("/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0");
 
-  /** Listens for this machine only, at a free port. */
+  /** The loopback address, with a free port. */
   public static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
 
-  private static final long START_S = 30;
-  private static final long OPEN_S = 30;
-  private static final long STOP_S = 8;
+  private static final long START_TIMEOUT_S = 30;
+  private static final long OPEN_TIMEOUT_S = 30;
+  private static final long STOP_TIMEOUT_S = 8;
 
   private final Peer peer;
   private final Thread hook = new Thread(this::stop, "kaiku-shutdown");
@@ -41,10 +41,12 @@ public final class CommandPeer implements AutoCloseable {
     this.peer = peer;
   }
 
-  /** Starts a peer, which begins to join its seeds. */
-  public static CommandPeer start(PeerBuilder what) {
-    Logging.begin();
-    var live = new CommandPeer(CommandFutures.await(what.start(), "starting the peer", START_S));
+  /** Starts a peer, which then dials its seeds in the background. */
+  public static CommandPeer start(PeerBuilder builder) {
+    Logging.initialize();
+    var live =
+        new CommandPeer(
+            CommandFutures.await(builder.start(), "starting the peer", START_TIMEOUT_S));
     Runtime.getRuntime().addShutdownHook(live.hook);
     return live;
   }
@@ -53,17 +55,20 @@ public final class CommandPeer implements AutoCloseable {
     return peer;
   }
 
-  /** Whether it has begun to end. */
+  /** Returns whether shutdown has begun. */
   public boolean isStopping() {
     return stopping;
   }
 
-  /** Where others can dial it, each with its PeerId. */
+  /** Returns the addresses at which the peer can be dialed, each ending in its PeerId. */
   public List<String> addresses() {
     return peer.addresses().stream().map(Multiaddr::toString).toList();
   }
 
-  /** Says that the peer is ready: on stdout, or on stderr where stdout is for other things. */
+  /**
+   * Prints the PeerId and addresses: to stdout, or as text to stderr if stdout is reserved for
+   * data.
+   */
   public void announce(Output output, boolean textOnStdout) {
     var addresses = addresses();
     if (output.isJson() || textOnStdout) {
@@ -75,21 +80,22 @@ public final class CommandPeer implements AutoCloseable {
     }
   }
 
-  /** Checks what a command was told to dial, before the peer starts. */
-  public static String target(String address) {
+  /** Validates an address and returns it, so that a command can fail before it starts a peer. */
+  public static String checkAddress(String address) {
     var unused = AddressParser.parse("ADDR", address);
     return address;
   }
 
-  /** Connects to whoever answers there. */
+  /** Dials an address and returns the PeerId of the remote peer. */
   public PeerId connect(String address) {
-    return CommandFutures.await(peer.connect(address), "dialing " + address, START_S);
+    return CommandFutures.await(peer.connect(address), "dialing " + address, START_TIMEOUT_S);
   }
 
   /** Opens a substream, and explains in terms of the CLI if only a limited relay is available. */
   public PeerSubstream open(PeerId remote, String protocol) {
     try {
-      return CommandFutures.await(peer.open(remote, protocol), "opening " + protocol, OPEN_S);
+      return CommandFutures.await(
+          peer.open(remote, protocol), "opening " + protocol, OPEN_TIMEOUT_S);
     } catch (KaikuException.SubstreamFailed e) {
       if (!hasOnlyLimitedConnections(remote)) {
         throw e;
@@ -97,19 +103,21 @@ public final class CommandPeer implements AutoCloseable {
       throw new CommandException(
           ExitCode.FAILED,
           remote
-              + " is reachable only through a relay that limits time and bytes; use `kaiku stream"
-              + " --limited` for a short exchange, or run the relay as `kaiku relay --unlimited`",
+              + " is reachable only through a relay with duration and data limits; use `kaiku"
+              + " stream --limited` for a short exchange, or run the relay as `kaiku relay"
+              + " --unlimited`",
           e);
     }
   }
 
-  /** Opens a substream, also over a relay that limits time and bytes. */
+  /** Opens a substream, even over a limited relayed connection. */
   public PeerSubstream openLimited(PeerId remote, String protocol) {
-    return CommandFutures.await(peer.openLimited(remote, protocol), "opening " + protocol, OPEN_S);
+    return CommandFutures.await(
+        peer.openLimited(remote, protocol), "opening " + protocol, OPEN_TIMEOUT_S);
   }
 
   private boolean hasOnlyLimitedConnections(PeerId remote) {
-    return CommandFutures.await(peer.peers(), "listing the peers", OPEN_S).stream()
+    return CommandFutures.await(peer.peers(), "listing the peers", OPEN_TIMEOUT_S).stream()
         .filter(known -> known.id().equals(remote) && known.connected())
         .anyMatch(known -> known.connections().stream().allMatch(RemotePeer.Link::limited));
   }
@@ -119,7 +127,7 @@ public final class CommandPeer implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(hook);
     } catch (IllegalStateException e) {
-      return; // the hook is at work already
+      return; // the JVM is shutting down, so the hook stops the peer
     }
     stop();
   }
@@ -128,7 +136,7 @@ public final class CommandPeer implements AutoCloseable {
     return "peer "
         + peer.id()
         + (addresses.isEmpty()
-            ? " (does not listen)"
+            ? " (not listening)"
             : System.lineSeparator()
                 + "  "
                 + String.join(System.lineSeparator() + "  ", addresses));
@@ -137,10 +145,10 @@ public final class CommandPeer implements AutoCloseable {
   private void stop() {
     stopping = true;
     try {
-      peer.stop().toCompletableFuture().get(STOP_S, TimeUnit.SECONDS);
+      peer.stop().toCompletableFuture().get(STOP_TIMEOUT_S, TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
       throw new CommandException(
-          ExitCode.FAILED, "the peer did not stop in order: " + e.getMessage(), e);
+          ExitCode.FAILED, "the peer did not stop gracefully: " + e.getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -22,8 +22,8 @@ public final class PeerOptions {
       arity = "1..*",
       parameterConsumer = AddressListConsumer.class,
       description =
-          "Listen here: one or several addresses. Port 0 takes a free port; for browsers and other"
-              + " WebSockets an address ends in /ws or /tls/ws.")
+          "Listen on these addresses. Port 0 picks a free port. A WebSocket address, as for"
+              + " browsers, ends in /ws or /tls/ws.")
   private List<String> listen = new ArrayList<>();
 
   @Option(
@@ -31,15 +31,15 @@ public final class PeerOptions {
       paramLabel = "ADDR",
       arity = "1..*",
       parameterConsumer = AddressListConsumer.class,
-      description = "Join the network of these peers: multiaddrs or host:port.")
+      description = "Bootstrap from these peers, given as multiaddrs or host:port.")
   private List<String> seeds = new ArrayList<>();
 
   @Option(
       names = "--key",
       paramLabel = "FILE",
       description =
-          "The key file that gives the PeerId: from `kaiku key new`, openssl or ssh-keygen"
-              + " (default: a new PeerId each time).")
+          "The private key that determines the PeerId, from `kaiku key new`, openssl or ssh-keygen"
+              + " (default: a new key on each start).")
   private @Nullable Path key;
 
   @Mixin private final PasswordOptions password = new PasswordOptions();
@@ -48,61 +48,70 @@ public final class PeerOptions {
       names = "--folder",
       paramLabel = "DIR",
       description =
-          "Keep the key and what the peer knows here: it finds its network after a restart, even if"
-              + " no seed is left.")
-  private @Nullable Path data;
+          "Store the key and the known peers in this directory, so that the peer can rejoin its"
+              + " network after a restart even if no seed is left.")
+  private @Nullable Path dataDirectory;
 
   @Option(
       names = "--data-centre",
       paramLabel = "NAME",
-      description = "The data centre that others are told.")
+      description = "The data centre label that this peer advertises.")
   private @Nullable String dataCentre;
 
   @Option(
       names = "--network",
       paramLabel = "NAME",
-      description = "Refuse peers of networks with other names (default: refuse none).")
+      description =
+          "The network name. Peers with a different network name are rejected (default: accept"
+              + " all).")
   private @Nullable String network;
 
   @Option(
       names = "--network-key",
       paramLabel = "FILE",
       description =
-          "Only who has this network key, too, can connect (`kaiku key network` makes it).")
+          "Connect only with peers that have this pre-shared key, created by `kaiku key network`.")
   private @Nullable Path networkKey;
 
   @Option(
       names = "--members",
       paramLabel = "FILE",
-      description = "Only the peers in this file can connect: one PeerId or multiaddr a line.")
+      description =
+          "Connect only with the peers in this allow list, which has one PeerId or multiaddr per"
+              + " line.")
   private @Nullable Path members;
 
   @Option(
       names = "--certificate",
       paramLabel = "FILE",
-      description = "Listen at /tls/ws with this certificate: a PEM file, read again when renewed.")
+      description = "The PEM certificate for /tls/ws listeners. It is reloaded when it is renewed.")
   private @Nullable Path certificate;
 
   @Option(
       names = "--certificate-key",
       paramLabel = "FILE",
-      description = "The PEM file of its private key (default: it is in the same file).")
+      description =
+          "The PEM private key of the certificate (default: read from the certificate file).")
   private @Nullable Path certificateKey;
 
   @Option(
       names = "--lan",
-      description = "Find the peers of the local network, and be found by them, without any seed.")
-  private boolean lan;
+      description = "Discover peers on the local network with mDNS, and advertise this peer there.")
+  private boolean mdns;
 
   @Option(
       names = "--rendezvous",
       paramLabel = "MULTIADDR",
       arity = "1..*",
       parameterConsumer = AddressListConsumer.class,
-      description = "Meet the others of the network at these peers, each with its /p2p/PEERID.")
-  private List<String> points = new ArrayList<>();
+      description =
+          "Register and discover peers at these rendezvous points. Each address must end in"
+              + " /p2p/PEERID.")
+  private List<String> rendezvousPoints = new ArrayList<>();
 
-  @Option(names = "--rendezvous-point", description = "Let others meet at this peer.")
+  @Option(
+      names = "--rendezvous-point",
+      description = "Serve as a rendezvous point for other peers.")
   private boolean rendezvousPoint;
 
   @Option(
@@ -111,33 +120,34 @@ public final class PeerOptions {
       arity = "1..*",
       parameterConsumer = AddressListConsumer.class,
       description =
-          "Be reached through these relays where others cannot dial it, as behind a NAT: each with"
-              + " its /p2p/PEERID.")
-  private List<String> relays = new ArrayList<>();
+          "Use these circuit relays when this peer is not directly reachable, as behind a NAT. Each"
+              + " address must end in /p2p/PEERID.")
+  private List<String> staticRelays = new ArrayList<>();
 
   @Option(
       names = "--relay",
-      description = "Be a relay: lead others to one another, who all must be able to dial it.")
-  private boolean relay;
+      description = "Serve as a circuit relay. The peer needs a publicly reachable address.")
+  private boolean relayService;
 
   @Option(
       names = "--port-mapping",
-      description = "Ask the router to forward the ports at which it listens (PCP, NAT-PMP, UPnP).")
+      description =
+          "Request port forwarding for the listen ports from the gateway (PCP, NAT-PMP, UPnP).")
   private boolean portMapping;
 
   @Option(
       names = "--stun",
       paramLabel = "HOST[:PORT]",
       split = ",",
-      description = "Learn the public address from these STUN servers, too.")
+      description = "Also use these STUN servers to detect the public address.")
   private List<String> stun = new ArrayList<>();
 
   @Option(
       names = "--dht",
       paramLabel = "MODE",
       description =
-          "Take part in the DHT: client asks, server also answers, auto answers while others reach"
-              + " it (default: off).")
+          "The DHT mode: client only sends queries, server also answers them, and auto is a server"
+              + " while the peer is reachable (default: off).")
   private @Nullable String dht;
 
   @Option(
@@ -145,36 +155,43 @@ public final class PeerOptions {
       paramLabel = "NAMESPACE",
       arity = "1..*",
       description =
-          "Keep what anybody stores in the DHT under keys such as /NAMESPACE/… (default: public"
-              + " keys only).")
+          "Store unvalidated DHT values from any peer under keys /NAMESPACE/… (default: public keys"
+              + " only).")
   private List<String> openNamespaces = new ArrayList<>();
 
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "What people who look at the network see instead of the PeerId.")
+      description =
+          "The display name that the web console and `kaiku top` show instead of the PeerId.")
   private @Nullable String name;
 
   private boolean createsKey;
 
-  /** What the options say of the peer; {@code otherwise} is where it listens if they do not. */
-  public PeerBuilder peer(String... otherwise) {
-    var builder = peerAsConfigured();
-    return listen.isEmpty() ? builder.listen(otherwise) : builder;
+  /**
+   * Returns a builder with these options applied, which listens on {@code defaultListen} unless
+   * {@code --listen} is given.
+   */
+  public PeerBuilder builder(String... defaultListen) {
+    var builder = builderWithoutDefaults();
+    return listen.isEmpty() ? builder.listen(defaultListen) : builder;
   }
 
-  /** The same, with the default addresses as a list. */
-  public PeerBuilder peer(List<String> otherwise) {
-    return peer(otherwise.toArray(String[]::new));
+  /** Returns a builder as {@link #builder(String...)} does. */
+  public PeerBuilder builder(List<String> defaultListen) {
+    return builder(defaultListen.toArray(String[]::new));
   }
 
-  /** The same for who only dials this address: behind a relay that takes a port to punch from. */
-  public PeerBuilder peerFor(String address) {
-    return address.contains("/p2p-circuit") ? peer(CommandPeer.ANYWHERE) : peer();
+  /**
+   * Returns a builder for a command that only dials this address. For a relayed address the peer
+   * also listens, because hole punching needs a port.
+   */
+  public PeerBuilder builderForDialing(String address) {
+    return address.contains("/p2p-circuit") ? builder(CommandPeer.ALL_INTERFACES) : builder();
   }
 
-  /** A port on all interfaces: of TCP, and of QUIC unless a network key rules that out. */
-  public String[] everywhere(int port) {
+  /** Returns the wildcard addresses for a port: TCP, and QUIC unless a network key rules it out. */
+  public String[] wildcardAddresses(int port) {
     var addresses = new ArrayList<String>();
     for (var host : List.of("/ip4/0.0.0.0", "/ip6/::")) {
       addresses.add(host + "/tcp/" + port);
@@ -196,14 +213,14 @@ public final class PeerOptions {
     return createsKey;
   }
 
-  /** What the options say of the peer, which is else as its settings say. */
-  public PeerBuilder peerAsConfigured() {
+  /** Returns a builder with these options applied. Everything else comes from the settings. */
+  public PeerBuilder builderWithoutDefaults() {
     var builder = Peer.builder().seeds(seeds.toArray(String[]::new));
     if (!listen.isEmpty()) {
       builder.listen(listen.toArray(String[]::new));
     }
-    if (data != null) {
-      builder.dataFolder(data);
+    if (dataDirectory != null) {
+      builder.dataFolder(dataDirectory);
     }
     if (dataCentre != null) {
       builder.dataCentre(dataCentre);
@@ -220,19 +237,19 @@ public final class PeerOptions {
     if (certificate != null) {
       builder.certificate(certificate, certificateKey == null ? certificate : certificateKey);
     }
-    if (lan) {
+    if (mdns) {
       builder.lan(true);
     }
-    if (!points.isEmpty()) {
-      builder.rendezvous(points.toArray(String[]::new));
+    if (!rendezvousPoints.isEmpty()) {
+      builder.rendezvous(rendezvousPoints.toArray(String[]::new));
     }
     if (rendezvousPoint) {
       builder.rendezvousPoint(true);
     }
-    if (!relays.isEmpty()) {
-      builder.relays(relays.toArray(String[]::new));
+    if (!staticRelays.isEmpty()) {
+      builder.relays(staticRelays.toArray(String[]::new));
     }
-    if (relay) {
+    if (relayService) {
       builder.relay(true);
     }
     if (portMapping) {
@@ -243,12 +260,12 @@ public final class PeerOptions {
     }
     if (dht != null) {
       switch (dht.toLowerCase(Locale.ROOT)) {
-        case "server" -> builder.dht(true);
-        case "client" -> builder.dht(false);
+        case "server" -> builder.dhtServer();
+        case "client" -> builder.dhtClient();
         case "auto" -> builder.dht();
         default ->
             throw new CommandException(
-                ExitCode.USAGE, "--dht is client, server or auto, not " + dht);
+                ExitCode.USAGE, "--dht must be client, server or auto, not " + dht);
       }
     }
     if (!openNamespaces.isEmpty()) {
@@ -263,23 +280,22 @@ public final class PeerOptions {
     return createsKey ? password.keyFile(builder, key) : builder.identity(password.load(key));
   }
 
-  /** Whom it is told of. */
+  /** Returns the addresses given by {@code --seed}. */
   public List<String> seeds() {
     return seeds;
   }
 
-  /** Whether it takes part in the DHT. */
-  public boolean isInDht() {
+  /** Returns whether {@code --dht} is given. */
+  public boolean hasDhtMode() {
     return dht != null;
   }
 
-  /** Whether it is told of anybody. */
   public boolean hasSeeds() {
     return !seeds.isEmpty();
   }
 
-  /** Whether it can dial somebody or be dialed. */
-  public boolean canMeet() {
-    return lan || !points.isEmpty() || !seeds.isEmpty() || !listen.isEmpty();
+  /** Returns whether the peer can dial, discover or accept any other peer. */
+  public boolean canFindPeers() {
+    return mdns || !rendezvousPoints.isEmpty() || !seeds.isEmpty() || !listen.isEmpty();
   }
 }

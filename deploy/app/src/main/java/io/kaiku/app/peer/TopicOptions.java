@@ -7,23 +7,23 @@ import io.kaiku.streams.topic.TopicRules;
 import java.util.Locale;
 import picocli.CommandLine.Option;
 
-/** The options of commands that take part in topics. */
+/** The options of commands that publish or subscribe. */
 public final class TopicOptions {
   @Option(
       names = "--policy",
       paramLabel = "sign|nosign|hop-by-hop",
       description =
-          "Whether events are signed by their publisher, as all of a topic must agree on"
-              + " (default: ${DEFAULT-VALUE}).")
+          "The message signature policy. All peers of a topic must use the same one (default:"
+              + " ${DEFAULT-VALUE}).")
   private String policy = "sign";
 
-  /** A topic of a peer, with the policy set. */
+  /** Returns the peer's topic with the signature policy applied. */
   public Topic topic(CommandPeer peer, String name) {
     return peer.peer().topic(name, rules());
   }
 
-  /** Refuses a policy that there is not. */
-  public void check() {
+  /** Throws a usage error if the signature policy is unknown. */
+  public void validate() {
     var unused = rules();
   }
 
@@ -35,9 +35,9 @@ public final class TopicOptions {
       default ->
           throw new CommandException(
               ExitCode.USAGE,
-              "there is no policy "
+              "unknown signature policy "
                   + policy
-                  + "; use --policy sign or nosign, or in a closed network hop-by-hop");
+                  + "; use --signature-policy sign or nosign, or hop-by-hop in a private network");
     };
   }
 }

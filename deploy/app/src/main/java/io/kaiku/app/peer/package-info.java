@@ -1,4 +1,4 @@
-/** A peer for the length of a command: its options, its start and its end. */
+/** The peer that a command runs: its options, start and shutdown. */
 @NullMarked
 package io.kaiku.app.peer;
 

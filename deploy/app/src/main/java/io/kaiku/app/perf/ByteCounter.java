@@ -4,12 +4,12 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 
-/** Takes everything at once, and counts it. */
+/** A subscriber with unbounded demand that counts and discards bytes. */
 final class ByteCounter implements Flow.Subscriber<Bytes> {
   private final CompletableFuture<Long> total = new CompletableFuture<>();
   private long bytes;
 
-  /** How many bytes came, when the other side has closed its direction. */
+  /** Completes with the number of bytes received when the remote peer closes its side. */
   CompletableFuture<Long> total() {
     return total;
   }

@@ -5,7 +5,10 @@ import java.util.Random;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Sends a header and then so many bytes that look random, as fast as they are wanted. */
+/**
+ * Emits a header followed by a given number of pseudo-random bytes, as fast as the subscriber
+ * requests them.
+ */
 final class ByteGenerator implements Flow.Subscription {
   private static final Bytes CHUNK = chunk();
 
@@ -23,16 +26,16 @@ final class ByteGenerator implements Flow.Subscription {
     this.size = size;
   }
 
-  /** Begins, and ends with the last byte. */
-  static void into(Flow.Subscriber<? super Bytes> subscriber, Bytes header, long size) {
-    var flood = new ByteGenerator(subscriber, header, size);
-    subscriber.onSubscribe(flood);
+  /** Subscribes the subscriber to a new generator, which completes after the last byte. */
+  static void start(Flow.Subscriber<? super Bytes> subscriber, Bytes header, long size) {
+    var generator = new ByteGenerator(subscriber, header, size);
+    subscriber.onSubscribe(generator);
     if (header.isEmpty() && size == 0) {
-      flood.request(1);
+      generator.request(1);
     }
   }
 
-  /** Whoever raises the demand from zero emits until it is used up. */
+  /** Adds demand. The caller that raises the demand from zero emits until it is used up. */
   @Override
   public void request(long n) {
     if (n <= 0) {

@@ -10,25 +10,27 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
-/** Small questions that come back as they are, each on a substream of its own. */
+/**
+ * A request-response workload: small requests that the server echoes, each on its own substream.
+ */
 public final class EchoRequests {
   public static final String PROTOCOL = "/echo/1.0.0";
 
   private static final int BYTES = 128;
-  private static final long RUN_S = 600;
+  private static final long TIMEOUT_S = 600;
 
   private final Supplier<CompletionStage<PeerSubstream>> open;
-  private final long[] eachNanos;
-  private final AtomicInteger begun = new AtomicInteger();
-  private final AtomicInteger answered = new AtomicInteger();
+  private final long[] latencyNanos;
+  private final AtomicInteger started = new AtomicInteger();
+  private final AtomicInteger completed = new AtomicInteger();
   private final CompletableFuture<long[]> all = new CompletableFuture<>();
 
   private EchoRequests(Supplier<CompletionStage<PeerSubstream>> open, int count) {
     this.open = open;
-    this.eachNanos = new long[count];
+    this.latencyNanos = new long[count];
   }
 
-  /** Answers them. */
+  /** Serves the echo protocol. */
   public static void serve(Peer peer) {
     var unused =
         peer.accept(
@@ -36,50 +38,51 @@ public final class EchoRequests {
   }
 
   /**
-   * Asks so many, some of them at the same time.
+   * Sends {@code count} requests, with up to {@code concurrency} in flight.
    *
-   * @return how long each took, in nanoseconds
+   * @return the latency of each request, in nanoseconds
    */
-  public static long[] run(Supplier<CompletionStage<PeerSubstream>> open, int count, int atOnce) {
+  public static long[] run(
+      Supplier<CompletionStage<PeerSubstream>> open, int count, int concurrency) {
     var requests = new EchoRequests(open, count);
-    for (int i = 0; i < atOnce; i++) {
+    for (int i = 0; i < concurrency; i++) {
       requests.next();
     }
-    return CommandFutures.await(requests.all, "the answers", RUN_S);
+    return CommandFutures.await(requests.all, "the requests", TIMEOUT_S);
   }
 
-  /** Asks one on a substream; completes when its answer is there. */
-  public static CompletionStage<Void> ask(
+  /** Sends one request on a substream, and completes when the whole response has arrived. */
+  public static CompletionStage<Void> send(
       Flow.Publisher<Bytes> in, Flow.Subscriber<? super Bytes> out) {
-    var answer = new ByteCounter();
-    in.subscribe(answer);
-    ByteGenerator.into(out, Bytes.EMPTY, BYTES);
-    return answer
+    var response = new ByteCounter();
+    in.subscribe(response);
+    ByteGenerator.start(out, Bytes.EMPTY, BYTES);
+    return response
         .total()
         .thenAccept(
             bytes -> {
               if (bytes != BYTES) {
-                throw new IllegalStateException("an answer has " + bytes + " bytes");
+                throw new IllegalStateException("unexpected response size: " + bytes + " bytes");
               }
             });
   }
 
   private void next() {
-    int number = begun.getAndIncrement();
-    if (number >= eachNanos.length) {
+    int number = started.getAndIncrement();
+    if (number >= latencyNanos.length) {
       return;
     }
-    long beganNanos = System.nanoTime();
+    long startNanos = System.nanoTime();
     var unused =
         open.get()
-            .thenCompose(substream -> ask(substream.publisherInPlace(), substream.subscriber()))
+            .thenCompose(substream -> send(substream.publisherInPlace(), substream.subscriber()))
             .whenComplete(
-                (answer, failure) -> {
-                  eachNanos[number] = System.nanoTime() - beganNanos;
+                (response, failure) -> {
+                  latencyNanos[number] = System.nanoTime() - startNanos;
                   if (failure != null) {
                     all.completeExceptionally(failure);
-                  } else if (answered.incrementAndGet() == eachNanos.length) {
-                    all.complete(eachNanos);
+                  } else if (completed.incrementAndGet() == latencyNanos.length) {
+                    all.complete(latencyNanos);
                   } else {
                     next();
                   }

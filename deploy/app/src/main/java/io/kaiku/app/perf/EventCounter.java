@@ -6,17 +6,21 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/** Counts the events of topics. */
+/** A subscriber with unbounded demand that counts and discards events. */
 public final class EventCounter implements Flow.Subscriber<Received> {
-  private static final long WAIT_S = 60;
+  private static final long TIMEOUT_S = 60;
 
-  private final Semaphore heard = new Semaphore(0);
+  private final Semaphore events = new Semaphore(0);
 
-  /** Waits for so many more events. */
+  /** Waits until this many more events have been received. */
   void await(int count) {
     try {
-      if (!heard.tryAcquire(count, WAIT_S, TimeUnit.SECONDS)) {
-        throw new IllegalStateException(heard.availablePermits() + " of " + count + " events came");
+      if (!events.tryAcquire(count, TIMEOUT_S, TimeUnit.SECONDS)) {
+        throw new IllegalStateException(
+            events.availablePermits()
+                + " of "
+                + count
+                + " events were received before the timeout");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -31,7 +35,7 @@ public final class EventCounter implements Flow.Subscriber<Received> {
   @Override
   public void onNext(Received received) {
     if (received instanceof TopicMessage) {
-      heard.release();
+      events.release();
     }
   }
 

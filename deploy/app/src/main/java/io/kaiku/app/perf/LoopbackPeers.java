@@ -4,10 +4,10 @@ import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.streams.Peer;
 
-/** Peers as a user starts them, on loopback only. */
+/** Starts peers with default settings that listen only on loopback. */
 public final class LoopbackPeers {
 
-  private static final long START_S = 60;
+  private static final long START_TIMEOUT_S = 60;
 
   private LoopbackPeers() {}
 
@@ -16,7 +16,8 @@ public final class LoopbackPeers {
   }
 
   public static Peer listening(String address) {
-    return CommandFutures.await(Peer.builder().listen(address).start(), "starting a peer", START_S);
+    return CommandFutures.await(
+        Peer.builder().listen(address).start(), "starting a peer", START_TIMEOUT_S);
   }
 
   public static String address(Peer peer) {

@@ -20,12 +20,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Measures how fast bytes reach a peer and come from it, whatever libp2p that runs. */
+/**
+ * Measures upload and download throughput against any libp2p peer that serves the perf protocol.
+ */
 @Command(
     name = "perf",
     description = {
-      "Measure how fast bytes go to a peer and come from it (/perf/1.0.0).",
-      "The peer must serve that protocol: 'kaiku perf serve' does."
+      "Measure upload and download throughput to a peer (/perf/1.0.0).",
+      "The peer must serve that protocol, as 'kaiku perf serve' does."
     },
     footer = {
       "",
@@ -37,36 +39,37 @@ public final class PerfCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "ADDR",
       arity = "0..1",
-      description = "The peer: a multiaddr or host:port.")
+      description = "The remote peer, as a multiaddr or host:port.")
   private String address = "";
 
   @Option(
       names = "--upload",
       paramLabel = "SIZE",
       defaultValue = "100MiB",
-      description = "What is sent, such as 100MiB or 0 (default: ${DEFAULT-VALUE}).")
+      description = "Bytes to upload, such as 100MiB or 0 (default: ${DEFAULT-VALUE}).")
   private String upload = "";
 
   @Option(
       names = "--download",
       paramLabel = "SIZE",
       defaultValue = "100MiB",
-      description = "What is asked for (default: ${DEFAULT-VALUE}).")
+      description = "Bytes to download (default: ${DEFAULT-VALUE}).")
   private String download = "";
 
   @Mixin private final PeerOptions options = new PeerOptions();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
     if (address.isEmpty()) {
-      throw new CommandException(ExitCode.USAGE, "say which peer to measure, or 'serve'");
+      throw new CommandException(
+          ExitCode.USAGE, "specify the address of a peer, or the subcommand serve");
     }
     long up = bytes("--upload", upload);
     long down = bytes("--download", download);
-    var target = CommandPeer.target(address);
-    var output = console.output();
-    try (var live = CommandPeer.start(options.peer())) {
+    var target = CommandPeer.checkAddress(address);
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder())) {
       var remote = live.connect(target);
       if (up > 0) {
         print(output, "upload", up, measure(live, remote, up, 0));
@@ -78,13 +81,12 @@ public final class PerfCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** Serves who measures, until it is stopped. */
-  @Command(name = "serve", description = "Let other peers measure this one, until it is stopped.")
-  int serve(@Mixin PeerOptions serving, @Mixin OutputOptions saying)
+  @Command(name = "serve", description = "Serve the perf protocol until interrupted.")
+  int serve(@Mixin PeerOptions peerOptions, @Mixin OutputOptions outputOptions)
       throws InterruptedException, ExecutionException {
-    try (var live = CommandPeer.start(serving.peer(CommandPeer.ANYWHERE))) {
+    try (var live = CommandPeer.start(peerOptions.builder(CommandPeer.ALL_INTERFACES))) {
       PerfProtocol.serve(live.peer(), received -> {});
-      live.announce(saying.output(), true);
+      live.announce(outputOptions.output(), true);
       return new CompletableFuture<Integer>().get();
     }
   }
@@ -115,7 +117,7 @@ public final class PerfCommand implements Callable<Integer> {
       return ConfigFactory.parseMap(Map.of("size", size)).getBytes("size");
     } catch (ConfigException e) {
       throw new CommandException(
-          ExitCode.USAGE, option + " is a size such as 100MiB or 0, not " + size);
+          ExitCode.USAGE, option + " must be a size such as 100MiB or 0, not " + size);
     }
   }
 }

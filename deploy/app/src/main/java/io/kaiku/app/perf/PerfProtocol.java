@@ -10,38 +10,38 @@ import java.util.concurrent.Flow;
 import java.util.function.LongConsumer;
 
 /**
- * The protocol {@code /perf/1.0.0} (libp2p specs: perf): the dialer says in eight bytes how many it
- * wants, sends as many as it likes and closes; then the other side sends what was wanted.
+ * The libp2p perf protocol, {@code /perf/1.0.0}. The client sends the download size as eight bytes,
+ * uploads any number of bytes and half-closes. The server then sends the requested bytes.
  */
 public final class PerfProtocol {
   public static final String PROTOCOL = "/perf/1.0.0";
 
-  private static final long RUN_S = 600;
+  private static final long TIMEOUT_S = 600;
 
   private PerfProtocol() {}
 
-  /** Serves it; {@code served} hears how many bytes each upload had that was taken to its end. */
+  /** Serves the protocol, and passes the size of each completed upload to {@code served}. */
   public static void serve(Peer peer, LongConsumer served) {
-    var unused = peer.accept(substream -> take(substream, served), PROTOCOL);
+    var unused = peer.accept(substream -> handle(substream, served), PROTOCOL);
   }
 
-  /** The same as {@link #begin}, to its end. */
+  /** Runs a transfer as {@link #start} does, and waits for it. */
   static long run(PeerSubstream substream, long up, long down) {
-    return CommandFutures.await(begin(substream, up, down), "a round", RUN_S);
+    return CommandFutures.await(start(substream, up, down), "the transfer", TIMEOUT_S);
   }
 
   /**
-   * Sends and receives so many bytes.
+   * Starts uploading {@code up} bytes and then downloading {@code down} bytes.
    *
-   * @return the time from the first byte to the end of the answer in nanoseconds
+   * @return the time from the first byte sent to the last byte received, in nanoseconds
    */
-  public static CompletableFuture<Long> begin(PeerSubstream substream, long up, long down) {
+  public static CompletableFuture<Long> start(PeerSubstream substream, long up, long down) {
     var header = Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(down).array());
-    var counting = new ByteCounter();
-    substream.publisherInPlace().subscribe(counting);
+    var counter = new ByteCounter();
+    substream.publisherInPlace().subscribe(counter);
     long start = System.nanoTime();
-    ByteGenerator.into(substream.subscriber(), header, up);
-    return counting
+    ByteGenerator.start(substream.subscriber(), header, up);
+    return counter
         .total()
         .thenApply(
             received -> {
@@ -52,59 +52,59 @@ public final class PerfProtocol {
             });
   }
 
-  private static void take(PeerSubstream substream, LongConsumer served) {
+  private static void handle(PeerSubstream substream, LongConsumer served) {
     var upload = new Upload();
     substream.publisherInPlace().subscribe(upload);
     var unused =
         upload
-            .counting
+            .counter
             .total()
             .whenComplete(
                 (received, failure) -> {
                   if (failure != null) {
-                    System.err.println("kaiku: an upload broke off");
+                    System.err.println("kaiku: an upload was aborted");
                     return;
                   }
                   served.accept(received);
-                  ByteGenerator.into(substream.subscriber(), Bytes.EMPTY, upload.wanted);
+                  ByteGenerator.start(substream.subscriber(), Bytes.EMPTY, upload.downloadSize);
                 });
   }
 
-  /** Takes the header off what arrives, and counts the rest. */
+  /** Parses the header of an upload and counts the remaining bytes. */
   private static final class Upload implements Flow.Subscriber<Bytes> {
-    final ByteCounter counting = new ByteCounter();
-    long wanted;
+    final ByteCounter counter = new ByteCounter();
+    long downloadSize;
     private int headerBytes;
 
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
-      counting.onSubscribe(subscription);
+      counter.onSubscribe(subscription);
     }
 
     @Override
     public void onNext(Bytes chunk) {
       int at = 0;
       while (headerBytes < Long.BYTES && at < chunk.size()) {
-        wanted = (wanted << Byte.SIZE) | chunk.unsignedAt(at);
+        downloadSize = (downloadSize << Byte.SIZE) | chunk.unsignedAt(at);
         at++;
         headerBytes++;
       }
       if (at < chunk.size()) {
-        counting.onNext(chunk.slice(at, chunk.size()));
+        counter.onNext(chunk.slice(at, chunk.size()));
       }
     }
 
     @Override
     public void onError(Throwable cause) {
-      counting.onError(cause);
+      counter.onError(cause);
     }
 
     @Override
     public void onComplete() {
-      if (headerBytes < Long.BYTES || wanted < 0) {
-        counting.onError(new IllegalStateException("the upload has no header"));
+      if (headerBytes < Long.BYTES || downloadSize < 0) {
+        counter.onError(new IllegalStateException("the upload has no header"));
       } else {
-        counting.onComplete();
+        counter.onComplete();
       }
     }
   }

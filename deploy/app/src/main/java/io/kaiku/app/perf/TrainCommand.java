@@ -10,7 +10,6 @@ import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -20,47 +19,52 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
 /**
- * Does a little of everything that commands do, so that a JVM which records it starts them sooner,
- * and knows what is worth compiling; the launcher runs it once after a build.
+ * The training run for the JVM's AOT cache. It exercises the code paths of the common commands, so
+ * that they start faster and are compiled sooner. The launcher runs it once after each build.
  */
-@Command(name = "train", hidden = true, description = "Do a little of everything, for the JVM.")
+@Command(
+    name = "train",
+    hidden = true,
+    description = "Run the training workload for the AOT cache.")
 public final class TrainCommand implements Callable<Integer> {
-  private static final long MOST_S = 30;
-  private static final long BULK = 64L << 20;
+  private static final long TIMEOUT_S = 30;
+  private static final long TRANSFER_BYTES = 64L << 20;
   private static final int EVENTS = 200;
   private static final int CONNECTIONS = 1_000;
   private static final String TOPIC = "train";
 
   @Spec private CommandSpec spec = CommandSpec.create();
   @Mixin private final AdminService admin = new AdminService();
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    try (Peer one = LoopbackPeers.listening();
-        Peer other = LoopbackPeers.listening()) {
-      PerfProtocol.serve(one, received -> {});
+    try (Peer server = LoopbackPeers.listening();
+        Peer client = LoopbackPeers.listening()) {
+      PerfProtocol.serve(server, received -> {});
       var remote =
-          CommandFutures.await(other.connect(LoopbackPeers.address(one)), "connecting", MOST_S);
-      run("identify", LoopbackPeers.address(one), "--json");
-      run("ping", LoopbackPeers.address(one), "--count", "3");
+          CommandFutures.await(
+              client.connect(LoopbackPeers.address(server)), "connecting", TIMEOUT_S);
+      run("identify", LoopbackPeers.address(server), "--json");
+      run("ping", LoopbackPeers.address(server), "--count", "3");
       for (int i = 0; i < 2; i++) {
         var substream =
-            CommandFutures.await(other.open(remote, PerfProtocol.PROTOCOL), "opening", MOST_S);
-        PerfProtocol.run(substream, BULK, BULK);
+            CommandFutures.await(client.open(remote, PerfProtocol.PROTOCOL), "opening", TIMEOUT_S);
+        PerfProtocol.run(substream, TRANSFER_BYTES, TRANSFER_BYTES);
       }
-      publish(one, other);
-      EchoRequests.serve(one);
-      var crowd = new DialerPool();
-      crowd.prepare(CONNECTIONS);
-      crowd.handshakes(LoopbackPeers.address(one), EchoRequests.PROTOCOL, EchoRequests::ask);
-      serve(LoopbackPeers.address(one));
-      console
+      publish(server, client);
+      EchoRequests.serve(server);
+      var dialers = new DialerPool();
+      dialers.prepareDialers(CONNECTIONS);
+      dialers.runHandshakes(
+          LoopbackPeers.address(server), EchoRequests.PROTOCOL, EchoRequests::send);
+      serve(LoopbackPeers.address(server));
+      outputOptions
           .output()
           .event(
               JsonFields.event("ready")
-                  .put("peerId", one.id().toString())
-                  .put("addresses", one.addresses().stream().map(Object::toString).toList()),
+                  .put("peerId", server.id().toString())
+                  .put("addresses", server.addresses().stream().map(Object::toString).toList()),
               () -> "trained");
     }
     return ExitCode.OK;
@@ -70,25 +74,25 @@ public final class TrainCommand implements Callable<Integer> {
     spec.root().commandLine().execute(arguments);
   }
 
-  /** Begins as a node does, with all that is served beside it. */
+  /** Starts and stops a peer with an admin server, as {@code kaiku node} does. */
   private void serve(String seed) {
     admin.prepare();
     try (admin;
         var live = CommandPeer.start(Peer.builder().listen(CommandPeer.LOOPBACK).seeds(seed))) {
       admin.start(live, () -> true, TreeMap::new, List::of);
-      live.announce(console.output(), true);
-      admin.announce(console.output());
+      live.announce(outputOptions.output(), true);
+      admin.announce(outputOptions.output());
     }
   }
 
   private static void publish(Peer from, Peer to) {
-    var ear = new EventCounter();
-    var subscription = to.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), ear);
+    var counter = new EventCounter();
+    var subscription = to.topic(TOPIC).subscribe(Buffer.spilling(), counter);
     for (int i = 0; i < EVENTS; i++) {
       CommandFutures.await(
-          from.topic(TOPIC).publish(Bytes.utf8("event " + i)), "publishing", MOST_S);
+          from.topic(TOPIC).publish(Bytes.utf8("event " + i)), "publishing", TIMEOUT_S);
     }
-    ear.await(EVENTS);
+    counter.await(EVENTS);
     subscription.close();
   }
 }

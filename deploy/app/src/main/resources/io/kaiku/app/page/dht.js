@@ -4,6 +4,7 @@ import { ask, read } from './views.js';
 import { link, millis, plural } from './words.js';
 
 const LOOK_AGAIN_MS = 5000;
+const STEP_TEXT = { asked: 'queried', answered: 'responded', failed: 'failed' };
 
 class DhtView extends HTMLElement {
   /** What a peer is called. */
@@ -41,7 +42,7 @@ class DhtView extends HTMLElement {
     const known = buckets.reduce((sum, [, servers]) => sum + servers.length, 0);
     return html`<section aria-labelledby="dht">
       <h2 id="dht">DHT</h2>
-      <p>${plural(known, 'server')} known, by the leading bits that their keys share with ours:</p>
+      <p>${plural(known, 'server')} in the routing table, by common prefix length:</p>
       <dl>
         ${buckets.map(
           ([bits, servers]) =>
@@ -50,9 +51,9 @@ class DhtView extends HTMLElement {
         )}
       </dl>
       <form @submit=${(submitted) => this.#search(submitted)}>
-        <label for="sought">Find a peer, or who has something</label>
+        <label for="sought">Look up a peer or providers</label>
         <label for="dht-token">Token</label>
-        <input id="sought" name="sought" required placeholder="PeerId or name" />
+        <input id="sought" name="sought" required placeholder="PeerId or content name" />
         <input
           id="dht-token"
           name="token"
@@ -68,8 +69,8 @@ class DhtView extends HTMLElement {
         ${this.#steps.map(
           ({ afterMs, peer, what, closer }) =>
             html`<li>
-              <span>${millis(afterMs)}</span> ${this.#peer(peer)} ${what}
-              ${what === 'answered' ? `and names ${closer}` : ''}
+              <span>${millis(afterMs)}</span> ${this.#peer(peer)} ${STEP_TEXT[what]}
+              ${what === 'answered' ? `with ${plural(closer, 'closer peer')}` : ''}
             </li>`,
         )}
       </ol>
@@ -90,7 +91,7 @@ class DhtView extends HTMLElement {
       this.#draw();
       return found.length
         ? `Found: ${found.map(({ peer, addresses }) => [this.nameOf(peer), ...addresses].join(' ')).join(', ')}`
-        : 'Nobody knows.';
+        : 'Not found.';
     });
   }
 }

@@ -94,7 +94,7 @@ class OverlayGraph extends HTMLElement {
         <canvas class=${chosen ? 'links chosen' : 'links'}></canvas>
         <svg
           role="group"
-          aria-label="Peers by data centre. Arrow keys go from one to the next."
+          aria-label="Peers by data centre. Use the arrow keys to move between them."
           class=${wans.length > 10 ? 'crowded' : ''}
           @keydown=${goToNext}
         >
@@ -148,7 +148,7 @@ class OverlayGraph extends HTMLElement {
 
   #peer({ id, name, reports, connections }, index, chosen) {
     const { x, y, size, crowded } = this.#places.get(id);
-    const about = reports ? plural(connections.length, 'connection') : 'known from others';
+    const about = reports ? plural(connections.length, 'connection') : 'reported by other peers';
     const kind = [
       'peer',
       reports ? '' : 'silent',
@@ -207,7 +207,7 @@ class OverlayGraph extends HTMLElement {
 
 function discLabel({ name, peers, x, y, radius }) {
   return svg`<text class="data-centre" x=${x} y=${y - radius - 8}
-    >${name ?? 'place not known'} <tspan>${plural(peers.length, 'peer')}</tspan></text>`;
+    >${name ?? 'unknown data centre'} <tspan>${plural(peers.length, 'peer')}</tspan></text>`;
 }
 
 function wanLine(wan, discs) {
@@ -226,8 +226,8 @@ function wanLabel(wan, discs) {
   const rate = wan.bytes.rate ?? 0;
   return svg`<g class=${wan.links ? 'wan-label' : 'wan-label cut'} transform="translate(${x} ${y})">
     <rect x="-36" y="-18" width="72" height="36" rx="8"></rect>
-    <text y="-2">${wan.links ? millis(wan.rttMs) : 'no link'}</text>
-    <text y="13">${wan.links ? `${bytes(rate)}/s` : 'any more'}</text>
+    <text y="-2">${wan.links ? millis(wan.rttMs) : 'link'}</text>
+    <text y="13">${wan.links ? `${bytes(rate)}/s` : 'lost'}</text>
   </g>`;
 }
 

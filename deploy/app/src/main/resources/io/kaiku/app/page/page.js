@@ -56,7 +56,7 @@ async function follow() {
   } catch (failure) {
     console.warn(failure);
   }
-  connection = 'Connection to the node lost. Trying again…';
+  connection = 'Connection to the node lost. Reconnecting…';
   refresh();
   setTimeout(follow, RETRY_MS);
 }
@@ -141,7 +141,7 @@ function page({ topic, peer, event }) {
         <a href="#"><img src="icon.svg" alt="" />Kaiku</a>
       </h1>
       <p>
-        The overlay as <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a> sees it
+        Overlay seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>
       </p>
       <p class=${live ? 'live' : 'lost'}>
         <span role="status">${connection}</span> <time>${time(atMs)}</time>
@@ -156,9 +156,9 @@ function page({ topic, peer, event }) {
         ${side({ topic, peer, event })}
       </div>
       <section class="notes" aria-labelledby="notes">
-        <h2 id="notes">What happened</h2>
-        ${notes.length ? '' : html`<p>Nothing yet.</p>`}
-        <div class="scrolls" tabindex="0" role="region" aria-label="Newest first">
+        <h2 id="notes">Recent activity</h2>
+        ${notes.length ? '' : html`<p>No activity yet.</p>`}
+        <div class="scrolls" tabindex="0" role="region" aria-label="Activity, newest first">
           <ol>
             ${newest(notes).map(
               ({ atMs, kind, text }) =>
@@ -186,10 +186,10 @@ function side({ topic, peer, event }) {
 const newest = (notes) => [...notes].sort((a, b) => b.atMs - a.atMs);
 
 const numbers = () =>
-  html`<section class="numbers" aria-label="Three numbers">
+  html`<section class="numbers" aria-label="Summary">
     ${number('Delivered', 'of the last minute’s events', percent, 'deliveredPercent')}
-    ${number('p99 between data centres', '99 of 100 events were faster', millis, 'p99Ms')}
-    ${number('Missed', 'in the last minute, by slow subscribers', count, 'missed')}
+    ${number('p99 between data centres', 'delivery latency in the last minute', millis, 'p99Ms')}
+    ${number('Missed', 'by slow subscribers in the last minute', count, 'missed')}
   </section>`;
 
 function number(name, meaning, write, field) {
@@ -200,7 +200,7 @@ function number(name, meaning, write, field) {
     <h2>${name}</h2>
     ${
       value === null
-        ? html`<p class="figure unknown">not known yet</p>`
+        ? html`<p class="figure unknown">no data yet</p>`
         : html`<p class="figure ${tone}">${figure}<small> ${unit}</small></p>`
     }
     <p>${meaning}</p>
@@ -219,7 +219,7 @@ function picture(route) {
     <div class="title">
       <h2 id="overlay">${title}</h2>
       ${chosen ? html`<a href="#">Show all</a>` : ''}
-      <button aria-pressed=${asTable} @click=${turn}>As tables</button>
+      <button aria-pressed=${asTable} @click=${turn}>Table view</button>
     </div>
     <overlay-graph ?hidden=${asTable} .view=${{ overlay, links, chosen }}></overlay-graph>
     ${asTable ? tables(overlay) : ''} ${overlay.peers.size > 1 ? '' : alone()}
@@ -236,7 +236,7 @@ function subject({ topic, peer, event }) {
     const { publisher, arrivals } = overlay.events.get(event) ?? { arrivals: [] };
     const chosen = new Set([publisher, ...arrivals.map((arrival) => arrival.peer)]);
     return {
-      title: 'The way of an event',
+      title: 'Event trace',
       links: arrivals.map(({ peer, via }) => [via, peer]),
       chosen,
     };
@@ -256,7 +256,7 @@ function subject({ topic, peer, event }) {
 function alone() {
   const [address] = overlay.peers.get(overlay.document.self)?.addresses ?? [];
   return html`<p class="alone">
-    Nobody else is here yet.
+    No other peers are connected yet.
     ${address ? html`Start another node: <code>kaiku node --seed ${address}</code>` : ''}
   </p>`;
 }

@@ -32,17 +32,16 @@ class ReachView extends HTMLElement {
   #rows({ ports, addresses, mapping, relays, relayed, reservations, circuits, punches }) {
     const peer = (id) => html`<a href=${link('peer', id)}><bdi>${this.nameOf(id)}</bdi></a> `;
     const punch = (it) =>
-      html`${peer(it.peer)} ${it.outcome === 'direct' ? `in ${millis(it.tookMs)}` : it.outcome}, at
-      odds of ${share(it.probability)}`;
+      html`${peer(it.peer)} ${it.outcome === 'direct' ? `in ${millis(it.tookMs)}` : it.outcome}, estimated success ${share(it.probability)}`;
     return [
-      ['Outside', ports.map((it) => `${it.address}: ${it.nat}, ${share(it.confidence)} sure`)],
-      ['Reached at', addresses.filter((it) => it.reached).map((it) => it.address)],
-      ['Not reached at', addresses.filter((it) => !it.reached).map((it) => it.address)],
+      ['Observed addresses', ports.map((it) => `${it.address}: ${it.nat}, ${share(it.confidence)} confidence`)],
+      ['Reachable at', addresses.filter((it) => it.reached).map((it) => it.address)],
+      ['Unreachable at', addresses.filter((it) => !it.reached).map((it) => it.address)],
       ['Port mapping', mapping ? [mapping] : []],
-      ['Its relays', relays.map(peer)],
-      ['Only by relay', relayed.map(peer)],
-      ['As a relay', reservations ? [plural(reservations, 'reservation'), plural(circuits, 'circuit')] : []],
-      ['Punches', punches.slice(0, PUNCHES).map(punch)],
+      ['Relays in use', relays.map(peer)],
+      ['Relayed peers', relayed.map(peer)],
+      ['Relay service', reservations ? [plural(reservations, 'reservation'), plural(circuits, 'circuit')] : []],
+      ['Hole punches', punches.slice(0, PUNCHES).map(punch)],
     ].filter(([, lines]) => lines.length);
   }
 }
@@ -51,7 +50,7 @@ const share = (probability) => `${Math.round(100 * probability)} %`;
 
 const section = (rows) =>
   html`<section aria-labelledby="reach">
-    <h2 id="reach">Reach</h2>
+    <h2 id="reach">Reachability</h2>
     <dl>
       ${rows.map(
         ([name, lines]) =>

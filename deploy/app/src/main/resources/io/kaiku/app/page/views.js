@@ -19,7 +19,7 @@ function topics({ topics }, chosen) {
             <thead>
               <tr>
                 <th scope="col">Topic</th>
-                <th scope="col" colspan="2">Events a second</th>
+                <th scope="col" colspan="2">Events/s</th>
                 <th scope="col" class="number">Peers</th>
                 <th scope="col" class="number">Missed</th>
               </tr>
@@ -32,7 +32,7 @@ function topics({ topics }, chosen) {
               )}
             </tbody>
           </table>`
-        : html`<p>Nobody has subscribed to a topic yet.</p>`
+        : html`<p>No peer has subscribed to a topic yet.</p>`
     }
   </section>`;
 }
@@ -60,8 +60,8 @@ function events(overlay, topic) {
   }
   const newest = shown.filter((event) => !topic || event.topic === topic).slice(0, 6);
   return html`<section aria-labelledby="events">
-    <h2 id="events">Events on their way</h2>
-    ${newest.length ? '' : html`<p>None seen yet.</p>`}
+    <h2 id="events">Traced events</h2>
+    ${newest.length ? '' : html`<p>No events have been traced yet.</p>`}
     <ul class="events-list">
       ${repeat(
         newest,
@@ -128,38 +128,38 @@ export async function ask(path, type, body, success) {
     const answer = await fetch(path, { method: 'POST', headers, body });
     const said = await answer.json();
     if (answer.status === 401) {
-      return 'This is not the token of the node, which stands in its --admin-token-file.';
+      return 'The node rejected this token. Use the one in its --admin-token-file.';
     }
-    return answer.ok ? success(said) : `The node refuses: ${said.error}.`;
+    return answer.ok ? success(said) : `The node rejected the request: ${said.error}.`;
   } catch (failure) {
-    return `The node does not answer: ${failure.message}.`;
+    return `The request failed: ${failure.message}.`;
   }
 }
 
 const whoHasIt = ({ received, sent, dataCentres }) =>
   received.length
-    ? `Received by ${plural(received.length, 'peer')} in ${dataCentres.join(', ')}.`
-    : `Sent to ${plural(sent.length, 'peer')}, none of which confirms it.`;
+    ? `Acknowledged by ${plural(received.length, 'peer')} in ${dataCentres.join(', ')}.`
+    : `Sent to ${plural(sent.length, 'peer')}, without an acknowledgement.`;
 
 export function peerPage(overlay, id) {
   const peer = overlay.peers.get(id);
   if (!peer) {
     return html`<section>
       <h2 tabindex="-1">${overlay.nameOf(id)}</h2>
-      <p>No member knows this peer now. It may have left, or come back with another key.</p>
+      <p>This peer is not in the overlay. It may have left, or restarted with a different key.</p>
     </section>`;
   }
   const { name, dataCentre, version, startedMs, reports, addresses, protocols } = peer;
   return html`<section class="peer-page">
     <h2 tabindex="-1"><bdi>${name}</bdi></h2>
-    ${reports ? '' : html`<p>This peer tells nothing of itself. What stands here, others say.</p>`}
+    ${reports ? '' : html`<p>This peer sends no reports. The data below comes from its neighbours.</p>`}
     <dl>
       <dt>PeerId</dt>
       <dd class="code">${id}</dd>
       <dt>Data centre</dt>
-      <dd><bdi>${dataCentre ?? 'not known'}</bdi></dd>
+      <dd><bdi>${dataCentre ?? 'unknown'}</bdi></dd>
       <dt>Version</dt>
-      <dd><bdi>${version || 'not known'}</bdi></dd>
+      <dd><bdi>${version || 'unknown'}</bdi></dd>
       <dt>Up since</dt>
       <dd>${dateAndTime(startedMs)}</dd>
     </dl>
@@ -176,18 +176,18 @@ function breaking(overlay, { id, connections }) {
     const body = JSON.stringify({ peer: id, other: other.value });
     answer.value = await ask(`api/demo/${action}`, 'application/json', body, () => done);
   };
-  return html`<h3>Break something</h3>
+  return html`<h3>Inject a fault</h3>
     <form class="demo">
-      <button type="button" @click=${act('kill', 'Killed. The others close the gap.')}>
-        Kill it
+      <button type="button" @click=${act('kill', 'Killed. The mesh will recover.')}>
+        Kill
       </button>
-      <button type="button" @click=${act('slow', 'Slow now. Nobody waits for it.')}>
-        Slow it down
+      <button type="button" @click=${act('slow', 'Slowed down. Publishers do not wait for it.')}>
+        Slow down
       </button>
-      <button type="button" @click=${act('cut', 'Cut. Events go another way.')}>
-        Cut its link to
+      <button type="button" @click=${act('cut', 'Disconnected. Events take another path.')}>
+        Disconnect from
       </button>
-      <select name="other" aria-label="The other end of the link">
+      <select name="other" aria-label="The peer to disconnect from">
         ${repeat(
           connections,
           ({ peer }) => peer,
@@ -204,8 +204,8 @@ function connections(overlay, { connections }) {
       <table>
         <thead>
           <tr>
-            <th scope="col">To</th>
-            <th scope="col">By</th>
+            <th scope="col">Peer</th>
+            <th scope="col">Transport</th>
             <th scope="col" class="number">Round trip</th>
             <th scope="col" class="number">Received</th>
             <th scope="col" class="number">Sent</th>
@@ -221,7 +221,7 @@ function connections(overlay, { connections }) {
                 <th scope="row">
                   <a href=${link('peer', peer)}><bdi>${overlay.nameOf(peer)}</bdi></a>
                 </th>
-                <td>${transport}, ${outbound ? 'dialed' : 'accepted'}</td>
+                <td>${transport}, ${outbound ? 'outbound' : 'inbound'}</td>
                 <td class="number">${millis(rttMs)}</td>
                 <td class="number">${bytes(bytesIn)}</td>
                 <td class="number">${bytes(bytesOut)}</td>
@@ -239,7 +239,7 @@ function topicsOf({ topics }) {
       <thead>
         <tr>
           <th scope="col">Topic</th>
-          <th scope="col" class="number">In mesh</th>
+          <th scope="col" class="number">Mesh peers</th>
           <th scope="col" class="number">Published</th>
           <th scope="col" class="number">Received</th>
           <th scope="col" class="number">Missed</th>
@@ -284,17 +284,16 @@ const list = (title, values) =>
         ? html`<ul class="code">
             ${values.map((value) => html`<li>${value}</li>`)}
           </ul>`
-        : html`<p>None known.</p>`
+        : html`<p>None.</p>`
     }`;
 
 export function eventPage(overlay, key) {
   const event = overlay.events.get(key);
   if (!event) {
     return html`<section>
-      <h2 tabindex="-1">An event</h2>
+      <h2 tabindex="-1">Unknown event</h2>
       <p>
-        This node does not know its way: members follow a sample of the events, and forget it after
-        some minutes.
+        This node has no trace of the event. Only a sample of events is traced, and traces expire after a few minutes.
       </p>
     </section>`;
   }
@@ -302,7 +301,7 @@ export function eventPage(overlay, key) {
   const reached = new Set([publisher, ...arrivals.map(({ peer }) => peer)]);
   const silent = overlay.subscribersOf(topic).filter(({ id }) => !reached.has(id));
   return html`<section>
-    <h2 tabindex="-1">Event of <bdi>${topic}</bdi></h2>
+    <h2 tabindex="-1">Event in <bdi>${topic}</bdi></h2>
     <p>
       Published by <a href=${link('peer', publisher)}><bdi>${overlay.nameOf(publisher)}</bdi></a> at
       <time>${time(atMs)}</time>. It reached ${plural(arrivals.length, 'peer')} in
@@ -312,7 +311,7 @@ export function eventPage(overlay, key) {
     ${
       silent.length
         ? html`<p>
-            Nothing heard from
+            No arrival reported by
             ${silent.map(({ name }, i) => html`${i ? ', ' : ''}<bdi>${name}</bdi>`)}
           </p>`
         : ''
@@ -352,7 +351,7 @@ function wayOf(event, overlay) {
   };
   const told = new Set([event.publisher, ...event.arrivals.map(({ peer }) => peer)]);
   const untold = [...sentBy.keys()].filter((peer) => !told.has(peer));
-  return html`<div class="scrolls" tabindex="0" role="region" aria-label="Who got it from whom">
+  return html`<div class="scrolls" tabindex="0" role="region" aria-label="Propagation tree">
     <ol class="way">
       ${branch(event.publisher, 0, 0)} ${untold.map((peer) => branch(peer, 0, null))}
     </ol>
@@ -371,7 +370,7 @@ export function tables({ wans, peers }) {
           <th scope="col">Between</th>
           <th scope="col" class="number">Connections</th>
           <th scope="col" class="number">Round trip</th>
-          <th scope="col" class="number">Bytes a second</th>
+          <th scope="col" class="number">Bytes/s</th>
         </tr>
       </thead>
       <tbody>
@@ -379,7 +378,7 @@ export function tables({ wans, peers }) {
           ({ dataCentres: [a, b], links, rttMs, bytes: { rate } }) =>
             html`<tr>
               <th scope="row"><bdi>${a}</bdi> and <bdi>${b}</bdi></th>
-              <td class="number">${links || 'none left'}</td>
+              <td class="number">${links || 'lost'}</td>
               <td class="number">${millis(rttMs)}</td>
               <td class="number">${bytes(rate)}</td>
             </tr>`,
@@ -407,8 +406,8 @@ export function tables({ wans, peers }) {
               <th scope="row">
                 <a href=${link('peer', id)}><bdi>${name}</bdi></a>
               </th>
-              <td><bdi>${dataCentre ?? 'not known'}</bdi></td>
-              <td><bdi>${version || 'not known'}</bdi></td>
+              <td><bdi>${dataCentre ?? 'unknown'}</bdi></td>
+              <td><bdi>${version || 'unknown'}</bdi></td>
               <td class="number">${count(connections.length)}</td>
             </tr>`,
         )}

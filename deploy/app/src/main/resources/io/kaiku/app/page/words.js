@@ -1,6 +1,6 @@
 /** How values are written, and where links go. */
 
-export const NOT_KNOWN = 'not known';
+export const NOT_KNOWN = 'unknown';
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const tenths = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });

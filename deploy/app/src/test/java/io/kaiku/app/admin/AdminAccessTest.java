@@ -53,7 +53,7 @@ class AdminAccessTest {
 
   @ParameterizedTest
   @EnumSource(Mode.class)
-  void eachRouteNeedsTheTokenThatTheModeSays(Mode mode) throws IOException {
+  void eachRouteRequiresTheTokenOfItsMode(Mode mode) throws IOException {
     try (var server = serve(new AccessPolicy(mode, admin, read, List.of()))) {
       for (var route : routes) {
         var path = route.path();
@@ -127,10 +127,10 @@ class AdminAccessTest {
       var node = AdminClient.at(server.url());
       assertThatThrownBy(() -> node.get("/api/peers")).hasMessageContaining("requires a token");
 
-      node.readWith(new TokenFile(Path.of("no such file")));
+      node.setReadToken(new TokenFile(Path.of("no such file")));
       assertThat(node.get("/metrics")).isEqualTo("ok");
 
-      node.readWith(read);
+      node.setReadToken(read);
       assertThat(node.get("/api/peers")).isEqualTo("ok");
     }
   }

@@ -24,14 +24,17 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The commands that ask a running node, which has two neighbours and all the secrets there are. */
+/**
+ * Tests {@code top}, {@code trace} and {@code support-bundle} against a node that has two
+ * neighbours and every kind of secret.
+ */
 @Tag("system")
 class AdminCommandsTest {
   private static final String TOKEN = "a-token-of-the-node";
   private static final String PASSWORD = "a-password-of-a-key";
   private static final String PROPERTY = "a-secret-of-another-library";
 
-  private static Path folder;
+  private static Path directory;
   private static Path token;
   private static KaikuProcess eu;
   private static List<KaikuProcess> others;
@@ -39,9 +42,9 @@ class AdminCommandsTest {
 
   @BeforeAll
   static void start(@TempDir Path temporary) throws IOException {
-    folder = temporary;
-    token = Files.writeString(folder.resolve("token"), TOKEN + "\n");
-    Files.writeString(folder.resolve("password"), PASSWORD + "\n");
+    directory = temporary;
+    token = Files.writeString(directory.resolve("token"), TOKEN + "\n");
+    Files.writeString(directory.resolve("password"), PASSWORD + "\n");
     assertThat(KaikuProcess.run("key", "network", file("swarm.key")).exitCode()).isZero();
     eu =
         node(
@@ -77,7 +80,7 @@ class AdminCommandsTest {
   }
 
   private static String file(String name) {
-    return folder.resolve(name).toString();
+    return directory.resolve(name).toString();
   }
 
   private static String admin(KaikuProcess node) {
@@ -91,11 +94,13 @@ class AdminCommandsTest {
   }
 
   @Test
-  void topPrintsOneReportWhereNoTerminalIs() {
+  void topPrintsOneReportWithoutATerminal() {
     var top = KaikuProcess.run("top", "--admin", admin);
 
     assertThat(top.exitCode()).isZero();
-    assertThat(top.lines().getFirst()).startsWith("Kaiku as eu-1 sees it").contains("3 peers in");
+    assertThat(top.lines().getFirst())
+        .startsWith("Kaiku overlay seen from eu-1")
+        .contains("3 peers in");
     assertThat(top.lines())
         .anyMatch(line -> line.startsWith("delivered"))
         .contains("eu", "us")
@@ -106,14 +111,14 @@ class AdminCommandsTest {
   }
 
   @Test
-  void topIsOneLineOfJson() {
+  void topPrintsOneLineOfJson() {
     var top = KaikuProcess.run("top", "--admin", admin, "--json");
 
     assertThat(top.event("overlay").path("peers")).hasSizeGreaterThan(1);
   }
 
   @Test
-  void topGivesTheTerminalBack() throws IOException {
+  void topRestoresTheTerminal() throws IOException {
     try (var top = KaikuProcess.startRaw("-Dkaiku.terminal=true", "top", "--admin", admin)) {
       var shown = until(top.bytes(), "us-1");
       top.handle().destroy();
@@ -126,7 +131,7 @@ class AdminCommandsTest {
   }
 
   @Test
-  void topEndsWithTheNode() throws IOException {
+  void topExitsWhenTheNodeStops() throws IOException {
     try (var node = node("ap-1", "--admin", "0");
         var top = KaikuProcess.startRaw("-Dkaiku.terminal=true", "top", "--admin", admin(node))) {
       until(top.bytes(), "ap-1");
@@ -134,7 +139,7 @@ class AdminCommandsTest {
 
       assertThat(new String(top.bytes().readAllBytes(), UTF_8)).endsWith("\033[?1049l");
       assertThat(top.exitCode()).isEqualTo(4);
-      assertThat(top.complaint()).contains("no node answers at");
+      assertThat(top.stderr()).contains("cannot reach a node at");
     }
   }
 
@@ -149,24 +154,23 @@ class AdminCommandsTest {
   }
 
   @Test
-  void traceShowsTheWayOfAnEvent() {
+  void traceShowsThePathOfAnEvent() {
     var json = trace("orders", "one", "--json");
     var text = trace("orders", "two");
-    var newest = KaikuProcess.run("trace", "orders", "--admin", admin, "--json");
+    var latest = KaikuProcess.run("trace", "orders", "--admin", admin, "--json");
 
     assertThat(json.exitCode()).isZero();
-    var way = json.event("trace");
-    assertThat(way.path("arrivals")).hasSize(1);
-    assertThat(way.path("arrivals").path(0).path("name").asText()).isEqualTo("us-1");
-    assertThat(way.path("arrivals").path(0).path("via").asText()).isNotEmpty();
-    assertThat(way.path("missing").path(0).path("reports").asBoolean(true)).isFalse();
+    var tree = json.event("trace");
+    assertThat(tree.path("arrivals")).hasSize(1);
+    assertThat(tree.path("arrivals").path(0).path("name").asText()).isEqualTo("us-1");
+    assertThat(tree.path("arrivals").path(0).path("via").asText()).isNotEmpty();
+    assertThat(tree.path("missing").path(0).path("reports").asBoolean(true)).isFalse();
     assertThat(text.exitCode()).isZero();
     assertThat(text.lines().getFirst()).isEqualTo("eu-1 (eu) published it");
-    assertThat(text.lines()) // below the publisher, or below us-2, which may have been quicker
-        .anyMatch(
-            line -> line.matches("└─ us-1 \\(us\\)  [\\d.,]+ ms(  \\(scores its sender .+)?"));
-    assertThat(newest.exitCode()).isZero();
-    assertThat(newest.event("trace").path("topic").asText()).isEqualTo("orders");
+    assertThat(text.lines()) // received from the publisher, or from us-2 if that was faster
+        .anyMatch(line -> line.matches("└─ us-1 \\(us\\)  [\\d.,]+ ms(  \\(sender's score: .+)?"));
+    assertThat(latest.exitCode()).isZero();
+    assertThat(latest.event("trace").path("topic").asText()).isEqualTo("orders");
   }
 
   private static KaikuProcess trace(String... arguments) {
@@ -177,19 +181,19 @@ class AdminCommandsTest {
   }
 
   @Test
-  void traceSaysWhatIsInTheWay() {
-    assertThat(trace("order", "x").complaint()).contains("did you mean orders?");
-    assertThat(KaikuProcess.run("trace", "order", "--admin", admin).complaint())
+  void traceExplainsItsFailures() {
+    assertThat(trace("order", "x").stderr()).contains("did you mean orders?");
+    assertThat(KaikuProcess.run("trace", "order", "--admin", admin).stderr())
         .contains("did you mean orders?");
-    assertThat(KaikuProcess.run("trace", "orders", "x", "--admin", admin).complaint())
+    assertThat(KaikuProcess.run("trace", "orders", "x", "--admin", admin).stderr())
         .contains("--admin-token-file");
-    assertThat(KaikuProcess.run("trace", "orders", "--admin", admin(others.getLast())).complaint())
+    assertThat(KaikuProcess.run("trace", "orders", "--admin", admin(others.getLast())).stderr())
         .contains("kaiku.streams.overlay");
     assertThat(KaikuProcess.run("trace", "orders", "--admin", "1").exitCode()).isEqualTo(4);
   }
 
   @Test
-  void aSupportBundleHasEverythingButSecrets() throws IOException {
+  void aSupportBundleContainsAllPartsAndNoSecrets() throws IOException {
     var file = file("bundle.zip");
     var bundle =
         KaikuProcess.run(
@@ -200,7 +204,7 @@ class AdminCommandsTest {
     assertThat(String.join("\n", bundle.lines()))
         .contains("addresses and names of peers and topics", "threads.txt", file)
         .doesNotContain("MISSING");
-    assertThat(again.complaint()).contains("exists already");
+    assertThat(again.stderr()).contains("already exists");
     var parts = unzipped(file);
     assertThat(parts.get("process.txt")).contains("version = kaiku ", "os = ");
     assertThat(parts.get("settings.txt"))
@@ -232,17 +236,18 @@ class AdminCommandsTest {
   }
 
   private static List<String> secrets() throws IOException {
-    var key = Keys.encrypted(folder.resolve("eu-1.key"), PASSWORD.toCharArray()).load().encoded();
+    var key =
+        Keys.encrypted(directory.resolve("eu-1.key"), PASSWORD.toCharArray()).load().encoded();
     var seed = key.slice(4, 36);
     var secrets = new ArrayList<>(List.of(TOKEN, PASSWORD, PROPERTY, key.hex(), seed.hex()));
     secrets.add(Base64.getEncoder().encodeToString(key.toArray()));
     secrets.add(Base64.getEncoder().withoutPadding().encodeToString(seed.toArray()));
-    secrets.add(Files.readAllLines(folder.resolve("swarm.key")).getLast());
+    secrets.add(Files.readAllLines(directory.resolve("swarm.key")).getLast());
     return secrets;
   }
 
   @Test
-  void aSupportBundleNamesWhatIsMissing() throws IOException {
+  void aSupportBundleListsMissingParts() throws IOException {
     var open =
         KaikuProcess.run("support-bundle", file("open.zip"), "--admin", admin, "--json")
             .event("supportBundle");
@@ -255,6 +260,6 @@ class AdminCommandsTest {
     assertThat(unzipped(file("open.zip")).get("contents.txt"))
         .containsPattern("threads.txt +MISSING: .*--admin-token-file");
     assertThat(none.exitCode()).isEqualTo(4);
-    assertThat(unzipped(file("none.zip")).get("contents.txt")).contains("no node answers");
+    assertThat(unzipped(file("none.zip")).get("contents.txt")).contains("cannot reach a node");
   }
 }

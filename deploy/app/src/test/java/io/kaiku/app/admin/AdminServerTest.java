@@ -35,7 +35,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The admin server of a peer with one neighbour, which subscribes to {@code orders/eu}. */
+/** Tests the admin server of a peer with one neighbour, which subscribes to {@code orders/eu}. */
 class AdminServerTest {
   private static final String TOKEN = "0123456789abcdef";
   private static final String TOPIC = "orders/eu";
@@ -49,8 +49,8 @@ class AdminServerTest {
   private static AdminServer server;
 
   @BeforeAll
-  static void start(@TempDir Path folder) throws IOException {
-    var token = Files.writeString(folder.resolve("token"), TOKEN + "\n");
+  static void start(@TempDir Path directory) throws IOException {
+    var token = Files.writeString(directory.resolve("token"), TOKEN + "\n");
     telemetry = Telemetry.start();
     neighbour = peer("us").startBlocking();
     neighbour.topic(TOPIC).join();
@@ -61,7 +61,7 @@ class AdminServerTest {
         new AdminApi(
                 live,
                 () -> true,
-                telemetry::text,
+                telemetry::scrape,
                 () -> new TreeMap<>(Map.of("a", true, "b", false)),
                 () -> List.of("a = 1"))
             .routes();
@@ -69,7 +69,7 @@ class AdminServerTest {
   }
 
   private static PeerBuilder peer(String dataCentre) {
-    return Peer.builder().listen(CommandPeer.LOOPBACK).dataCentre(dataCentre).dht(true);
+    return Peer.builder().listen(CommandPeer.LOOPBACK).dataCentre(dataCentre).dhtServer();
   }
 
   private static AdminServer start(TokenFile token, List<HttpRoute> routes) {
@@ -85,36 +85,36 @@ class AdminServerTest {
   }
 
   @Test
-  void everyPathAnswersAsTheDescriptionSays() throws Exception {
+  void everyResponseMatchesTheOpenApiSchema() throws Exception {
     var description = json(get("/api/openapi.json"));
     for (var path : description.path("paths").properties()) {
       for (var method : path.getValue().properties()) {
-        var what = method.getKey() + " " + path.getKey();
-        if (what.equals("get /api/stream")) {
-          continue; // has no end
+        var operation = method.getKey() + " " + path.getKey();
+        if (operation.equals("get /api/stream")) {
+          continue; // the stream never ends
         }
         var url =
             path.getKey()
                 .replace("{topic}", "orders%2Feu")
                 .replace("{logger}", "io.kaiku.test")
                 .replace("{peer}", json(get("/api/peer")).path("id").asText());
-        var answer = send(url, method.getKey().toUpperCase(java.util.Locale.ROOT), "INFO", TOKEN);
+        var response = send(url, method.getKey().toUpperCase(java.util.Locale.ROOT), "INFO", TOKEN);
 
         var content =
             resolved(description, method.getValue().path("responses").path("200")).path("content");
-        assertThat(answer.statusCode()).as(what).isEqualTo(200);
-        assertThat(answer.headers().firstValue("Content-Type").orElseThrow())
+        assertThat(response.statusCode()).as(operation).isEqualTo(200);
+        assertThat(response.headers().firstValue("Content-Type").orElseThrow())
             .startsWith(content.fieldNames().next());
         var schema = content.elements().next().path("schema");
         if (!schema.isMissingNode()) {
-          check(description, schema, json(answer), what);
+          check(description, schema, json(response), operation);
         }
       }
     }
   }
 
   @Test
-  void theDescriptionHasEveryRoute() throws Exception {
+  void openApiListsEveryRoute() throws Exception {
     var described = new TreeSet<String>();
     for (var path : json(get("/api/openapi.json")).path("paths").properties()) {
       path.getValue()
@@ -129,7 +129,7 @@ class AdminServerTest {
         .containsExactlyInAnyOrderElementsOf(described);
   }
 
-  /** That the value has what the schema requires, of the right type, and nothing else. */
+  /** Asserts that a value has exactly the schema's required fields, with the right types. */
   private static void check(JsonNode description, JsonNode given, JsonNode value, String where) {
     var schema = resolved(description, given);
     var type = schema.path("type");
@@ -158,24 +158,26 @@ class AdminServerTest {
     return reference.isEmpty() ? node : description.at(reference.substring(1));
   }
 
-  /** After events, a handshake that fails, and a tick of Kamon. */
+  /**
+   * Compares the documented metrics with those exported after a failed handshake and a Kamon tick.
+   */
   @Test
-  void theTableOfMetricsIsTrue() throws Exception {
-    var written = names(Files.readString(Path.of("README.md")), "`(kaiku_\\w+)`[,| ]");
-    assertThat(written).hasSizeGreaterThan(10);
+  void theDocumentedMetricsMatchTheExportedOnes() throws Exception {
+    var documented = names(Files.readString(Path.of("README.md")), "`(kaiku_\\w+)`[,| ]");
+    assertThat(documented).hasSizeGreaterThan(10);
     var address = live.peer().addresses().getFirst().toString().split("/");
-    try (var stranger = new Socket(address[2], Integer.parseInt(address[4]))) {
-      say(stranger, "GET / HTTP/1.1\r\n\r\n");
-      stranger.getInputStream().readAllBytes();
+    try (var client = new Socket(address[2], Integer.parseInt(address[4]))) {
+      write(client, "GET / HTTP/1.1\r\n\r\n");
+      client.getInputStream().readAllBytes();
     }
 
-    var shown = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
-    for (int i = 0; i < 150 && !shown.equals(written); i++) {
+    var exported = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
+    for (int i = 0; i < 150 && !exported.equals(documented); i++) {
       assertThat(new CountDownLatch(1).await(100, TimeUnit.MILLISECONDS)).isFalse();
-      shown = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
+      exported = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
     }
 
-    assertThat(shown).isEqualTo(written);
+    assertThat(exported).isEqualTo(documented);
     assertThat(get("/metrics").body()).contains("jvm_memory_used_bytes", "jvm_gc_seconds_count");
   }
 
@@ -186,15 +188,14 @@ class AdminServerTest {
   }
 
   @Test
-  void whoFollowsSeesAllMembers() throws Exception {
-    try (var follower = connect()) {
-      say(follower, "GET /api/stream HTTP/1.0\r\n\r\n");
-      var lines =
-          new BufferedReader(new InputStreamReader(follower.getInputStream(), UTF_8)).lines();
-      var whole =
+  void theEventStreamShowsAllMembers() throws Exception {
+    try (var client = connect()) {
+      write(client, "GET /api/stream HTTP/1.0\r\n\r\n");
+      var lines = new BufferedReader(new InputStreamReader(client.getInputStream(), UTF_8)).lines();
+      var complete =
           lines
               .filter(line -> line.startsWith("data: "))
-              .limit(30) // seconds
+              .limit(30) // at most one event per second
               .map(line -> KaikuProcess.json(line.substring(6)))
               .filter(
                   overlay ->
@@ -204,13 +205,13 @@ class AdminServerTest {
                           .equals(List.of("true", "true")))
               .findFirst();
 
-      assertThat(whole.orElseThrow().path("peers").findValuesAsText("dataCentre"))
+      assertThat(complete.orElseThrow().path("peers").findValuesAsText("dataCentre"))
           .containsExactlyInAnyOrder("eu", "us");
     }
   }
 
   @Test
-  void whoPublishesHearsWhoHasIt() throws Exception {
+  void publishRespondsWithTheRecipients() throws Exception {
     var published = json(send("/api/topics/orders%2Feu/events", "POST", "hello", TOKEN));
 
     assertThat(published.path("received").path(0).asText()).isEqualTo(neighbour.id().toString());
@@ -218,42 +219,43 @@ class AdminServerTest {
   }
 
   @Test
-  void aNodeThatNobodyKnowsIsNotReady() throws Exception {
-    var lonely = CommandPeer.start(peer("ap"));
-    try (lonely;
+  void aNodeWithoutConnectionsIsNotReady() throws Exception {
+    var isolated = CommandPeer.start(peer("ap"));
+    try (isolated;
         var other =
             start(
                 new TokenFile(null),
-                new AdminApi(lonely, () -> true, telemetry::text, TreeMap::new, List::of)
+                new AdminApi(isolated, () -> true, telemetry::scrape, TreeMap::new, List::of)
                     .routes())) {
-      var answer = CLIENT.send(request(other, "/readyz").build(), BodyHandlers.ofString());
+      var response = CLIENT.send(request(other, "/readyz").build(), BodyHandlers.ofString());
 
-      assertThat(answer.statusCode()).isEqualTo(503);
-      assertThat(json(answer).path("reasons").path(0).asText()).contains("no seed is connected");
+      assertThat(response.statusCode()).isEqualTo(503);
+      assertThat(json(response).path("reasons").path(0).asText())
+          .contains("no seed or other peer is connected");
     }
-    assertThat(lonely.isStopping()).isTrue();
+    assertThat(isolated.isStopping()).isTrue();
   }
 
   @Test
-  void nothingChangesWithoutTheToken() throws Exception {
+  void changesRequireTheToken() throws Exception {
     for (var wrong : List.of("", "0123456789abcdeX", TOKEN + "0")) {
-      var answer = send("/api/reload", "POST", "", wrong);
+      var response = send("/api/reload", "POST", "", wrong);
 
-      assertThat(answer.statusCode()).isEqualTo(401);
-      assertThat(answer.headers().firstValue("WWW-Authenticate")).hasValue("Bearer");
+      assertThat(response.statusCode()).isEqualTo(401);
+      assertThat(response.headers().firstValue("WWW-Authenticate")).hasValue("Bearer");
     }
     assertThat(get("/api/diagnosis").statusCode()).isEqualTo(401);
     try (var open = start(new TokenFile(null), routes)) {
       var reload = request(open, "/api/reload").POST(BodyPublishers.noBody()).build();
-      var answer = CLIENT.send(reload, BodyHandlers.ofString());
+      var response = CLIENT.send(reload, BodyHandlers.ofString());
 
-      assertThat(answer.statusCode()).isEqualTo(403);
-      assertThat(answer.body()).contains("--admin-token-file");
+      assertThat(response.statusCode()).isEqualTo(403);
+      assertThat(response.body()).contains("--admin-token-file");
     }
   }
 
   @Test
-  void mistakesAreNamed() throws Exception {
+  void invalidRequestsGetSpecificErrors() throws Exception {
     var level = send("/api/log-levels/io.kaiku", "PUT", "LOUD", TOKEN);
     var topic = send("/api/topics/" + "x".repeat(600) + "/events", "POST", "x", TOKEN);
     var large = send("/api/topics/large/events", "POST", "x".repeat((1 << 20) + 1), TOKEN);
@@ -270,25 +272,25 @@ class AdminServerTest {
     assertThat(json(path).path("error").asText()).contains("/api/openapi.json");
   }
 
-  /** A web site whose name is made to lead here must not read what we say. */
+  /** Guards against DNS rebinding. */
   @Test
-  void strangersNamesDoNotLeadHere() throws Exception {
+  void rejectsUnknownHostNames() throws Exception {
     assertThat(statusFor("rebound.example.org")).isEqualTo(421);
-    for (var ours : List.of("localhost:9", "127.0.0.1", "[::1]:9", "eu-1:9100", "a.localhost")) {
-      assertThat(statusFor(ours)).as(ours).isEqualTo(200);
+    for (var allowed : List.of("localhost:9", "127.0.0.1", "[::1]:9", "eu-1:9100", "a.localhost")) {
+      assertThat(statusFor(allowed)).as(allowed).isEqualTo(200);
     }
   }
 
   private static int statusFor(String host) throws IOException {
     try (var socket = connect()) {
-      say(socket, "GET /livez HTTP/1.1\r\nHost: " + host + "\r\n\r\n");
+      write(socket, "GET /livez HTTP/1.1\r\nHost: " + host + "\r\n\r\n");
       return Integer.parseInt(
           new String(socket.getInputStream().readNBytes(12), UTF_8).substring(9));
     }
   }
 
   @Test
-  void browsersAreToldToBeCareful() throws Exception {
+  void responsesCarrySecurityHeaders() throws Exception {
     assertThat(get("/api/peer").headers().map())
         .containsEntry("Cache-Control", List.of("no-store"))
         .containsEntry("X-Content-Type-Options", List.of("nosniff"))
@@ -298,29 +300,29 @@ class AdminServerTest {
   }
 
   @Test
-  void carelessClientsStopNobody() throws Exception {
-    var careless = new ArrayList<Socket>();
+  void idleAndStalledClientsDoNotBlockTheServer() throws Exception {
+    var stalled = new ArrayList<Socket>();
     try {
-      for (int i = 0; i < 400; i++) { // more than there are places
+      for (int i = 0; i < 400; i++) { // more than the connection limit
         var socket = connect();
-        careless.add(socket);
+        stalled.add(socket);
         switch (i % 3) {
-          case 0 -> {} // says nothing
-          case 1 -> // does not end its body
-              say(
+          case 0 -> {} // sends nothing
+          case 1 -> // sends an incomplete body
+              write(
                   socket,
                   "POST /api/topics/a/events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n"
                       + "Authorization: Bearer "
                       + TOKEN
                       + "\r\n\r\nx");
-          default -> // reads nothing
-              say(socket, "GET /api/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(99));
+          default -> // never reads the responses
+              write(socket, "GET /api/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(99));
         }
       }
 
       assertThat(get("/livez").statusCode()).isEqualTo(200);
     } finally {
-      for (var socket : careless) {
+      for (var socket : stalled) {
         socket.close();
       }
     }
@@ -331,7 +333,7 @@ class AdminServerTest {
     return new Socket(url.getHost(), url.getPort());
   }
 
-  private static void say(Socket socket, String text) throws IOException {
+  private static void write(Socket socket, String text) throws IOException {
     socket.getOutputStream().write(text.getBytes(UTF_8));
   }
 
@@ -358,7 +360,7 @@ class AdminServerTest {
         .timeout(Duration.ofSeconds(20));
   }
 
-  private static JsonNode json(HttpResponse<String> answer) {
-    return KaikuProcess.json(answer.body());
+  private static JsonNode json(HttpResponse<String> response) {
+    return KaikuProcess.json(response.body());
   }
 }

@@ -25,7 +25,7 @@ class EventRatesTest {
   }
 
   @Test
-  void countsThatStartAgainGiveNoNegativeRate() {
+  void resetCountersGiveNoNegativeRate() {
     read(0, 0, 5_000);
 
     assertThat(read(2_000, 2_000, 10)).isZero();
@@ -47,7 +47,7 @@ class EventRatesTest {
             List.of(),
             List.of(topic),
             List.of());
-    rates.read(
+    rates.update(
         new Overlay(nowMs, "self", null, null, 0, List.of(member), List.of(), List.of(), List.of()),
         Map.of("a", reportedMs));
     return rates.of(member, topic).published();

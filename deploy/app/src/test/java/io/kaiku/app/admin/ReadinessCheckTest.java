@@ -29,7 +29,7 @@ class ReadinessCheckTest {
       assertThat(reason(readiness)).isEmpty();
 
       hasSeeds.set(true);
-      assertThat(reason(readiness).orElseThrow()).contains("no seed is connected");
+      assertThat(reason(readiness).orElseThrow()).contains("no seed or other peer is connected");
     }
   }
 

@@ -14,13 +14,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class SseEndpointTest {
-  /** More than the buffers of two sockets. */
+  /** Larger than the send and receive buffers of a connection together. */
   private static final String LARGE = "x".repeat(16 << 20);
 
   private final AtomicInteger version = new AtomicInteger();
 
   @Test
-  void aChangeIsTold() throws IOException {
+  void sendsEachChange() throws IOException {
     try (var server = serve(() -> "" + version.get());
         var reader = new Reader(server)) {
       assertThat(reader.next()).isEqualTo("0");
@@ -30,14 +30,14 @@ class SseEndpointTest {
   }
 
   @Test
-  void whoReadsSlowlySkipsToTheNewest() throws IOException {
+  void aSlowClientSkipsToTheLatestVersion() throws IOException {
     try (var server = serve(() -> version.incrementAndGet() + LARGE);
         var slow = new Reader(server);
-        var quick = new Reader(server)) {
+        var fast = new Reader(server)) {
       int first = number(slow.next());
-      while (number(quick.next()) < first + 6) {} // meanwhile the other does not read
+      while (number(fast.next()) < first + 6) {} // the slow client reads nothing meanwhile
 
-      int second = number(slow.next()); // was on its way
+      int second = number(slow.next()); // was already being written
       int third = number(slow.next());
       assertThat(second).isLessThan(first + 6);
       assertThat(third).isGreaterThan(first + 6);
@@ -49,7 +49,7 @@ class SseEndpointTest {
   }
 
   @Test
-  void readersAreBounded() throws IOException {
+  void limitsTheNumberOfClients() throws IOException {
     var readers = new ArrayList<Reader>();
     try (var server = serve(() -> "here")) {
       for (int i = 0; i < 32; i++) {

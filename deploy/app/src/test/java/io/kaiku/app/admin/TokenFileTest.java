@@ -28,13 +28,13 @@ class TokenFileTest {
     "UTF-16LE,   '\uFEFF# admin token of eu-1\r\n'",
     "ISO-8859-1, '# admin token of Zürich\n'"
   })
-  void commentsAndMarksAreNotTheToken(Charset charset, String before) throws IOException {
+  void commentsAndByteOrderMarksAreSkipped(Charset charset, String before) throws IOException {
     var token = new TokenFile(Files.writeString(directory.resolve("t"), before + TOKEN, charset));
 
-    token.check();
+    token.validate();
     assertThat(token.authorization()).isEqualTo("Bearer " + TOKEN);
-    assertThat(token.isIn("Bearer " + TOKEN)).isTrue();
-    assertThat(token.isIn("Bearer " + before.lines().findFirst().orElseThrow())).isFalse();
+    assertThat(token.matches("Bearer " + TOKEN)).isTrue();
+    assertThat(token.matches("Bearer " + before.lines().findFirst().orElseThrow())).isFalse();
   }
 
   @ParameterizedTest
@@ -50,7 +50,7 @@ class TokenFileTest {
   void theFirstLineIsTheTokenUnlessItIsAComment(String text) throws IOException {
     var token = new TokenFile(Files.writeString(directory.resolve("t"), text));
 
-    assertThat(token.isIn("Bearer " + text.lines().findFirst().orElseThrow())).isTrue();
+    assertThat(token.matches("Bearer " + text.lines().findFirst().orElseThrow())).isTrue();
   }
 
   @ParameterizedTest
@@ -58,20 +58,21 @@ class TokenFileTest {
   void aFileWithOnlyACommentHasNoToken(String comment) throws IOException {
     var token = new TokenFile(Files.writeString(directory.resolve("t"), comment + "\n"));
 
-    assertThatThrownBy(token::check).hasMessageContaining("has no token");
-    assertThat(token.isIn("Bearer " + comment)).isFalse();
+    assertThatThrownBy(token::validate).hasMessageContaining("has no token");
+    assertThat(token.matches("Bearer " + comment)).isFalse();
   }
 
   @Test
   void aColouredCommentIsRejected() throws IOException {
     var file = Files.writeString(directory.resolve("t"), "\033[32m# admin token\033[0m\n" + TOKEN);
 
-    assertThatThrownBy(new TokenFile(file)::check).hasMessageContaining("line 1 contains control");
+    assertThatThrownBy(new TokenFile(file)::validate)
+        .hasMessageContaining("line 1 contains control");
   }
 
   @Test
   void anErrorNamesTheCauseAndTheOption() {
-    assertThatThrownBy(new TokenFile(directory.resolve("missing"), "--other-file")::check)
+    assertThatThrownBy(new TokenFile(directory.resolve("missing"), "--other-file")::validate)
         .hasMessageEndingWith("(no such file); correct --other-file");
   }
 }

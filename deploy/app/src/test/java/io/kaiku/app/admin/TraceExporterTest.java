@@ -22,17 +22,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Two peers, and a collector that takes what they send in the protocol of OpenTelemetry. */
+/** Tests the spans that two peers export to a mock OTLP collector. */
 class TraceExporterTest {
-  private static final long PATIENCE_S = 60;
+  private static final long TIMEOUT_S = 60;
 
   private final BlockingQueue<Hop> hops = new LinkedBlockingQueue<>();
 
-  /** A span, as far as its place in the tree goes. */
+  /** The fields of a span that determine its position in the trace. */
   private record Hop(ByteString trace, ByteString span, ByteString parent, String name) {}
 
   @Test
-  void whatPeersSendSeparatelyIsOneTree() throws Exception {
+  void theSpansOfSeparatePeersFormOneTree() throws Exception {
     var collector = collector();
     var config =
         ConfigFactory.parseMap(
@@ -55,7 +55,7 @@ class TraceExporterTest {
       subscriber.topic("orders").join();
       publisher
           .topic("orders")
-          .ready(1, Duration.ofSeconds(PATIENCE_S))
+          .ready(1, Duration.ofSeconds(TIMEOUT_S))
           .toCompletableFuture()
           .join();
       publisher.topic("orders").publish(Bytes.utf8("first")).toCompletableFuture().join();
@@ -77,7 +77,7 @@ class TraceExporterTest {
   }
 
   private Hop next() throws InterruptedException {
-    var hop = hops.poll(PATIENCE_S, TimeUnit.SECONDS);
+    var hop = hops.poll(TIMEOUT_S, TimeUnit.SECONDS);
     assertThat(hop).as("a span").isNotNull();
     return hop;
   }
@@ -106,7 +106,7 @@ class TraceExporterTest {
               try {
                 return UnknownFieldSet.parseFrom(bytes);
               } catch (InvalidProtocolBufferException e) {
-                throw new AssertionError("this is no protobuf", e);
+                throw new AssertionError("invalid protobuf", e);
               }
             });
   }

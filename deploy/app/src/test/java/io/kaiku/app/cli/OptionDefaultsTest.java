@@ -19,23 +19,23 @@ import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
-@Isolated // the file holds for the whole process
+@Isolated // the configuration file is a system property
 class OptionDefaultsTest {
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @AfterEach
-  void forgetTheFile() {
+  void resetConfiguration() {
     System.clearProperty("config.file");
     ConfigFactory.invalidateCaches();
   }
 
   @Test
-  void theEnvironmentSaysWhatTheCommandLineDoesNot() {
+  void theEnvironmentSuppliesMissingOptions() {
     var environment =
         Map.of(
             "KAIKU_DATA_CENTRE", "eu",
             "KAIKU_SEED", "eu-1:4001, us-1:4001\nap-1:4001",
-            "KAIKU_NETWORK", "", // as Compose passes what is not set
+            "KAIKU_NETWORK", "", // Compose passes an unset variable as an empty one
             "KAIKU_VERSION", "0.1.0",
             "KAIKU_SERVICE_HOST", "10.0.0.1");
 
@@ -48,7 +48,7 @@ class OptionDefaultsTest {
   }
 
   @Test
-  void theFileSaysWhatTheEnvironmentDoesNot() throws IOException {
+  void theFileSuppliesOptionsMissingFromTheEnvironment() throws IOException {
     var file =
         file(
             """
@@ -77,28 +77,28 @@ class OptionDefaultsTest {
     "kaiku.options.seeds=[],        kaiku.options.seed",
     "kaiku.streems.close.handlers=1, kaiku.streams.close.handlers",
   })
-  void whatNobodyReadsIsRefused(String line, String meant) throws IOException {
+  void rejectsUnknownSettings(String line, String suggestion) throws IOException {
     var file = file(line);
 
     assertThatThrownBy(() -> value("--seed", Map.of(), "--config", file))
         .isInstanceOf(ParameterException.class)
-        .hasMessageContaining("is not a setting; did you mean " + meant + "?");
+        .hasMessageContaining("is not a setting; did you mean " + suggestion + "?");
   }
 
   @Test
-  void aMisspeltVariableIsRefused() {
+  void rejectsAMisspeltVariable() {
     assertThatThrownBy(() -> value("--seed", Map.of("KAIKU_SEEDS", "eu-1:4001")))
         .isInstanceOf(ParameterException.class)
         .hasMessageContaining("KAIKU_SEEDS; did you mean KAIKU_SEED?");
   }
 
   @Test
-  void theVariableOfAnotherCommandMayBeLikeOneOfThis() {
+  void acceptsASimilarVariableOfAnotherCommand() {
     assertThat(value("--name", Map.of("KAIKU_NAMES", "x"))).isNull();
   }
 
   private String file(String text) throws IOException {
-    return Files.writeString(folder.resolve("kaiku.conf"), text).toString();
+    return Files.writeString(directory.resolve("kaiku.conf"), text).toString();
   }
 
   private static Object value(String option, Map<String, String> environment, String... arguments) {

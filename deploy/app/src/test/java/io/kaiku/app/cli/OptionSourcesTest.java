@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
-/** Options from the environment and from a configuration file, as people write them. */
+/** Tests the syntax of options in the environment and in a configuration file. */
 @Isolated // the configuration file is a system property
 class OptionSourcesTest {
   @TempDir private Path directory;
@@ -57,7 +57,7 @@ class OptionSourcesTest {
   }
 
   @Test
-  void aMarkOrAnInvalidCommentIsHarmless() throws IOException {
+  void aByteOrderMarkOrAnInvalidCommentIsAccepted() throws IOException {
     assertThat(fromFile("--name", "\uFEFFkaiku.options.name = Zürich", UTF_8)).isEqualTo("Zürich");
     assertThat(fromFile("--name", "# Zürich\nkaiku.options.name = eu", ISO_8859_1)).isEqualTo("eu");
   }

@@ -49,7 +49,7 @@ class PasswordFileTest {
   }
 
   @Test
-  void aFileWithOnlyAMarkIsEmpty() throws IOException {
+  void aFileWithOnlyAByteOrderMarkIsEmpty() throws IOException {
     var password = password("\uFEFF\r\n");
 
     assertThatThrownBy(() -> password.keys(directory.resolve("key")))

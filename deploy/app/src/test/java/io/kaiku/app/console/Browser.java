@@ -30,22 +30,26 @@ import org.jspecify.annotations.Nullable;
 final class Browser implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
 
-  /** What the browser has complained of: scripts that failed, and what the policy forbade. */
-  final List<String> complaints = new CopyOnWriteArrayList<>();
+  /**
+   * The uncaught script exceptions and Content Security Policy violations that the browser has
+   * reported.
+   */
+  final List<String> errors = new CopyOnWriteArrayList<>();
 
   private final Process process;
   private final WebSocket tab;
   private final Map<Integer, CompletableFuture<JsonNode>> calls = new ConcurrentHashMap<>();
   private int lastCall;
 
-  /** Starts it, or skips the test where none is installed, but not in CI. */
+  /** Starts Chromium. If it is not installed, the test is skipped, except in CI, where it fails. */
   static Browser start() throws IOException, InterruptedException {
     var chromium = installed();
     assertThat(chromium.isPresent() || System.getenv("CI") == null)
         .as("CI needs a browser: install the package chromium")
         .isTrue();
-    assumeTrue(chromium.isPresent(), "the page is not tested: install the package chromium");
-    // Nobody deletes the profile: Chromium's helpers still write to it after Chromium has ended.
+    assumeTrue(chromium.isPresent(), "the web console is not tested: install the package chromium");
+    // The profile is not deleted, because Chromium's helper processes write to it after Chromium
+    // exits.
     Path profile = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "chromium");
     return new Browser(chromium.orElseThrow(), profile);
   }
@@ -53,9 +57,9 @@ final class Browser implements AutoCloseable {
   private static Optional<Path> installed() {
     return Stream.of(System.getenv("PATH").split(File.pathSeparator))
         .flatMap(
-            folder ->
+            directory ->
                 Stream.of("chromium", "chromium-browser", "google-chrome")
-                    .map(name -> Path.of(folder, name)))
+                    .map(name -> Path.of(directory, name)))
         .filter(Files::isExecutable)
         .findFirst();
   }
@@ -65,7 +69,7 @@ final class Browser implements AutoCloseable {
         new ProcessBuilder(
                 chromium.toString(),
                 "--headless",
-                "--no-sandbox", // Root could not start it otherwise, and it sees only our page.
+                "--no-sandbox", // Needed to run as root; it loads only local pages.
                 "--disable-gpu",
                 "--no-first-run",
                 "--disable-background-networking",
@@ -75,14 +79,15 @@ final class Browser implements AutoCloseable {
                 "--user-data-dir=" + profile,
                 "about:blank")
             .start();
-    var said = process.errorReader();
-    var devTools = said.readLine();
+    var stderr = process.errorReader();
+    var devTools = stderr.readLine();
     while (!devTools.startsWith("DevTools listening on ")) {
-      devTools = said.readLine();
+      devTools = stderr.readLine();
     }
     Thread.ofPlatform()
         .daemon()
-        .start(() -> said.lines().forEach(line -> {})); // It stops if nobody reads.
+        .start(
+            () -> stderr.lines().forEach(line -> {})); // Chromium blocks if stderr is not drained.
     var port = URI.create(devTools.substring(devTools.indexOf("ws:"))).getPort();
     var tabs =
         JSON.readTree(
@@ -90,27 +95,31 @@ final class Browser implements AutoCloseable {
                 .toURL()
                 .openStream());
     var address = URI.create(tabs.path(0).path("webSocketDebuggerUrl").asText());
-    tab = HttpClient.newHttpClient().newWebSocketBuilder().buildAsync(address, new Ear()).join();
+    tab =
+        HttpClient.newHttpClient()
+            .newWebSocketBuilder()
+            .buildAsync(address, new DevToolsListener())
+            .join();
     List.of("Page", "Log", "Runtime").forEach(domain -> call(domain + ".enable", Map.of()));
   }
 
   /** Opens a page in a new document, even if it is the one that is open. */
   void open(URI page) {
     call("Page.navigate", Map.of("url", "about:blank"));
-    complaints.clear();
+    errors.clear();
     call("Page.navigate", Map.of("url", page.toString()));
   }
 
-  /** The value of an expression in the page, or of what it promises. */
+  /** Evaluates an expression in the page and returns its value, awaiting it if it is a promise. */
   JsonNode evaluate(String expression) {
-    var answer =
+    var response =
         call(
             "Runtime.evaluate",
             Map.of("expression", expression, "awaitPromise", true, "returnByValue", true));
-    if (answer.has("exceptionDetails")) {
-      throw new AssertionError(expression + ": " + answer.path("exceptionDetails"));
+    if (response.has("exceptionDetails")) {
+      throw new AssertionError(expression + ": " + response.path("exceptionDetails"));
     }
-    return answer.path("result").path("value");
+    return response.path("result").path("value");
   }
 
   /** Waits until a condition holds in the page. */
@@ -144,11 +153,11 @@ final class Browser implements AutoCloseable {
   }
 
   synchronized JsonNode call(String method, Map<String, ?> parameters) {
-    var answer = new CompletableFuture<JsonNode>().orTimeout(60, TimeUnit.SECONDS);
-    calls.put(++lastCall, answer);
+    var response = new CompletableFuture<JsonNode>().orTimeout(60, TimeUnit.SECONDS);
+    calls.put(++lastCall, response);
     var call = Map.of("id", lastCall, "method", method, "params", parameters);
     tab.sendText(JSON.valueToTree(call).toString(), true).join();
-    return answer.join();
+    return response.join();
   }
 
   @Override
@@ -158,38 +167,38 @@ final class Browser implements AutoCloseable {
     process.onExit().join();
   }
 
-  /** Puts together what comes in parts, and hands it to who asked. */
-  private final class Ear implements WebSocket.Listener {
+  /** Reassembles DevTools messages, completes pending calls and records errors. */
+  private final class DevToolsListener implements WebSocket.Listener {
     private final StringBuilder text = new StringBuilder();
 
     @Override
     public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean last) {
       text.append(part);
       if (last) {
-        hear(text.toString());
+        onMessage(text.toString());
         text.setLength(0);
       }
       socket.request(1);
       return null;
     }
 
-    private void hear(String message) {
+    private void onMessage(String message) {
       try {
-        var heard = JSON.readTree(message);
-        if (heard.has("id")) {
-          calls.remove(heard.path("id").asInt()).complete(heard.path("result"));
-        } else if (isComplaint(heard)) {
-          complaints.add(message);
+        var json = JSON.readTree(message);
+        if (json.has("id")) {
+          calls.remove(json.path("id").asInt()).complete(json.path("result"));
+        } else if (isError(json)) {
+          errors.add(message);
         }
       } catch (JsonProcessingException e) {
         throw new UncheckedIOException(e);
       }
     }
 
-    /** That a node is gone or refuses something is none. */
-    private static boolean isComplaint(JsonNode heard) {
-      var entry = heard.path("params").path("entry");
-      boolean failed = heard.path("method").asText().equals("Runtime.exceptionThrown");
+    /** Returns whether a message reports an error. Failed network requests do not count. */
+    private static boolean isError(JsonNode json) {
+      var entry = json.path("params").path("entry");
+      boolean failed = json.path("method").asText().equals("Runtime.exceptionThrown");
       boolean error = entry.path("level").asText().equals("error");
       return failed || (error && !entry.path("source").asText().equals("network"));
     }

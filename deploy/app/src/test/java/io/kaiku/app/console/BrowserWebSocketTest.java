@@ -9,16 +9,16 @@ import java.util.Locale;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A browser at the port of a peer, not of its page. */
+/** Connects a real browser to a peer's WebSocket listener. */
 @Tag("system")
 class BrowserWebSocketTest {
   @Test
-  void aPageReachesAPeerByWebSocket() throws Exception {
+  void aBrowserNegotiatesNoiseOverWebSocket() throws Exception {
     try (var peer = Peer.builder().listen("/ip4/127.0.0.1/tcp/0/ws").startBlocking();
         var browser = Browser.start()) {
       int port = peer.addresses().getFirst().port(Protocol.TCP).orElseThrow();
 
-      var heard =
+      var echoed =
           browser.evaluate(
               String.format(
                   Locale.ROOT,
@@ -40,7 +40,7 @@ class BrowserWebSocketTest {
                   })\
                   """,
                   port));
-      assertThat(heard.asBoolean()).isTrue();
+      assertThat(echoed.asBoolean()).isTrue();
 
       browser.open(URI.create("http://127.0.0.1:" + port));
       browser.await("document.body.innerText.includes('libp2p')");

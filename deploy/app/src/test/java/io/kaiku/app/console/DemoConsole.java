@@ -8,7 +8,7 @@ import java.net.URI;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
-/** A demo, and its page in a browser, as the demo says to open it. */
+/** A running demo, with its web console opened in a browser at the URL that the demo prints. */
 final class DemoConsole implements AutoCloseable {
   final Browser browser;
   final KaikuProcess demo;
@@ -16,14 +16,17 @@ final class DemoConsole implements AutoCloseable {
   DemoConsole(String... options) throws IOException, InterruptedException {
     browser = Browser.start();
     demo = KaikuProcess.start(options);
-    var says = demo.awaitLine(line -> line.contains("#token="));
-    browser.open(URI.create(says.replaceFirst(".*(http\\S+).*", "$1")));
+    var urlLine = demo.awaitLine(line -> line.contains("#token="));
+    browser.open(URI.create(urlLine.replaceFirst(".*(http\\S+).*", "$1")));
     awaitOverlay(
         "peers.filter(({ reports, connections }) => reports && connections.length === 5).length ==="
             + " 6");
   }
 
-  /** Waits until something can be said of what the API tells; its peer may be down meanwhile. */
+  /**
+   * Waits until a condition holds for {@code /api/overlay}. The serving peer may be down in the
+   * meantime.
+   */
   void awaitOverlay(String condition) {
     await(
         String.format(
@@ -37,12 +40,15 @@ final class DemoConsole implements AutoCloseable {
             condition));
   }
 
-  /** Waits until this is written on the page. */
+  /** Waits until the page shows this text. */
   void awaitText(String text) {
     await(String.format(Locale.ROOT, "document.body.innerText.includes('%s')", text));
   }
 
-  /** Longer than a call of the browser may take: processes start meanwhile. */
+  /**
+   * Polls a condition for longer than one browser call may take, because processes may be
+   * restarting.
+   */
   private void await(String condition) {
     long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(3);
     var later = "new Promise((done) => setTimeout(done, 200)).then(() => " + condition + ")";
@@ -53,7 +59,7 @@ final class DemoConsole implements AutoCloseable {
     }
   }
 
-  /** Opens the page of a peer, and clicks there. */
+  /** Opens the view of a peer, selects the other peer and clicks a fault button. */
   void click(String peer, String button, String other) {
     browser.evaluate(
         String.format(

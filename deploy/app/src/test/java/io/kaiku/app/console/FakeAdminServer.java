@@ -16,7 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** Serves the page as a node does, and tells it of an overlay that need not exist. */
+/** Serves the web console and a stub of the admin API with a given overlay. */
 final class FakeAdminServer implements AutoCloseable {
   static final String TOKEN = "let me in";
 
@@ -37,11 +37,11 @@ final class FakeAdminServer implements AutoCloseable {
       Map.of(
           "html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
 
-  /** What it was asked to change, as path and body. */
+  /** The write requests received, each as its path and body. */
   final List<String> changes = new CopyOnWriteArrayList<>();
 
   private final HttpServer server;
-  private final List<HttpExchange> followers = new CopyOnWriteArrayList<>();
+  private final List<HttpExchange> streamClients = new CopyOnWriteArrayList<>();
   private volatile JsonNode overlay;
 
   FakeAdminServer(int port, JsonNode overlay) throws IOException {
@@ -50,56 +50,60 @@ final class FakeAdminServer implements AutoCloseable {
     server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
     server.createContext("/", this::file);
     server.createContext(
-        "/api/overlay", exchange -> answer(exchange, 200, "application/json", json()));
-    server.createContext("/api/stream", this::follow);
+        "/api/overlay", exchange -> respond(exchange, 200, "application/json", json()));
+    server.createContext("/api/stream", this::stream);
     server.createContext(
-        "/api/dht", exchange -> answer(exchange, 200, "application/json", DHT.getBytes(UTF_8)));
+        "/api/dht", exchange -> respond(exchange, 200, "application/json", DHT.getBytes(UTF_8)));
     server.createContext(
-        "/api/reach", exchange -> answer(exchange, 200, "application/json", REACH.getBytes(UTF_8)));
+        "/api/reach",
+        exchange -> respond(exchange, 200, "application/json", REACH.getBytes(UTF_8)));
     server.createContext("/api/topics/", this::change);
     server.createContext("/api/demo/", this::change);
     server.start();
   }
 
-  /** To look at the page while changing it: {@code FakeNode [port [peers in each data centre]]}. */
+  /**
+   * Serves the web console for manual testing. The optional arguments are the port and the number
+   * of peers per data centre.
+   */
   public static void main(String... arguments) throws IOException {
     int port = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 8080;
-    var made = new SyntheticOverlay(arguments.length > 1 ? Integer.parseInt(arguments[1]) : 2);
-    var node = new FakeAdminServer(port, made.at(System.currentTimeMillis()));
+    var synthetic = new SyntheticOverlay(arguments.length > 1 ? Integer.parseInt(arguments[1]) : 2);
+    var node = new FakeAdminServer(port, synthetic.at(System.currentTimeMillis()));
     System.out.println(node.address());
     var unused =
         Executors.newSingleThreadScheduledExecutor()
             .scheduleAtFixedRate(
-                () -> node.tell(made.at(System.currentTimeMillis())), 1, 1, TimeUnit.SECONDS);
+                () -> node.push(synthetic.at(System.currentTimeMillis())), 1, 1, TimeUnit.SECONDS);
   }
 
   URI address() {
     return URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/");
   }
 
-  /** Tells all who follow that the overlay is now like this. */
-  void tell(JsonNode overlay) {
+  /** Replaces the overlay and sends it to all event stream clients. */
+  void push(JsonNode overlay) {
     this.overlay = overlay;
-    followers.forEach(this::tell);
+    streamClients.forEach(this::push);
   }
 
-  private void tell(HttpExchange follower) {
+  private void push(HttpExchange client) {
     try {
-      follower
+      client
           .getResponseBody()
           .write(
               String.format(Locale.ROOT, "event: overlay\ndata: %s\n\n", overlay).getBytes(UTF_8));
-      follower.getResponseBody().flush();
+      client.getResponseBody().flush();
     } catch (IOException e) {
-      followers.remove(follower);
+      streamClients.remove(client);
     }
   }
 
-  private void follow(HttpExchange exchange) throws IOException {
+  private void stream(HttpExchange exchange) throws IOException {
     exchange.getResponseHeaders().set("Content-Type", "text/event-stream");
     exchange.sendResponseHeaders(200, 0);
-    tell(exchange);
-    followers.add(exchange);
+    push(exchange);
+    streamClients.add(exchange);
   }
 
   private void change(HttpExchange exchange) throws IOException {
@@ -109,10 +113,10 @@ final class FakeAdminServer implements AutoCloseable {
           exchange.getRequestURI()
               + " "
               + new String(exchange.getRequestBody().readAllBytes(), UTF_8));
-      var handed = "{\"received\":[\"one\",\"two\"],\"sent\":[],\"dataCentres\":[\"ap\",\"eu\"]}";
-      answer(exchange, 200, "application/json", handed.getBytes(UTF_8));
+      var result = "{\"received\":[\"one\",\"two\"],\"sent\":[],\"dataCentres\":[\"ap\",\"eu\"]}";
+      respond(exchange, 200, "application/json", result.getBytes(UTF_8));
     } else {
-      answer(exchange, 401, "application/json", "{}".getBytes(UTF_8));
+      respond(exchange, 401, "application/json", "{}".getBytes(UTF_8));
     }
   }
 
@@ -121,10 +125,10 @@ final class FakeAdminServer implements AutoCloseable {
     var name = path.equals("/") ? "index.html" : path.substring(1);
     try (var file = getClass().getResourceAsStream("/io/kaiku/app/page/" + name)) {
       if (file == null) {
-        answer(exchange, 404, "text/plain", new byte[0]);
+        respond(exchange, 404, "text/plain", new byte[0]);
       } else {
         var type = TYPES.getOrDefault(name.replaceFirst(".*\\.", ""), "text/plain");
-        answer(exchange, 200, type, file.readAllBytes());
+        respond(exchange, 200, type, file.readAllBytes());
       }
     }
   }
@@ -133,7 +137,7 @@ final class FakeAdminServer implements AutoCloseable {
     return overlay.toString().getBytes(UTF_8);
   }
 
-  private static void answer(HttpExchange exchange, int status, String type, byte[] body)
+  private static void respond(HttpExchange exchange, int status, String type, byte[] body)
       throws IOException {
     exchange.getResponseHeaders().set("Content-Type", type);
     exchange.getResponseHeaders().set("Content-Security-Policy", "default-src 'self'");

@@ -74,12 +74,12 @@ class ProtectedNodeTest {
     var id = node.await("ready").path("peerId").asText();
     try (var top = command("top");
         var trace = command("trace", "order");
-        var why = command("peers", "--why", id);
+        var why = command("peers", "--explain", id);
         var bundle = command("support-bundle", directory.resolve("bundle.zip").toString())) {
       assertThat(top.event("overlay").path("peers").path(0).path("reportedMs").asLong())
           .isPositive();
       assertThat(trace.event("error").path("message").asText()).contains("did you mean orders?");
-      assertThat(why.event("error").path("message").asText()).contains("nothing was decided");
+      assertThat(why.event("error").path("message").asText()).contains("no dialing decisions");
       assertThat(bundle.event("supportBundle").path("parts"))
           .extracting(JsonNode::asText)
           .contains("peers.json", "overlay.json", "metrics.txt");
@@ -96,7 +96,7 @@ class ProtectedNodeTest {
 
     browser.await("document.querySelector('overlay-graph a') && document.querySelector('#dht')");
     assertThat(browser.evaluate("document.body.innerText").asText()).contains("orders");
-    assertThat(browser.complaints).isEmpty();
+    assertThat(browser.errors).isEmpty();
   }
 
   /** A member publishes 100 events a second and reports every 2 s; a document comes every 1 s. */
@@ -132,7 +132,7 @@ class ProtectedNodeTest {
     }
     assertThat(get(metrics.resolve("/")).getResponseCode()).isEqualTo(404);
     assertThat(get(metrics.resolve("/api/peers")).getResponseCode()).isEqualTo(404);
-    assertThat(node.awaitComplaint(line -> line.contains("deprecated"))).contains("--admin");
+    assertThat(node.awaitStderrLine(line -> line.contains("deprecated"))).contains("--admin");
   }
 
   private static void signIn(String token) {

@@ -12,10 +12,10 @@ import java.util.Random;
 import java.util.stream.IntStream;
 
 /**
- * A healthy overlay of three data centres, as {@code GET /api/overlay} would tell of it at any
- * time.
+ * Generates the {@code GET /api/overlay} document of a healthy overlay with three data centres, for
+ * any point in time.
  */
-record SyntheticOverlay(int peersInEach) {
+record SyntheticOverlay(int peersPerDataCentre) {
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   private static final List<String> TOPICS = List.of("orders", "payments", "stock", "audit");
   private static final JsonMapper JSON = new JsonMapper();
@@ -50,7 +50,7 @@ record SyntheticOverlay(int peersInEach) {
   }
 
   private int peers() {
-    return DATA_CENTRES.size() * peersInEach;
+    return DATA_CENTRES.size() * peersPerDataCentre;
   }
 
   private Object peer(int peer, long atMs) {
@@ -104,14 +104,17 @@ record SyntheticOverlay(int peersInEach) {
         0);
   }
 
-  /** By one peer: some more and some less each minute. */
+  /**
+   * Returns the number of events that one peer has published, at a rate that oscillates about once
+   * a minute.
+   */
   private static long published(String topic, long atMs) {
     double seconds = atMs % 1_000_000_000L / 1e3;
     double perSecond = 40.0 / (1 + 3 * TOPICS.indexOf(topic));
     return (long) (perSecond * (seconds - 4 * Math.cos(seconds / 9 + TOPICS.indexOf(topic))));
   }
 
-  /** Each peer has got it on the fastest way through the mesh. */
+  /** Returns a traced event that reached each peer by the fastest path through the mesh. */
   private Object event(long number) {
     record Hop(int via, int peer, double afterMs) {}
     int publisher = Math.floorMod(number * 7, peers());
@@ -151,23 +154,25 @@ record SyntheticOverlay(int peersInEach) {
     return object("atMs", atMs, "peer", id(peer), "kind", kind, "text", text);
   }
 
-  /** Some in the same data centre, near and far, and a few in each of the others. */
-  private List<Integer> neighbours(int peer, int some) {
-    var steps = List.of(1, 8, 21, 3, 13, 30).subList(0, some);
+  /**
+   * Returns a peer's neighbours: several in its own data centre, and a few in each of the others.
+   */
+  private List<Integer> neighbours(int peer, int count) {
+    var steps = List.of(1, 8, 21, 3, 13, 30).subList(0, count);
     return IntStream.range(0, peers())
         .filter(
             other -> {
-              int up = Math.floorMod(other / 3 - peer / 3, peersInEach);
-              int step = Math.min(up, peersInEach - up);
+              int up = Math.floorMod(other / 3 - peer / 3, peersPerDataCentre);
+              int step = Math.min(up, peersPerDataCentre - up);
               return other != peer
-                  && (other % 3 == peer % 3 ? steps.contains(step) : step <= some / 4);
+                  && (other % 3 == peer % 3 ? steps.contains(step) : step <= count / 4);
             })
         .boxed()
         .toList();
   }
 
   private static double delayMs(int peer, int other) {
-    double[] betweenMs = {0.3, 41.2, 74.1, 85.6}; // within one, eu–us, us–ap, eu–ap
+    double[] betweenMs = {0.3, 41.2, 74.1, 85.6}; // local, eu–us, us–ap, eu–ap
     int a = Math.min(peer % 3, other % 3);
     int b = Math.max(peer % 3, other % 3);
     return betweenMs[a == b ? 0 : a + b == 2 ? 3 : a + b == 1 ? 1 : 2] + (peer + other) % 7 / 10.0;

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What people see, in a real browser. */
+/** Tests the web console in a real browser. */
 @Tag("system")
 class WebConsoleTest {
   private static final JsonMapper JSON = new JsonMapper();
@@ -51,28 +51,31 @@ class WebConsoleTest {
   }
 
   @AfterEach
-  void theBrowserHasNothingToComplainOf() {
-    assertThat(browser.complaints).isEmpty();
+  void theBrowserReportsNoErrors() {
+    assertThat(browser.errors).isEmpty();
   }
 
   @Test
-  void showsWhatTheApiSays() throws Exception {
+  void rendersTheOverlay() throws Exception {
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
-      showsWhatTheApiSays(node.address());
-      node.tell(SIX_PEERS.at(NOW + 60_000));
-      showsWhatTheApiSays(node.address());
+      rendersTheOverlay(node.address());
+      node.push(SIX_PEERS.at(NOW + 60_000));
+      rendersTheOverlay(node.address());
     }
   }
 
-  /** Of any node: what it tells may change meanwhile, so that we may have to look again. */
-  private static void showsWhatTheApiSays(URI node) throws IOException {
+  /**
+   * Asserts that the page matches the API, retrying because the overlay may change between the two
+   * reads.
+   */
+  private static void rendersTheOverlay(URI node) throws IOException {
     browser.open(node);
     browser.await("document.querySelector('overlay-graph a')");
     var endNs = System.nanoTime() + 20_000_000_000L;
     JsonNode shown;
-    JsonNode told;
+    JsonNode expected;
     do {
-      told = inWords(JSON.readTree(node.resolve("api/overlay").toURL().openStream()));
+      expected = expectedTexts(JSON.readTree(node.resolve("api/overlay").toURL().openStream()));
       shown =
           browser.evaluate(
               """
@@ -90,12 +93,12 @@ class WebConsoleTest {
                 };
               })()\
               """);
-    } while (!shown.equals(told) && System.nanoTime() - endNs < 0);
-    assertThat(shown).isEqualTo(told);
+    } while (!shown.equals(expected) && System.nanoTime() - endNs < 0);
+    assertThat(shown).isEqualTo(expected);
   }
 
-  /** The document as the page puts it. */
-  private static JsonNode inWords(JsonNode document) {
+  /** Returns the texts that the page should show for an overlay document. */
+  private static JsonNode expectedTexts(JsonNode document) {
     return JSON.valueToTree(
         Map.of(
             "numbers",
@@ -108,7 +111,7 @@ class WebConsoleTest {
             "dataCentres",
                 sorted(
                     each(document.path("peers"))
-                        .collect(groupingBy(WebConsoleTest::place, counting()))
+                        .collect(groupingBy(WebConsoleTest::dataCentreLabel, counting()))
                         .entrySet()
                         .stream()
                         .map(it -> it.getKey() + " " + plural(it.getValue(), "peer"))),
@@ -122,7 +125,7 @@ class WebConsoleTest {
 
   private static String figure(JsonNode value, int digits, RoundingMode rounding, String unit) {
     if (value.isNull()) {
-      return "not known yet";
+      return "no data yet";
     }
     var exact = value.decimalValue();
     boolean small = unit.equals(" ms") && exact.compareTo(BigDecimal.TEN) < 0;
@@ -133,12 +136,12 @@ class WebConsoleTest {
   private static String peer(JsonNode peer) {
     var connections = plural(peer.path("connections").size(), "connection");
     boolean reports = peer.path("reports").asBoolean();
-    return text(peer, "name") + ", " + (reports ? connections : "known from others");
+    return text(peer, "name") + ", " + (reports ? connections : "reported by other peers");
   }
 
-  private static String place(JsonNode peer) {
+  private static String dataCentreLabel(JsonNode peer) {
     var dataCentre = text(peer, "dataCentre");
-    return dataCentre.isEmpty() ? "place not known" : dataCentre;
+    return dataCentre.isEmpty() ? "unknown data centre" : dataCentre;
   }
 
   private static Stream<JsonNode> each(JsonNode array) {
@@ -158,23 +161,23 @@ class WebConsoleTest {
   }
 
   @Test
-  void showsTheNatRelaysAndPunches() throws Exception {
+  void showsNatRelaysAndHolePunches() throws Exception {
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address());
       browser.await("document.querySelector('reach-view dl')");
       assertThat(browser.evaluate("document.querySelector('reach-view dl').innerText").asText())
-          .contains("symmetric NAT, 40 % sure", "Its relays", "at odds of 90 %")
-          .doesNotContain("As a relay");
+          .contains("symmetric NAT, 40 % confidence", "Relays in use", "estimated success 90 %")
+          .doesNotContain("Relay service");
     }
   }
 
   @Test
-  void showsTheDhtAndEachStepOfASearch() throws Exception {
+  void showsTheDhtAndEachLookupStep() throws Exception {
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address());
       browser.await("document.querySelector('#sought')");
       assertThat(browser.evaluate("document.querySelector('dht-view p').textContent").asText())
-          .startsWith("2 servers known");
+          .startsWith("2 servers in the routing table");
       var unused =
           browser.evaluate(
               """
@@ -188,29 +191,29 @@ class WebConsoleTest {
       browser.await("document.querySelector('dht-view .steps li')");
 
       assertThat(browser.evaluate("document.querySelector('.steps li').textContent").asText())
-          .contains("1.5 ms", "answered", "and names 7");
+          .contains("1.5 ms", "responded", "with 7 closer peers");
       browser.await("document.querySelector('dht-view output').value.startsWith('Found: ')");
     }
   }
 
   @Test
-  void whatPeersCallThemselvesIsText() throws Exception {
-    var evil = "<img src=x onerror=alert(1)>\"'><script>alert(2)</script>";
+  void namesFromRemotePeersAreEscaped() throws Exception {
+    var markup = "<img src=x onerror=alert(1)>\"'><script>alert(2)</script>";
     var overlay = SIX_PEERS.at(NOW);
     var peer = (ObjectNode) overlay.path("peers").path(1);
-    peer.put("name", evil).put("dataCentre", evil).put("version", evil);
+    peer.put("name", markup).put("dataCentre", markup).put("version", markup);
     peer.withArray("addresses").add("javascript:alert(3)");
-    ((ObjectNode) overlay.path("topics").path(0)).put("name", evil);
-    ((ObjectNode) overlay.path("notes").path(0)).put("text", evil);
+    ((ObjectNode) overlay.path("topics").path(0)).put("name", markup);
+    ((ObjectNode) overlay.path("notes").path(0)).put("text", markup);
 
     try (var node = new FakeAdminServer(0, overlay)) {
       browser.open(node.address().resolve("#peer=" + SyntheticOverlay.id(1)));
       browser.await("document.querySelector('.peer-page')");
 
       assertThat(browser.evaluate("document.querySelector('.side h2').textContent").asText())
-          .isEqualTo(evil);
+          .isEqualTo(markup);
       assertThat(browser.evaluate("document.querySelectorAll('img, body script').length").asInt())
-          .as("our logo")
+          .as("only the logo")
           .isEqualTo(1);
       assertThat(
               browser
@@ -222,7 +225,7 @@ class WebConsoleTest {
   }
 
   @Test
-  void theKeyboardGoesFromPeerToPeer() throws Exception {
+  void arrowKeysMoveBetweenPeers() throws Exception {
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address());
       browser.await("document.querySelector('overlay-graph a')");
@@ -239,8 +242,8 @@ class WebConsoleTest {
   }
 
   @Test
-  void whoStaysKeepsItsPlace() throws Exception {
-    var places =
+  void peersKeepTheirPositionsWhenAnotherLeaves() throws Exception {
+    var positions =
         "Object.fromEntries([...document.querySelectorAll('overlay-graph a')].map((it) =>"
             + " [it.textContent, it.getAttribute('transform')]))";
     var less = SIX_PEERS.at(NOW + 1000);
@@ -248,35 +251,35 @@ class WebConsoleTest {
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address());
       browser.await("document.querySelectorAll('overlay-graph a').length === 6");
-      var before = (ObjectNode) browser.evaluate(places);
-      node.tell(less);
+      var before = (ObjectNode) browser.evaluate(positions);
+      node.push(less);
       browser.await("document.querySelectorAll('overlay-graph a').length === 5");
-      var meanwhile = browser.evaluate(places);
-      node.tell(SIX_PEERS.at(NOW + 2000));
+      var meanwhile = browser.evaluate(positions);
+      node.push(SIX_PEERS.at(NOW + 2000));
       browser.await("document.querySelectorAll('overlay-graph a').length === 6");
 
-      assertThat(browser.evaluate(places)).isEqualTo(before);
+      assertThat(browser.evaluate(positions)).isEqualTo(before);
       assertThat(before.properties()).containsAll(meanwhile.properties());
     }
   }
 
   @Test
-  void publishesForWhoHasTheToken() throws Exception {
+  void publishingRequiresTheToken() throws Exception {
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address().resolve("#topic=orders"));
       browser.await("document.forms.length");
       publish("wrong");
-      browser.await("document.forms[0].answer.value.includes('This is not the token')");
+      browser.await("document.forms[0].answer.value.includes('rejected this token')");
       assertThat(node.changes).isEmpty();
       publish(FakeAdminServer.TOKEN);
-      browser.await("document.forms[0].answer.value === 'Received by 2 peers in ap, eu.'");
+      browser.await("document.forms[0].answer.value === 'Acknowledged by 2 peers in ap, eu.'");
 
       assertThat(node.changes).containsExactly("/api/topics/orders/events für dich");
     }
   }
 
   @Test
-  void breaksThingsInTheDemoOnly() throws Exception {
+  void offersFaultInjectionOnlyInTheDemo() throws Exception {
     var peer = SyntheticOverlay.id(1);
     try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       browser.open(node.address().resolve("#token=" + FakeAdminServer.TOKEN.replace(" ", "%20")));
@@ -284,7 +287,7 @@ class WebConsoleTest {
       browser.evaluate(String.format(Locale.ROOT, "location.hash = 'peer=%s'", peer));
       browser.await("document.querySelector('.peer-page')");
       assertThat(browser.evaluate("document.forms.length").asInt()).isZero();
-      node.tell(SIX_PEERS.at(NOW + 1000).put("demo", true));
+      node.push(SIX_PEERS.at(NOW + 1000).put("demo", true));
       browser.await("document.forms.length");
       for (int button = 0; button < 3; button++) {
         browser.evaluate("document.forms[0].answer.value = ''");
@@ -313,7 +316,7 @@ class WebConsoleTest {
   }
 
   @Test
-  void saysWhatItDoesNotKnow() throws Exception {
+  void showsUnknownValuesAndALostConnection() throws Exception {
     var alone = SIX_PEERS.at(NOW);
     alone.putNull("deliveredPercent").putNull("p99Ms");
     alone.putArray("topics");
@@ -327,7 +330,7 @@ class WebConsoleTest {
     try (var node = new FakeAdminServer(0, alone)) {
       port = node.address().getPort();
       browser.open(node.address());
-      browser.await("document.body.innerText.includes('Nobody else is here yet')");
+      browser.await("document.body.innerText.includes('No other peers are connected yet')");
       assertThat(browser.evaluate("document.querySelectorAll('.unknown').length").asInt())
           .isEqualTo(2);
     }
@@ -339,10 +342,13 @@ class WebConsoleTest {
     }
   }
 
-  /** By the processor time of its thread, since the machine may be busy with other things. */
+  /**
+   * Measures the CPU time of the page's thread, because wall-clock time depends on the machine's
+   * load.
+   */
   @Test
-  void twoHundredPeersStaySmooth() throws Exception {
-    browser.emulate("prefers-reduced-motion", "reduce"); // An update is measured, no frames.
+  void twoHundredPeersRenderQuickly() throws Exception {
+    browser.emulate("prefers-reduced-motion", "reduce"); // Measure updates, not animation.
     var many = new SyntheticOverlay(67);
     try (var node = new FakeAdminServer(0, many.at(NOW))) {
       browser.call("Performance.enable", Map.of("timeDomain", "threadTicks"));
@@ -351,7 +357,7 @@ class WebConsoleTest {
       var before = busySeconds();
       int updates = 10;
       for (int i = 1; i <= updates; i++) {
-        node.tell(many.at(NOW + i * 1000L));
+        node.push(many.at(NOW + i * 1000L));
         browser.await(
             String.format(
                 Locale.ROOT,
@@ -359,7 +365,7 @@ class WebConsoleTest {
                 i));
       }
 
-      assertThat((busySeconds() - before) / updates).as("seconds an update").isLessThan(0.25);
+      assertThat((busySeconds() - before) / updates).as("seconds per update").isLessThan(0.25);
     }
   }
 
@@ -372,7 +378,7 @@ class WebConsoleTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"light", "dark"})
-  void hasNoBarriers(String scheme) throws Exception {
+  void hasNoAccessibilityViolations(String scheme) throws Exception {
     browser.emulate("prefers-color-scheme", scheme);
     var event = SIX_PEERS.at(NOW).path("events").path(0);
     var eventPage = "#event=" + text(event, "topic") + "/" + text(event, "id");
@@ -383,14 +389,14 @@ class WebConsoleTest {
         browser.open(node.address().resolve(page));
         browser.await("document.querySelector('overlay-graph a')");
         browser.evaluate(script);
-        assertThat(barriers()).as(page).isEmpty();
+        assertThat(violations()).as(page).isEmpty();
       }
       browser.evaluate("document.querySelector('[aria-pressed]').click()");
-      assertThat(barriers()).as("tables").isEmpty();
+      assertThat(violations()).as("tables").isEmpty();
     }
   }
 
-  private static JsonNode barriers() {
+  private static JsonNode violations() {
     return browser.evaluate(
         """
         axe.run().then(({ violations }) =>

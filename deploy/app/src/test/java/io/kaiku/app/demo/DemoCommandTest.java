@@ -10,13 +10,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The demo as processes. */
+/** Runs the demo with its child processes. */
 @Tag("system")
 class DemoCommandTest {
   private static final int CHILDREN = 6;
 
   @Test
-  void saysOneDocumentAndMissesNothing() {
+  void printsOneJsonDocumentAndMissesNothing() {
     var demo = KaikuProcess.run("demo", "--seconds", "2", "--rate", "50", "--json");
 
     assertThat(demo.lines())
@@ -28,22 +28,22 @@ class DemoCommandTest {
     var document = demo.events().getFirst();
     assertThat(document.path("published").asLong()).isPositive();
     assertThat(document.path("expected").asLong())
-        .as("at two others at first, and at five in the end")
+        .as("two recipients per event at first, and five in the end")
         .isBetween(2 * document.path("published").asLong(), 5 * document.path("published").asLong())
         .isEqualTo(document.path("delivered").asLong());
     assertThat(demo.exitCode()).isZero();
-    assertThat(demo.complaint()).isEmpty();
+    assertThat(demo.stderr()).isEmpty();
   }
 
   @Test
-  void publishesItsInputAndTakesItsChildrenAlongWhenItIsTold() {
+  void publishesItsInputAndStopsItsChildrenOnSigterm() {
     var input = "first\n\nthird with \"quotes\"\n";
     var ended = KaikuProcess.runWith(input, "demo", "--input", "-", "--json");
     assertThat(ended.events().getFirst().path("published").asLong()).isEqualTo(3);
     assertThat(ended.events().getFirst().path("delivered").asLong()).isBetween(6L, 15L);
 
     try (var demo = KaikuProcess.start("demo", "--input", "-")) {
-      demo.awaitLine(line -> line.startsWith("the data centres are one mesh"));
+      demo.awaitLine(line -> line.startsWith("the data centres have formed one mesh"));
       demo.write("one\n".getBytes(StandardCharsets.UTF_8));
       var children = demo.handle().children().toList();
       assertThat(children).hasSize(CHILDREN);
@@ -58,7 +58,7 @@ class DemoCommandTest {
   @Test
   void noChildOutlivesADemoThatIsKilled() throws InterruptedException {
     try (var demo = KaikuProcess.start("demo")) {
-      var children = children(demo); // some of them have hardly begun
+      var children = children(demo); // some are still starting
       demo.handle().destroyForcibly();
 
       for (var child : children) {

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class DemoLatencyHistogramTest {
   @Test
-  void percentilesAreAtMostAnEighthTooHigh() {
+  void percentilesAreWithinTheBucketWidth() {
     var latencies = new DemoLatencyHistogram();
     for (int i = 1; i <= 100_000; i++) {
       latencies.add(i);
@@ -20,13 +20,13 @@ class DemoLatencyHistogramTest {
   }
 
   @Test
-  void nothingWasMeasured() {
+  void anEmptyHistogramReportsZero() {
     assertThat(new DemoLatencyHistogram().percentileMillis(99)).isZero();
     assertThat(new DemoLatencyHistogram().counts()).isEmpty();
   }
 
   @Test
-  void countsTravelAndAddUp() {
+  void serialisedHistogramsCanBeMerged() {
     var random = new SplittableRandom(3);
     var all = new DemoLatencyHistogram();
     var sum = new DemoLatencyHistogram();

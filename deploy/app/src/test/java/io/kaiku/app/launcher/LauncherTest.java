@@ -22,33 +22,33 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * {@code deploy/kaiku} in a checkout of its own, with a JDK and a Maven that only tell of
- * themselves.
+ * Tests {@code deploy/kaiku} in a temporary checkout, with stub scripts in place of the JDK and
+ * Maven.
  */
 @Tag("system")
 class LauncherTest {
   private static final Path LAUNCHER = Path.of("..", "kaiku").toAbsolutePath().normalize();
 
-  @TempDir Path folder;
+  @TempDir Path directory;
 
   private Path checkout;
   private Path tools;
   private Path builds;
   private Path jdk;
 
-  /** What a run of the launcher said. */
-  private record Said(int exitCode, String out, String err) {}
+  /** The exit code and output of one run of the launcher. */
+  private record Result(int exitCode, String out, String err) {}
 
   @BeforeEach
   void checkOut() throws IOException {
-    checkout = folder.resolve("check out");
+    checkout = directory.resolve("check out");
     Files.createDirectories(checkout.resolve("deploy/app/src/main"));
     Files.copy(LAUNCHER, checkout.resolve("deploy/kaiku"));
     source("pom.xml", "<project/>");
     source("deploy/app/src/main/A.java", "class A {}");
-    tools = Files.createDirectories(folder.resolve("tools"));
+    tools = Files.createDirectories(directory.resolve("tools"));
     provideTools();
-    builds = folder.resolve("builds");
+    builds = directory.resolve("builds");
     jdk = jdk("newest", 99);
     script(
         tools.resolve("mvn"),
@@ -61,11 +61,11 @@ class LauncherTest {
   }
 
   @Test
-  void buildsOnFirstUseAndOnlyThen() throws IOException {
+  void buildsOnlyOnFirstUse() throws IOException {
     var first = kaiku("sub", "a topic", "*");
     var second = kaiku("node");
 
-    assertThat(first.err()).contains("building, once");
+    assertThat(first.err()).contains("building from source");
     assertThat(first.out()).contains("newest", "io.kaiku.app.Main", "<sub><a topic><*>");
     assertThat(second.err()).isEmpty();
     assertThat(second.out()).contains("<node>");
@@ -73,7 +73,7 @@ class LauncherTest {
   }
 
   @Test
-  void buildsAgainWhenASourceIsAnotherAndNotWhenItIsOnlyNewer() throws IOException {
+  void rebuildsOnChangedContentButNotOnANewerTimestamp() throws IOException {
     kaiku("node");
     touch("deploy/app/src/main/A.java");
     kaiku("node");
@@ -88,7 +88,7 @@ class LauncherTest {
   }
 
   @Test
-  void whatRunsIsNotWhatTheNextBuildWrites() throws IOException {
+  void aRebuildDoesNotOverwriteRunningJars() throws IOException {
     var before = kaiku("node").out().replaceAll("(?s).*<-cp><(.*?)/app\\.jar.*", "$1");
     source("deploy/app/src/main/A.java", "class A { int changed; }");
     touch("deploy/app/src/main/A.java");
@@ -98,25 +98,26 @@ class LauncherTest {
   }
 
   @Test
-  void twoAtOnceBuildOnce() throws IOException {
+  void concurrentLaunchersBuildOnce() throws IOException {
     var both = List.of(start(Map.of(), "sub"), start(Map.of(), "pub"));
 
-    assertThat(end(both.get(0)).out()).contains("<sub>");
-    assertThat(end(both.get(1)).out()).contains("<pub>");
+    assertThat(awaitExit(both.get(0)).out()).contains("<sub>");
+    assertThat(awaitExit(both.get(1)).out()).contains("<pub>");
     assertThat(builds).hasContent("built");
   }
 
   @Test
-  void worksThroughALinkFromAnywhere() throws IOException {
-    var link = Files.createSymbolicLink(folder.resolve("a link"), checkout.resolve("deploy/kaiku"));
+  void worksThroughASymlinkFromAnyDirectory() throws IOException {
+    var link =
+        Files.createSymbolicLink(directory.resolve("a link"), checkout.resolve("deploy/kaiku"));
 
     var process = process(Map.of(), link.toString(), "demo").directory(tools.toFile()).start();
 
-    assertThat(end(process).out()).contains("<demo>");
+    assertThat(awaitExit(process).out()).contains("<demo>");
   }
 
   @Test
-  void whatWasBuiltRunsWhereNothingCanBeBuilt() throws IOException {
+  void runsThePreviousBuildWithoutMaven() throws IOException {
     kaiku("node");
     source("deploy/app/src/main/A.java", "class A { int changed; }");
     touch("deploy/app/src/main/A.java");
@@ -127,11 +128,11 @@ class LauncherTest {
     assertThat(without.exitCode()).isZero();
     assertThat(without.err())
         .contains("Maven is needed to build")
-        .contains("what was built before");
+        .contains("running the previous build");
   }
 
   @Test
-  void withoutMavenNothingBegins() throws IOException {
+  void failsWithoutMavenOrAPreviousBuild() throws IOException {
     Files.delete(tools.resolve("mvn"));
 
     var failed = kaiku("node");
@@ -141,7 +142,7 @@ class LauncherTest {
   }
 
   @Test
-  void aBuildThatFailsSaysSo() throws IOException {
+  void reportsAFailedBuild() throws IOException {
     script(tools.resolve("mvn"), "echo 'no such dependency'; exit 1");
 
     var failed = kaiku("node");
@@ -167,17 +168,17 @@ class LauncherTest {
   }
 
   @Test
-  void aJdkThatIsTooOldIsNamed() throws IOException {
+  void rejectsAJdkThatIsTooOld() throws IOException {
     var old = jdk("old", 17);
 
     var failed = kaiku(Map.of("KAIKU_JAVA_HOME", old.toString()), "node");
 
     assertThat(failed.exitCode()).isEqualTo(69);
-    assertThat(failed.err()).contains("is no JDK 21 or newer; point it at one");
+    assertThat(failed.err()).contains("is not a JDK 21 or newer; point it at one");
   }
 
   @Test
-  void preparesQuickStartsOnceForEachJdk() throws IOException {
+  void createsTheAotCacheOncePerJdk() throws IOException {
     trainable(jdk);
     var first = kaiku("node");
     var second = kaiku("node");
@@ -185,16 +186,16 @@ class LauncherTest {
     trainable(older);
     var other = kaiku(Map.of("KAIKU_JAVA_HOME", older.toString()), "node");
 
-    assertThat(first.err()).contains("preparing quick starts, once");
+    assertThat(first.err()).contains("creating the AOT cache");
     assertThat(first.out()).contains("<-XX:AOTCache=").contains("<node>").doesNotContain("<train>");
     assertThat(second.err()).isEmpty();
     assertThat(second.out()).isEqualTo(first.out());
-    assertThat(other.err()).contains("preparing quick starts, once");
+    assertThat(other.err()).contains("creating the AOT cache");
     assertThat(cacheOf(other)).isNotEqualTo(cacheOf(first));
   }
 
   @Test
-  void runsAsWellWhereQuickStartsCannotBePrepared() throws IOException {
+  void runsWithoutAnAotCacheIfTrainingFails() throws IOException {
     var first = kaiku("node");
     var second = kaiku("node");
 
@@ -204,11 +205,11 @@ class LauncherTest {
   }
 
   @Test
-  void leavesCachesToAUserWhoSaysWhichToUse() throws IOException {
+  void skipsTheAotCacheIfTheUserSetsCacheOptions() throws IOException {
     trainable(jdk);
-    var said = kaiku(Map.of("KAIKU_JAVA_OPTS", "-Xshare:off"), "node");
+    var result = kaiku(Map.of("KAIKU_JAVA_OPTS", "-Xshare:off"), "node");
 
-    assertThat(said.out()).contains("<-Xshare:off>").doesNotContain("AOTCache");
+    assertThat(result.out()).contains("<-Xshare:off>").doesNotContain("AOTCache");
   }
 
   @Test
@@ -247,7 +248,7 @@ class LauncherTest {
     var next = start(Map.of(), "node");
 
     assertThat(next.onExit()).succeedsWithin(Duration.ofSeconds(60));
-    assertThat(end(next).out()).contains("<node>");
+    assertThat(awaitExit(next).out()).contains("<node>");
     assertThat(lockDirectory()).doesNotExist();
   }
 
@@ -259,7 +260,7 @@ class LauncherTest {
     var launcher = start(Map.of(), "node");
 
     assertThat(launcher.onExit()).succeedsWithin(Duration.ofSeconds(60));
-    assertThat(end(launcher).out()).contains("<node>");
+    assertThat(awaitExit(launcher).out()).contains("<node>");
   }
 
   @Test
@@ -287,7 +288,7 @@ class LauncherTest {
         .contains("waiting for another launcher", "kaiku.lock.held");
     assertThat(builds).doesNotExist();
     Files.delete(holder);
-    assertThat(end(launcher).out()).contains("<node>");
+    assertThat(awaitExit(launcher).out()).contains("<node>");
   }
 
   @Test
@@ -303,11 +304,11 @@ class LauncherTest {
     return checkout.resolve("deploy/app/target/kaiku.lock.held");
   }
 
-  private static String cacheOf(Said said) {
-    return said.out().replaceAll("(?s).*<-XX:AOTCache=([^>]*)>.*", "$1");
+  private static String cacheOf(Result result) {
+    return result.out().replaceAll("(?s).*<-XX:AOTCache=([^>]*)>.*", "$1");
   }
 
-  /** A JDK that can make a cache: it writes the file that it is told to. */
+  /** Makes a stub JDK write the file that {@code -XX:AOTCacheOutput} names. */
   private static void trainable(Path home) throws IOException {
     var java = home.resolve("bin/java");
     script(
@@ -320,12 +321,12 @@ class LauncherTest {
             + Files.readString(java).replaceFirst("#!/bin/sh\n", ""));
   }
 
-  private Said kaiku(String... arguments) throws IOException {
+  private Result kaiku(String... arguments) throws IOException {
     return kaiku(Map.of(), arguments);
   }
 
-  private Said kaiku(Map<String, String> environment, String... arguments) throws IOException {
-    return end(start(environment, arguments));
+  private Result kaiku(Map<String, String> environment, String... arguments) throws IOException {
+    return awaitExit(start(environment, arguments));
   }
 
   private Process start(Map<String, String> environment, String... arguments) throws IOException {
@@ -334,19 +335,19 @@ class LauncherTest {
     return process(environment, command.toArray(String[]::new)).start();
   }
 
-  /** The newest JDK is that on the PATH, unless NEWEST is no. */
+  /** Prepares a launcher process. The newest JDK is on its PATH unless NEWEST is set. */
   private ProcessBuilder process(Map<String, String> environment, String... command) {
     var builder = new ProcessBuilder(command);
     var variables = builder.environment();
     variables.keySet().removeIf(name -> name.startsWith("KAIKU_") || name.equals("JAVA_HOME"));
-    variables.put("HOME", folder.toString());
+    variables.put("HOME", directory.toString());
     var newest = environment.containsKey("NEWEST") ? "" : ":" + jdk.resolve("bin");
     variables.put("PATH", tools + newest);
     variables.putAll(environment);
     return builder;
   }
 
-  private static Said end(Process process) throws IOException {
+  private static Result awaitExit(Process process) throws IOException {
     var out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     var err = new String(process.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);
     try {
@@ -354,18 +355,18 @@ class LauncherTest {
     } catch (InterruptedException e) {
       throw new AssertionError(e);
     }
-    return new Said(process.exitValue(), out, err);
+    return new Result(process.exitValue(), out, err);
   }
 
   private Path jdk(String name, int version) throws IOException {
-    var home = Files.createDirectories(folder.resolve("jdks").resolve(name)).toRealPath();
+    var home = Files.createDirectories(directory.resolve("jdks").resolve(name)).toRealPath();
     Files.createDirectories(home.resolve("bin"));
     Files.writeString(home.resolve("release"), "JAVA_VERSION=\"" + version + ".0.1\"\n");
     script(home.resolve("bin/java"), "echo " + name + "; printf '<%s>' \"$@\"\n");
     return home;
   }
 
-  /** What a PATH holds on any machine; neither Java nor Maven. */
+  /** Provides the standard Unix tools on the PATH, but neither Java nor Maven. */
   private void provideTools() throws IOException {
     var names =
         ("bash cat cksum cp cut dirname env find flock mkdir mv readlink rm rmdir sed sleep sort"
@@ -385,7 +386,7 @@ class LauncherTest {
     Files.writeString(checkout.resolve(name), content);
   }
 
-  /** Makes a source newer than anything that was built. */
+  /** Makes a source file newer than any build output. */
   private void touch(String name) throws IOException {
     Files.setLastModifiedTime(
         checkout.resolve(name), FileTime.from(Instant.now().plusSeconds(3_600)));

@@ -13,7 +13,7 @@ import picocli.CommandLine.Parameters;
 
 class AddressListConsumerTest {
   @Command(name = "one")
-  static class One {
+  static class WithParameter {
     @Option(names = "--seed", arity = "1..*", parameterConsumer = AddressListConsumer.class)
     List<String> seeds = new ArrayList<>();
 
@@ -31,25 +31,25 @@ class AddressListConsumerTest {
   }
 
   @Command(name = "none")
-  static class None {
+  static class WithoutParameter {
     @Option(names = "--seed", arity = "1..*", parameterConsumer = AddressListConsumer.class)
     List<String> seeds = new ArrayList<>();
   }
 
-  private final One one = new One();
+  private final WithParameter command = new WithParameter();
 
-  private One parse(String... arguments) {
-    new CommandLine(one).parseArgs(arguments);
-    return one;
+  private WithParameter parse(String... arguments) {
+    new CommandLine(command).parseArgs(arguments);
+    return command;
   }
 
   @Test
-  void takesWhatFollows() {
+  void consumesAllFollowingAddresses() {
     parse("x:1", "--seed", "a:1", "b:2", "/ip4/1.2.3.4/tcp/5", "--count", "3");
 
-    assertThat(one.seeds).containsExactly("a:1", "b:2", "/ip4/1.2.3.4/tcp/5");
-    assertThat(one.target).isEqualTo("x:1");
-    assertThat(one.count).isEqualTo(3);
+    assertThat(command.seeds).containsExactly("a:1", "b:2", "/ip4/1.2.3.4/tcp/5");
+    assertThat(command.target).isEqualTo("x:1");
+    assertThat(command.count).isEqualTo(3);
   }
 
   @Test
@@ -58,48 +58,48 @@ class AddressListConsumerTest {
   }
 
   @Test
-  void leavesTheParameterThatIsMissing() {
+  void leavesTheLastAddressForAMissingParameter() {
     parse("--seed", "a:1", "b:2", "--json");
 
-    assertThat(one.seeds).containsExactly("a:1");
-    assertThat(one.target).isEqualTo("b:2");
+    assertThat(command.seeds).containsExactly("a:1");
+    assertThat(command.target).isEqualTo("b:2");
   }
 
   @Test
-  void takesAllIfTheParameterComesLater() {
+  void consumesAllIfTheParameterFollowsLater() {
     parse("--seed", "a:1", "b:2", "--count", "3", "--listen", "c:3", "d:4", "--json", "x:1");
 
-    assertThat(one.seeds).containsExactly("a:1", "b:2");
-    assertThat(one.listen).containsExactly("c:3", "d:4");
-    assertThat(one.target).isEqualTo("x:1");
+    assertThat(command.seeds).containsExactly("a:1", "b:2");
+    assertThat(command.listen).containsExactly("c:3", "d:4");
+    assertThat(command.target).isEqualTo("x:1");
   }
 
   @Test
-  void aValueOfAnotherOptionIsNoParameter() {
+  void theValueOfAnotherOptionIsNotAParameter() {
     parse("--seed", "a:1", "x:1", "--listen", "c:3");
 
-    assertThat(one.seeds).containsExactly("a:1");
-    assertThat(one.listen).containsExactly("c:3");
-    assertThat(one.target).isEqualTo("x:1");
+    assertThat(command.seeds).containsExactly("a:1");
+    assertThat(command.listen).containsExactly("c:3");
+    assertThat(command.target).isEqualTo("x:1");
   }
 
   @Test
-  void whereNoParameterIsItTakesAll() {
-    var none = new None();
-    new CommandLine(none).parseArgs("--seed", "a:1", "b:2");
+  void consumesAllIfTheCommandHasNoParameter() {
+    var parameterless = new WithoutParameter();
+    new CommandLine(parameterless).parseArgs("--seed", "a:1", "b:2");
 
-    assertThat(none.seeds).containsExactly("a:1", "b:2");
+    assertThat(parameterless.seeds).containsExactly("a:1", "b:2");
   }
 
   @Test
-  void needsOne() {
+  void requiresAtLeastOneAddress() {
     assertThatThrownBy(() -> parse("x:1", "--seed", "--json"))
         .isInstanceOf(CommandLine.ParameterException.class)
         .hasMessage("--seed needs an address");
   }
 
   @Test
-  void theFirstIsTakenAsItIs() {
+  void consumesTheFirstValueEvenIfInvalid() {
     assertThat(parse("--seed", "nonsense", "x:1").seeds).containsExactly("nonsense");
   }
 }

@@ -12,24 +12,24 @@ class ByteGeneratorTest {
   private static final long SIZE = (3L << 16) + 1_000;
 
   @Test
-  void allBytesArriveAndAreCounted() {
-    var counting = new ByteCounter();
-    ByteGenerator.into(counting, Bytes.EMPTY, SIZE);
-    assertThat(counting.total()).isCompletedWithValue(SIZE);
+  void emitsTheRequestedNumberOfBytes() {
+    var counter = new ByteCounter();
+    ByteGenerator.start(counter, Bytes.EMPTY, SIZE);
+    assertThat(counter.total()).isCompletedWithValue(SIZE);
   }
 
   @Test
-  void anEmptyFloodIsOverAtOnce() {
-    var counting = new ByteCounter();
-    ByteGenerator.into(counting, Bytes.EMPTY, 0);
-    assertThat(counting.total()).isCompletedWithValue(0L);
+  void completesImmediatelyWithoutBytes() {
+    var counter = new ByteCounter();
+    ByteGenerator.start(counter, Bytes.EMPTY, 0);
+    assertThat(counter.total()).isCompletedWithValue(0L);
   }
 
   @Test
-  void aHeaderComesFirstAndNothingComesWithoutDemand() {
+  void emitsTheHeaderFirstAndOnlyOnDemand() {
     var received = new ArrayList<Bytes>();
     var source = new Flow.Subscription[1];
-    ByteGenerator.into(recorder(received, source), Bytes.utf8("head"), SIZE);
+    ByteGenerator.start(recorder(received, source), Bytes.utf8("head"), SIZE);
     assertThat(received).isEmpty();
     source[0].request(2);
     assertThat(received).hasSize(2);

@@ -11,7 +11,7 @@ class PerfProtocolTest {
   private static final long SIZE = (1 << 20) + 17;
 
   @Test
-  void bytesGoBothWaysAndAreCountedByWhoReceives() throws InterruptedException {
+  void transfersAndCountsBytesInBothDirections() throws InterruptedException {
     var served = new LinkedBlockingQueue<Long>();
     try (Peer server = LoopbackPeers.listening();
         Peer client = LoopbackPeers.listening()) {

@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** The command line as a process of its own, whose output is kept. */
+/** Runs the {@code kaiku} command line as a child process and captures its output. */
 public final class KaikuProcess implements AutoCloseable {
   public static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
 
@@ -30,7 +30,7 @@ public final class KaikuProcess implements AutoCloseable {
 
   private static final List<String> JVM_OPTIONS =
       List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
-  private static final long PATIENCE_S = 120;
+  private static final long TIMEOUT_S = 120;
   private static final JsonMapper JSON = new JsonMapper();
 
   private final List<String> arguments;
@@ -43,7 +43,10 @@ public final class KaikuProcess implements AutoCloseable {
     this.process = process;
   }
 
-  /** Starts a command and reads its output as lines; settings ({@code -Dname=value}) come first. */
+  /**
+   * Starts a command and captures its output as lines. Arguments of the form {@code -Dname=value}
+   * go to the JVM.
+   */
   public static KaikuProcess start(String... arguments) {
     var started = launch(arguments);
     readInBackground(started.out, started.process.getInputStream());
@@ -55,16 +58,16 @@ public final class KaikuProcess implements AutoCloseable {
     return launch(arguments);
   }
 
-  /** Runs a command that needs no input to its end. */
+  /** Runs a command with empty input and waits for it to exit. */
   public static KaikuProcess run(String... arguments) {
     return runWith("", arguments);
   }
 
-  /** Runs a command with this input to its end. */
+  /** Runs a command with this input and waits for it to exit. */
   public static KaikuProcess runWith(String input, String... arguments) {
     var process = start(arguments);
     process.write(input.getBytes(StandardCharsets.UTF_8));
-    process.endInput();
+    process.closeStdin();
     process.exitCode();
     return process;
   }
@@ -127,63 +130,63 @@ public final class KaikuProcess implements AutoCloseable {
       input().write(bytes);
       input().flush();
     } catch (IOException e) {
-      throw new UncheckedIOException(this + " does not read", e);
+      throw new UncheckedIOException(this + " does not read its stdin", e);
     }
   }
 
-  public void endInput() {
+  public void closeStdin() {
     try {
       input().close();
     } catch (IOException e) {
-      throw new UncheckedIOException(this + " does not read", e);
+      throw new UncheckedIOException(this + " does not read its stdin", e);
     }
   }
 
-  /** Waits for the end. */
+  /** Waits for the process to exit and returns its exit code. */
   public int exitCode() {
     try {
-      assertThat(process.waitFor(PATIENCE_S, TimeUnit.SECONDS)).as("end of %s", this).isTrue();
+      assertThat(process.waitFor(TIMEOUT_S, TimeUnit.SECONDS)).as("exit of %s", this).isTrue();
     } catch (InterruptedException e) {
       throw new AssertionError(e);
     }
     return process.exitValue();
   }
 
-  /** All lines of stdout, after the end. */
+  /** Waits for stdout to close and returns its lines. */
   public List<String> lines() {
     return out.all();
   }
 
-  /** All of stdout as JSON, after the end. */
+  /** Waits for stdout to close and returns its lines as JSON. */
   public List<JsonNode> events() {
     return lines().stream().map(KaikuProcess::json).toList();
   }
 
-  /** The only event of this kind, after the end. */
+  /** Waits for stdout to close and returns its only event of this kind. */
   public JsonNode event(String kind) {
     var found = events().stream().filter(is(kind)).toList();
     assertThat(found).as("%s of %s", kind, this).hasSize(1);
     return found.getFirst();
   }
 
-  /** All of stderr, after the end. */
-  public String complaint() {
+  /** Waits for stderr to close and returns its content. */
+  public String stderr() {
     return String.join("\n", err.all());
   }
 
   /** Waits for a line on stdout. */
-  public String awaitLine(Predicate<String> fits) {
-    return out.await(this, fits);
+  public String awaitLine(Predicate<String> condition) {
+    return out.await(this, condition);
   }
 
   /** Waits for a line on stderr. */
-  public String awaitComplaint(Predicate<String> fits) {
-    return err.await(this, fits);
+  public String awaitStderrLine(Predicate<String> condition) {
+    return err.await(this, condition);
   }
 
   /** Waits for an event. */
-  public JsonNode await(Predicate<JsonNode> fits) {
-    return json(out.await(this, line -> fits.test(json(line))));
+  public JsonNode await(Predicate<JsonNode> condition) {
+    return json(out.await(this, line -> condition.test(json(line))));
   }
 
   /** Waits for an event of this kind. */
@@ -191,7 +194,7 @@ public final class KaikuProcess implements AutoCloseable {
     return await(is(kind));
   }
 
-  /** Where the peer of this process can be dialed, with its PeerId. */
+  /** Returns the peer's first listen address, including its PeerId. */
   public String address() {
     return await("ready").path("addresses").path(0).asText();
   }
@@ -204,7 +207,7 @@ public final class KaikuProcess implements AutoCloseable {
     try {
       return JSON.readTree(line);
     } catch (JsonProcessingException e) {
-      throw new AssertionError("no JSON: " + line, e);
+      throw new AssertionError("invalid JSON: " + line, e);
     }
   }
 
@@ -218,7 +221,7 @@ public final class KaikuProcess implements AutoCloseable {
     return "kaiku " + String.join(" ", arguments) + "\n" + err;
   }
 
-  /** Lines of one output, as they come. */
+  /** Collects the lines of one output stream. */
   private static final class Lines {
     private final List<String> lines = new ArrayList<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -246,22 +249,22 @@ public final class KaikuProcess implements AutoCloseable {
     }
 
     List<String> all() {
-      ended.orTimeout(PATIENCE_S, TimeUnit.SECONDS).join();
+      ended.orTimeout(TIMEOUT_S, TimeUnit.SECONDS).join();
       synchronized (this) {
         return List.copyOf(lines);
       }
     }
 
-    synchronized String await(KaikuProcess who, Predicate<String> fits) {
-      long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_S);
+    synchronized String await(KaikuProcess process, Predicate<String> condition) {
+      long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_S);
       while (true) {
-        var found = lines.stream().filter(fits).findFirst();
+        var found = lines.stream().filter(condition).findFirst();
         if (found.isPresent()) {
           return found.get();
         }
         long leftMs = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());
         if (ended.isDone() || leftMs <= 0) {
-          throw new AssertionError("not said by " + who + ", but only " + lines);
+          throw new AssertionError("no matching line from " + process + " in " + lines);
         }
         try {
           wait(leftMs);

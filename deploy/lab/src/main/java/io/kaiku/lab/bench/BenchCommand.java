@@ -6,10 +6,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** Measurements of this machine. */
+/** The {@code kaiku bench} command, whose subcommands are the benchmarks. */
 @Command(
     name = "bench",
-    description = "Measure the stack on this machine.",
+    description = "Run a benchmark on this machine.",
     subcommands = {
       Workloads.Noise.class,
       Workloads.Tls.class,
@@ -28,11 +28,11 @@ import picocli.CommandLine.Spec;
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  /** A bench without a name is a wrong command line. */
+  /** Reports the missing subcommand as a usage error. */
   @Override
   public void run() {
     throw new ParameterException(
         spec.commandLine(),
-        "say what to measure: " + String.join(", ", spec.subcommands().keySet()));
+        "specify a benchmark: " + String.join(", ", spec.subcommands().keySet()));
   }
 }

@@ -18,62 +18,63 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /**
- * One kind of work that we do, and that others do in turn with us: each contender has two processes
- * of its own, on a core each, which are warmed up before the first round.
+ * A workload that Kaiku and the other contenders run in alternating rounds. Each contender has a
+ * server process and a client process, pinned to one core each and warmed up before the first
+ * round.
  */
 abstract class Benchmark implements Callable<Integer> {
-  /** Long enough for a compiler at run time to show what it gains. */
+  /** Long enough for the JIT compiler to show an improvement. */
   private static final int STEADY_S = 20;
 
   private static final int MAX_WARM_UP_S = 3_600;
 
   /**
-   * Something that is measured.
+   * A measured quantity.
    *
-   * @param moreIsBetter as of a rate; less is better of times and bytes
+   * @param higherIsBetter true for rates, false for times and sizes
    */
-  record Figure(String name, String unit, boolean moreIsBetter) {
-    /** How far one value is ahead of another: above 1 is ahead. */
+  record Metric(String name, String unit, boolean higherIsBetter) {
+    /** Returns the ratio of two values, oriented so that more than 1 means Kaiku is better. */
     double ratio(double ours, double theirs) {
-      return moreIsBetter ? ours / theirs : theirs / ours;
+      return higherIsBetter ? ours / theirs : theirs / ours;
     }
   }
 
-  /** The processes of one contender, and what they have reached. */
-  static final class Side implements AutoCloseable {
-    final Contender who;
+  /** The server and client processes of one contender. */
+  static final class Participant implements AutoCloseable {
+    final Contender contender;
     final WorkerProcess server;
     final WorkerProcess client;
 
-    /** Where the client finds the server. */
+    /** The address that the client dials. */
     String address;
 
-    final Map<Figure, List<Double>> values = new LinkedHashMap<>();
+    final Map<Metric, List<Double>> values = new LinkedHashMap<>();
     final List<Double> cpuSeconds = new ArrayList<>();
 
-    Side(Contender who, WorkerProcess server, WorkerProcess client) {
-      this.who = who;
+    Participant(Contender contender, WorkerProcess server, WorkerProcess client) {
+      this.contender = contender;
       this.server = server;
       this.client = client;
       this.address = server.ready().path("address").asText();
     }
 
-    /** Has the dialing process do something with the other; the time that it took, in seconds. */
+    /** Has the client run a command against the server, and returns its duration in seconds. */
     double seconds(String verb, long count) {
-      return client.ask(verb + ' ' + address + ' ' + count).path("nanos").asLong() / 1e9;
+      return client.execute(verb + ' ' + address + ' ' + count).path("nanos").asLong() / 1e9;
     }
 
-    /** The CPU time that both processes have used so far, in seconds. */
-    double cpu() {
+    /** Returns the CPU time that both processes have used so far, in seconds. */
+    double totalCpuSeconds() {
       return server.cpuSeconds() + client.cpuSeconds();
     }
 
-    private boolean has(Figure figure) {
-      return values.containsKey(figure);
+    private boolean has(Metric metric) {
+      return values.containsKey(metric);
     }
 
-    private Samples samples(Figure figure) {
-      return new Samples(values.getOrDefault(figure, List.of()));
+    private Samples samples(Metric metric) {
+      return new Samples(values.getOrDefault(metric, List.of()));
     }
 
     @Override
@@ -87,75 +88,76 @@ abstract class Benchmark implements Callable<Integer> {
       names = "--against",
       split = ",",
       paramLabel = "go,rust,js",
-      description = "Measure peers on these libraries as well, in turn with ours.")
-  private List<String> against = new ArrayList<>();
+      description = "Also measure these libp2p implementations, in alternating rounds.")
+  private List<String> otherContenders = new ArrayList<>();
 
   @Option(
       names = "--rounds",
       paramLabel = "N",
       defaultValue = "5",
-      description = "Rounds of each contender, 1 to 100 (default: ${DEFAULT-VALUE}).")
+      description = "Rounds per contender, 1 to 100 (default: ${DEFAULT-VALUE}).")
   private int rounds;
 
   @Option(
       names = "--warm-up",
       paramLabel = "SECONDS",
       defaultValue = "240",
-      description = "The longest warm-up of a contender, 0 to 3600 (default: ${DEFAULT-VALUE}).")
+      description = "Maximum warm-up time per contender, 0 to 3600 (default: ${DEFAULT-VALUE}).")
   private int warmUpS;
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  /** Who else can do this. */
-  List<String> others() {
+  /** Returns the names that {@code --against} accepts for this workload. */
+  List<String> supportedContenders() {
     return transport().equals("quic") ? List.of("go", "rust") : List.of("go", "rust", "js");
   }
 
-  /** What a round measures; the first is what the workload is about. */
-  abstract List<Figure> figures();
+  /** Returns the measured quantities, with the primary one first. */
+  abstract List<Metric> metrics();
 
-  /** What carries substreams: {@code noise} or {@code tls} over TCP, or {@code quic}. */
+  /** Returns the transport: {@code noise} or {@code tls} over TCP, or {@code quic}. */
   String transport() {
     return "noise";
   }
 
-  /** Where processes run. */
+  /** Returns the cores to which the processes are pinned. */
   CpuAffinity cores() {
     return CpuAffinity.find();
   }
 
-  /** Checks the options of the workload. */
-  void check(CommandSpec command) {}
+  /** Validates the options of the workload. */
+  void validate(CommandSpec command) {}
 
-  /** What is done before the first round, in a few words. */
+  /** Returns a short description of the warm-up, for the report. */
   String warmUp() {
-    return "rounds, " + untilSteady();
+    return "rounds, " + describeRepeatUntilSteady();
   }
 
-  /** Does what {@link #warmUp} says; what it measures, if anything. */
-  Map<Figure, Double> warmUp(Side side) {
-    warm(() -> round(side));
+  /** Warms up a contender, and returns any values that are measured during the warm-up. */
+  Map<Metric, Double> warmUp(Participant participant) {
+    repeatUntilSteady(() -> round(participant));
     return Map.of();
   }
 
-  /** One round: a value for each figure, but those of the warm-up. */
-  abstract Map<Figure, Double> round(Side side);
+  /** Runs one round, and returns a value for each quantity that the warm-up does not measure. */
+  abstract Map<Metric, Double> round(Participant participant);
 
-  /** What {@link #warm} does, in a few words. */
-  final String untilSteady() {
-    return "until " + STEADY_S + " s made it no faster, " + warmUpS + " s at most";
+  /** Returns a short description of {@link #repeatUntilSteady}. */
+  final String describeRepeatUntilSteady() {
+    return "until no speed-up for " + STEADY_S + " s, at most " + warmUpS + " s";
   }
 
   /**
-   * Does something again and again until {@value #STEADY_S} s have made it no faster; a JVM needs
-   * minutes for code of which each part runs rarely, a compiled program nothing.
+   * Repeats the work until it has not become faster for {@value #STEADY_S} seconds, or {@code
+   * --warm-up} expires. A JVM needs minutes to compile code that runs rarely; a native program
+   * needs no warm-up.
    */
-  final void warm(Runnable work) {
-    long beganNanos = System.nanoTime();
+  final void repeatUntilSteady(Runnable work) {
+    long startNanos = System.nanoTime();
     long bestNanos = Long.MAX_VALUE;
-    long bestAtNanos = beganNanos;
-    long nowNanos = beganNanos;
+    long bestAtNanos = startNanos;
+    long nowNanos = startNanos;
     do {
       long fromNanos = nowNanos;
       work.run();
@@ -165,19 +167,19 @@ abstract class Benchmark implements Callable<Integer> {
         bestAtNanos = nowNanos;
       }
     } while (nowNanos - bestAtNanos < TimeUnit.SECONDS.toNanos(STEADY_S)
-        && nowNanos - beganNanos < TimeUnit.SECONDS.toNanos(warmUpS));
+        && nowNanos - startNanos < TimeUnit.SECONDS.toNanos(warmUpS));
   }
 
-  /** Who is measured beside us. */
-  List<Contender> against() {
-    return against.stream().map(name -> Contender.of(name, transport())).toList();
+  /** Returns the other implementations to measure. */
+  List<Contender> otherContenders() {
+    return otherContenders.stream().map(name -> Contender.of(name, transport())).toList();
   }
 
   /** Starts the processes of a contender. */
-  Side start(Contender who, CpuAffinity cores) throws IOException {
-    WorkerProcess server = who.start(cores, 0);
+  Participant start(Contender contender, CpuAffinity cores) throws IOException {
+    WorkerProcess server = contender.start(cores, 0);
     try {
-      return new Side(who, server, who.start(cores, 1));
+      return new Participant(contender, server, contender.start(cores, 1));
     } catch (IOException | RuntimeException failed) {
       server.close();
       throw failed;
@@ -188,91 +190,92 @@ abstract class Benchmark implements Callable<Integer> {
   public final Integer call() throws IOException {
     OptionChecks.check(spec, "--rounds", rounds, 1, OptionChecks.MAX_ROUNDS);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_WARM_UP_S);
-    check(spec);
-    for (String name : against) {
+    validate(spec);
+    for (String name : otherContenders) {
       OptionChecks.require(
           spec,
-          others().contains(name),
-          "--against takes " + String.join(", ", others()) + ", not " + name);
+          supportedContenders().contains(name),
+          "--against accepts " + String.join(", ", supportedContenders()) + ", not " + name);
     }
     CpuAffinity cores = cores();
     if (!cores.pinned()) {
       System.err.println("kaiku: " + cores.reason());
     }
-    List<Side> sides = new ArrayList<>();
+    List<Participant> participants = new ArrayList<>();
     try {
-      sides.add(start(Contender.of(Contender.OURS, transport()), cores));
-      for (Contender other : against()) {
-        sides.add(start(other, cores));
+      participants.add(start(Contender.of(Contender.KAIKU, transport()), cores));
+      for (Contender other : otherContenders()) {
+        participants.add(start(other, cores));
       }
-      sides.forEach(side -> note(side, warmUp(side)));
+      participants.forEach(participant -> note(participant, warmUp(participant)));
       for (int i = 0; i < rounds; i++) {
-        for (Side side : sides) {
-          double before = side.cpu();
-          note(side, round(side));
-          side.cpuSeconds.add(side.cpu() - before);
+        for (Participant participant : participants) {
+          double before = participant.totalCpuSeconds();
+          note(participant, round(participant));
+          participant.cpuSeconds.add(participant.totalCpuSeconds() - before);
         }
       }
     } finally {
-      sides.forEach(Side::close);
+      participants.forEach(Participant::close);
     }
-    console.output().event(document(sides, cores), () -> text(sides));
+    outputOptions.output().event(document(participants, cores), () -> text(participants));
     return ExitCode.OK;
   }
 
-  private static void note(Side side, Map<Figure, Double> measured) {
+  private static void note(Participant participant, Map<Metric, Double> measured) {
     measured.forEach(
-        (figure, value) ->
-            side.values.computeIfAbsent(figure, first -> new ArrayList<>()).add(value));
+        (metric, value) ->
+            participant.values.computeIfAbsent(metric, first -> new ArrayList<>()).add(value));
   }
 
   /**
    * How far we are ahead of the best of the others in a figure that they have, too; not a number if
    * none has it.
    */
-  private static double ratio(Figure figure, List<Side> sides, boolean floor) {
-    double ours = sides.getFirst().samples(figure).median();
-    return sides.stream()
+  private static double ratio(Metric metric, List<Participant> participants, boolean floor) {
+    double ours = participants.getFirst().samples(metric).median();
+    return participants.stream()
         .skip(1)
-        .filter(other -> other.who.name().equals(Contender.FLOOR) == floor && other.has(figure))
-        .mapToDouble(other -> figure.ratio(ours, other.samples(figure).median()))
+        .filter(
+            other -> other.contender.name().equals(Contender.FLOOR) == floor && other.has(metric))
+        .mapToDouble(other -> metric.ratio(ours, other.samples(metric).median()))
         .min()
         .orElse(Double.NaN);
   }
 
   /** The same by the name of the figure, for those of which it is a number. */
-  private Map<String, Double> ratios(List<Side> sides, boolean floor) {
+  private Map<String, Double> ratios(List<Participant> participants, boolean floor) {
     Map<String, Double> ratios = new LinkedHashMap<>();
-    for (Figure figure : figures()) {
-      double ratio = ratio(figure, sides, floor);
+    for (Metric metric : metrics()) {
+      double ratio = ratio(metric, participants, floor);
       if (!Double.isNaN(ratio)) {
-        ratios.put(figure.name(), Samples.rounded(ratio));
+        ratios.put(metric.name(), Samples.rounded(ratio));
       }
     }
     return ratios;
   }
 
-  private JsonFields document(List<Side> sides, CpuAffinity cores) {
+  private JsonFields document(List<Participant> participants, CpuAffinity cores) {
     JsonFields all = JsonFields.document().put("bench", spec.name());
     // Released scripts read Kaiku's own medians at the top level.
-    Side ours = sides.getFirst();
-    for (Figure figure : figures().stream().filter(ours::has).toList()) {
-      all.put(figure.name(), Samples.rounded(ours.samples(figure).median()));
+    Participant ours = participants.getFirst();
+    for (Metric metric : metrics().stream().filter(ours::has).toList()) {
+      all.put(metric.name(), Samples.rounded(ours.samples(metric).median()));
     }
-    Map<String, Double> ratios = ratios(sides, false);
+    Map<String, Double> ratios = ratios(participants, false);
     if (!ratios.isEmpty()) {
       all.put("ratioToBest", Collections.min(ratios.values())).put("ratios", ratios);
     }
-    ratios(sides, true).values().stream()
+    ratios(participants, true).values().stream()
         .findFirst()
         .ifPresent(ratio -> all.put("ratioToFloor", ratio));
     JsonFields contenders = JsonFields.document();
-    for (Side side : sides) {
+    for (Participant participant : participants) {
       JsonFields fields = JsonFields.document();
-      for (Figure figure : figures().stream().filter(side::has).toList()) {
-        Samples samples = side.samples(figure);
+      for (Metric metric : metrics().stream().filter(participant::has).toList()) {
+        Samples samples = participant.samples(metric);
         fields.put(
-            figure.name(),
+            metric.name(),
             JsonFields.document()
                 .put("median", Samples.rounded(samples.median()))
                 .put("min", Samples.rounded(samples.min()))
@@ -280,8 +283,8 @@ abstract class Benchmark implements Callable<Integer> {
                 .put("rounds", samples.rounded()));
       }
       contenders.put(
-          side.who.name(),
-          fields.put("cpuSeconds", Samples.rounded(new Samples(side.cpuSeconds).median())));
+          participant.contender.name(),
+          fields.put("cpuSeconds", Samples.rounded(new Samples(participant.cpuSeconds).median())));
     }
     return all.put("contenders", contenders)
         .put("warmUp", warmUp())
@@ -290,35 +293,39 @@ abstract class Benchmark implements Callable<Integer> {
         .put("jdk", System.getProperty("java.runtime.version"));
   }
 
-  private String text(List<Side> sides) {
+  private String text(List<Participant> participants) {
     StringBuilder text =
         new StringBuilder("after ").append(warmUp()).append(System.lineSeparator());
-    for (Figure figure : figures()) {
-      for (Side side : sides.stream().filter(one -> one.has(figure)).toList()) {
-        Samples samples = side.samples(figure);
+    for (Metric metric : metrics()) {
+      for (Participant participant :
+          participants.stream().filter(one -> one.has(metric)).toList()) {
+        Samples samples = participant.samples(metric);
         text.append(
             String.format(
                 Locale.ROOT,
                 "%-6s %12.2f %s  (%.2f to %.2f)%n",
-                side.who.name(),
+                participant.contender.name(),
                 samples.median(),
-                figure.unit(),
+                metric.unit(),
                 samples.min(),
                 samples.max()));
       }
     }
-    for (Side side : sides) {
-      double cpu = new Samples(side.cpuSeconds).median();
+    for (Participant participant : participants) {
+      double cpu = new Samples(participant.cpuSeconds).median();
       text.append(
           String.format(
-              Locale.ROOT, "%-6s %12.2f s of CPU a round, both processes%n", side.who.name(), cpu));
+              Locale.ROOT,
+              "%-6s %12.2f s of CPU a round, both processes%n",
+              participant.contender.name(),
+              cpu));
     }
-    ratios(sides, false)
+    ratios(participants, false)
         .forEach(
-            (figure, ratio) ->
+            (metric, ratio) ->
                 text.append(
-                    String.format(Locale.ROOT, "%-6.2f of the best in %s%n", ratio, figure)));
-    ratios(sides, true).values().stream()
+                    String.format(Locale.ROOT, "%-6.2f of the best in %s%n", ratio, metric)));
+    ratios(participants, true).values().stream()
         .findFirst()
         .ifPresent(
             ratio -> text.append(String.format(Locale.ROOT, "%-6.2f of the floor%n", ratio)));

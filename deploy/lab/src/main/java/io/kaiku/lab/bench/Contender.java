@@ -13,51 +13,56 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Who takes part in a {@link Benchmark}: we, or a peer on another library. Its processes do the
- * lines of their standard input ({@code deploy/interop/README.md}, "bench").
+ * An implementation that a {@link Benchmark} measures: a build of Kaiku, another libp2p
+ * implementation, or plain Netty. Its processes execute the commands that they read from stdin, as
+ * {@link WorkerCommand} does.
  *
- * @param command that starts a process of it
+ * @param command the command line that starts one of its processes
  */
 record Contender(String name, List<String> command) {
-  static final String OURS = "kaiku";
+  static final String KAIKU = "kaiku";
 
-  /** Plain Netty: not somebody to beat, but what the machine leaves room for. */
+  /**
+   * Plain Netty without libp2p. It is a reference for what the machine can do, not a competitor.
+   */
   static final String FLOOR = "floor";
 
-  /** More than any workload needs: others have no such limit. */
+  /**
+   * More than any workload needs, because the other implementations run without a connection limit.
+   */
   private static final int MAX_CONNECTIONS = 100_000;
 
   private static final String LIMIT = "-Dkaiku.swarm.limits.system.connections.";
   private static final String QUIC_LOOPBACK = "/ip4/127.0.0.1/udp/0/quic-v1";
 
-  static Contender ours() {
-    return of(OURS, "noise");
+  static Contender kaiku() {
+    return of(KAIKU, "noise");
   }
 
   /**
-   * We, without Kamon, which samples dozens of numbers of each peer every second: for a process
-   * with thousands of them.
+   * Returns Kaiku without Kamon, for a process that hosts thousands of peers. Kamon would sample
+   * dozens of gauges per peer every second.
    */
-  static Contender crowd() {
+  static Contender kaikuWithoutMetrics() {
     String classPath = System.getProperty("java.class.path");
     String without =
         Stream.of(classPath.split(File.pathSeparator))
             .filter(jar -> !Path.of(jar).getFileName().toString().startsWith("kamon-"))
             .collect(Collectors.joining(File.pathSeparator));
     return new Contender(
-        OURS,
-        ours().command.stream().map(part -> part.equals(classPath) ? without : part).toList());
+        KAIKU,
+        kaiku().command.stream().map(part -> part.equals(classPath) ? without : part).toList());
   }
 
   /**
-   * We, or a peer of {@code deploy/interop}, which is built if it is not.
+   * Returns a contender by name, building the peer in {@code deploy/interop} if necessary.
    *
    * @param transport {@code noise} or {@code tls} over TCP, or {@code quic}
    */
   static Contender of(String name, String transport) {
     String security = transport.equals("tls") ? "tls" : "noise";
     String listen = transport.equals("quic") ? QUIC_LOOPBACK : CommandPeer.LOOPBACK;
-    if (name.equals(OURS)) {
+    if (name.equals(KAIKU)) {
       return new Contender(
           name,
           ChildJvm.command(
@@ -71,32 +76,32 @@ record Contender(String name, List<String> command) {
       return new Contender(
           name, ChildJvm.command(List.of(), List.of("bench-floor", transport, "--json")));
     }
-    String program = built(name).toString();
+    String program = build(name).toString();
     return new Contender(
         name, List.of(program, name, "bench", "--security", security, "--listen", listen));
   }
 
-  /** The program that runs foreign peers, with the one of this name built. */
-  private static Path built(String name) {
+  /** Builds a foreign peer and returns the script that runs it. */
+  private static Path build(String name) {
     Path interop = Path.of(System.getProperty("kaiku.launcher", "")).resolveSibling("interop");
     if (!Files.isExecutable(interop.resolve("build"))) {
       throw new CommandException(
           ExitCode.USAGE,
-          "--against needs the peers of deploy/interop: run deploy/kaiku from a checkout");
+          "--against needs the peers in deploy/interop; run deploy/kaiku from a source checkout");
     }
     System.err.println("kaiku: building the " + name + " peer, which takes minutes the first time");
     try {
-      int built =
+      int exitCode =
           new ProcessBuilder(interop.resolve("build").toString(), "--bench", name)
               .inheritIO()
               .redirectOutput(ProcessBuilder.Redirect.to(Path.of("/dev/stderr").toFile()))
               .start()
               .waitFor();
-      if (built != 0) {
-        throw new CommandException(ExitCode.FAILED, "the " + name + " peer could not be built");
+      if (exitCode != 0) {
+        throw new CommandException(ExitCode.FAILED, "failed to build the " + name + " peer");
       }
     } catch (IOException e) {
-      throw new CommandException(ExitCode.FAILED, "the " + name + " peer could not be built", e);
+      throw new CommandException(ExitCode.FAILED, "failed to build the " + name + " peer", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -106,9 +111,9 @@ record Contender(String name, List<String> command) {
   /**
    * Starts a process and waits until it is ready.
    *
-   * @param number of the process, which chooses its core
+   * @param index the index of the process, which selects its core
    */
-  WorkerProcess start(CpuAffinity cores, int number) throws IOException {
-    return WorkerProcess.start(cores.prefix(number), command);
+  WorkerProcess start(CpuAffinity cores, int index) throws IOException {
+    return WorkerProcess.start(cores.prefix(index), command);
   }
 }

@@ -10,18 +10,18 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Gives processes cores of their own, where the system has {@code taskset} and two cores.
+ * Pins processes to separate cores, if the system has {@code taskset} and at least two cores.
  *
- * @param taskset the program and its option; empty if cores cannot be given
- * @param allowed the numbers of the cores that this process may use
- * @param reason why cores cannot be given; empty if they can
+ * @param taskset the command prefix, or empty if pinning is not possible
+ * @param allowed the cores that this process may use
+ * @param reason why pinning is not possible, or empty if it is
  */
 record CpuAffinity(List<String> taskset, List<Integer> allowed, String reason) {
   private static final Path STATUS = Path.of("/proc/self/status");
   private static final String ALLOWED = "Cpus_allowed_list:";
 
-  /** Any core for any process. */
-  static CpuAffinity any(String reason) {
+  /** Returns an instance that does not pin processes. */
+  static CpuAffinity unpinned(String reason) {
     return new CpuAffinity(List.of(), List.of(), reason);
   }
 
@@ -32,11 +32,12 @@ record CpuAffinity(List<String> taskset, List<Integer> allowed, String reason) {
             .filter(Files::isExecutable)
             .findFirst();
     if (program.isEmpty()) {
-      return any("taskset is missing, so processes move between cores; install util-linux");
+      return unpinned(
+          "taskset is missing, so processes are not pinned to cores; install util-linux");
     }
     var allowed = allowedCores();
     if (allowed.size() < 2) {
-      return any("there are not two cores, so processes share what there is");
+      return unpinned("fewer than two cores are available, so the processes share one");
     }
     return new CpuAffinity(List.of(program.get().toString(), "-c"), allowed, "");
   }
@@ -45,7 +46,7 @@ record CpuAffinity(List<String> taskset, List<Integer> allowed, String reason) {
     return !taskset.isEmpty();
   }
 
-  /** What stands before the command of the first process, or of the second, and so on. */
+  /** Returns the command prefix that pins the process with this index. */
   List<String> prefix(int process) {
     return pinned()
         ? Stream.concat(taskset.stream(), Stream.of(allowed.get(process).toString())).toList()

@@ -13,25 +13,29 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A way to a TCP port of this machine on which all bytes take their time; ends with the process.
+ * A TCP proxy on loopback that delays all bytes, to emulate a WAN link. It runs until the process
+ * exits.
  */
 final class DelayProxy {
-  private static final int READ = 256 << 10;
+  private static final int READ_BYTES = 256 << 10;
 
-  /** With reads of their full size 512 MiB, which no window of a contender reaches. */
-  private static final int MOST_UNDER_WAY = 2_048;
+  /** Up to 512 MiB with full reads, which is more than the flow-control window of any contender. */
+  private static final int MAX_QUEUED_CHUNKS = 2_048;
 
   private DelayProxy() {}
 
-  /** Bytes that have arrived, and when they may go on; none at the end. */
+  /** A chunk and the time at which to forward it. An empty chunk marks the end of the stream. */
   private record Delayed(Bytes bytes, long atNanos) {}
 
-  /** The same address behind a link: a multiaddr, or a port alone. */
-  static String to(String address, long delayNanos) throws IOException {
+  /**
+   * Starts a proxy for a multiaddr or a bare port, and returns the same address with the proxy's
+   * port.
+   */
+  static String start(String address, long delayNanos) throws IOException {
     String port = address.replaceFirst("^.*/tcp/", "").replaceFirst("/.*", "");
-    InetAddress here = InetAddress.getLoopbackAddress();
-    var target = new InetSocketAddress(here, Integer.parseInt(port));
-    var listening = new ServerSocket(0, 0, here);
+    InetAddress loopback = InetAddress.getLoopbackAddress();
+    var target = new InetSocketAddress(loopback, Integer.parseInt(port));
+    var listening = new ServerSocket(0, 0, loopback);
     Thread.startVirtualThread(() -> accept(listening, target, delayNanos));
     return address.replaceFirst("\\b" + port + "\\b", "" + listening.getLocalPort());
   }
@@ -39,40 +43,40 @@ final class DelayProxy {
   private static void accept(ServerSocket listening, InetSocketAddress target, long delayNanos) {
     try {
       while (true) {
-        var near = listening.accept();
-        var far = new Socket(target.getAddress(), target.getPort());
-        near.setTcpNoDelay(true);
-        far.setTcpNoDelay(true);
-        carry(near, far, delayNanos);
-        carry(far, near, delayNanos);
+        var client = listening.accept();
+        var server = new Socket(target.getAddress(), target.getPort());
+        client.setTcpNoDelay(true);
+        server.setTcpNoDelay(true);
+        forward(client, server, delayNanos);
+        forward(server, client, delayNanos);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static void carry(Socket from, Socket to, long delayNanos) {
-    BlockingQueue<Delayed> underWay = new LinkedBlockingQueue<>(MOST_UNDER_WAY);
+  private static void forward(Socket from, Socket to, long delayNanos) {
+    BlockingQueue<Delayed> queue = new LinkedBlockingQueue<>(MAX_QUEUED_CHUNKS);
     Thread.startVirtualThread(
         () -> {
-          byte[] buffer = new byte[READ];
+          byte[] buffer = new byte[READ_BYTES];
           try (from) {
             int size;
             do {
               size = Math.max(0, from.getInputStream().read(buffer));
-              underWay.put(
+              queue.put(
                   new Delayed(
                       Bytes.wrap(Arrays.copyOf(buffer, size)), System.nanoTime() + delayNanos));
             } while (size > 0);
           } catch (IOException | InterruptedException e) {
-            underWay.clear();
-            underWay.add(new Delayed(Bytes.EMPTY, System.nanoTime()));
+            queue.clear();
+            queue.add(new Delayed(Bytes.EMPTY, System.nanoTime()));
           }
         });
     Thread.startVirtualThread(
         () -> {
           try (to) {
-            for (var next = underWay.take(); !next.bytes.isEmpty(); next = underWay.take()) {
+            for (var next = queue.take(); !next.bytes.isEmpty(); next = queue.take()) {
               for (long left = next.atNanos - System.nanoTime();
                   left > 0;
                   left = next.atNanos - System.nanoTime()) {
@@ -82,7 +86,7 @@ final class DelayProxy {
                   .write(next.bytes.array(), next.bytes.offset(), next.bytes.size());
             }
           } catch (IOException | InterruptedException e) {
-            return; // the reader hears of it, too
+            return; // the reading thread sees the closed socket too
           }
         });
   }

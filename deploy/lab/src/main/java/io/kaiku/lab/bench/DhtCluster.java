@@ -13,36 +13,41 @@ import java.util.random.RandomGenerator;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** Servers of a DHT in one process, which know one another by it alone; the first one searches. */
+/**
+ * A group of DHT servers in one process that discover each other only through the DHT. The first
+ * server runs the lookups.
+ */
 final class DhtCluster {
   private static final String DHT_ONLY = "kaiku { peers.target-degree = 1, streams.overlay = off }";
 
-  private static final long WAIT_S = 60;
+  private static final long TIMEOUT_S = 60;
   private static final int KEY_BYTES = 32;
 
   private final Peer first;
   private final Dht dht;
-  private final AtomicLong questions = new AtomicLong();
+  private final AtomicLong requests = new AtomicLong();
 
   /**
-   * Starts so many.
+   * Starts servers and waits until they have joined the DHT.
    *
-   * @param seed a server that is there already; empty: the first one is the first of all
+   * @param seed the address of an existing server, or empty to start a new DHT
    */
   static DhtCluster start(int count, String seed) {
     ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "dht");
-    String known = seed;
+    String bootstrap = seed;
     List<Peer> all = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       var peer =
-          Peer.builder().system(system).listen(CommandPeer.LOOPBACK).config(DHT_ONLY).dht(true);
-      if (known.isEmpty()) {
-        all.add(CommandFutures.await(peer.start(), "starting a server", WAIT_S));
-        known = LoopbackPeers.address(all.getFirst());
+          Peer.builder().system(system).listen(CommandPeer.LOOPBACK).config(DHT_ONLY).dhtServer();
+      if (bootstrap.isEmpty()) {
+        all.add(CommandFutures.await(peer.start(), "starting a server", TIMEOUT_S));
+        bootstrap = LoopbackPeers.address(all.getFirst());
       } else {
-        Peer next = CommandFutures.await(peer.seeds(known).start(), "starting a server", WAIT_S);
+        Peer next =
+            CommandFutures.await(peer.seeds(bootstrap).start(), "starting a server", TIMEOUT_S);
         all.add(next);
-        var unused = CommandFutures.await(next.dht().nearest(next.id().bytes()), "joining", WAIT_S);
+        var unused =
+            CommandFutures.await(next.dht().nearest(next.id().bytes()), "joining", TIMEOUT_S);
       }
     }
     return new DhtCluster(all.getFirst());
@@ -53,24 +58,24 @@ final class DhtCluster {
     this.dht =
         first
             .dht()
-            .watchedBy(step -> questions.addAndGet(step.what() == Dht.Step.What.ASKED ? 1 : 0));
+            .watchedBy(step -> requests.addAndGet(step.what() == Dht.Step.What.ASKED ? 1 : 0));
   }
 
   String address() {
     return LoopbackPeers.address(first);
   }
 
-  /** How many questions all searches have taken. */
-  long questions() {
-    return questions.get();
+  /** Returns the total number of requests that the lookups have sent. */
+  long requests() {
+    return requests.get();
   }
 
-  /** Searches for the servers nearest to so many random keys, one after the other. */
-  void search(int count) {
+  /** Runs sequential lookups for the servers closest to random keys. */
+  void runLookups(int count) {
     byte[] key = new byte[KEY_BYTES];
     for (int i = 0; i < count; i++) {
       RandomGenerator.getDefault().nextBytes(key);
-      var unused = CommandFutures.await(dht.nearest(Bytes.copyOf(key)), "a lookup", WAIT_S);
+      var unused = CommandFutures.await(dht.nearest(Bytes.copyOf(key)), "a lookup", TIMEOUT_S);
     }
   }
 }

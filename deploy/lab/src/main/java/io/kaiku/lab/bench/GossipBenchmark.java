@@ -13,122 +13,139 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
-/** Measures gossipsub. Of a contender's two processes one signs and one does not. */
+/**
+ * Benchmarks gossipsub. One of a contender's two processes signs messages, and the other does not.
+ */
 @Command(
     name = "gossip",
     description =
-        "20 peers in one process, each connected with 10, publish in turn: the CPU that a delivery"
-            + " takes with 32 messages under way, and its latency at 100 messages a second.")
+        "Gossipsub among 20 peers in one process, each with 10 connections, that publish in turn:"
+            + " CPU time per delivery with 32 messages in flight, and latency at 100 messages/s.")
 final class GossipBenchmark extends Benchmark {
   static final int PEERS = 20;
   private static final int RATE = 100;
 
-  /** Each dials those so many places on. */
-  private static final List<Integer> STEPS = List.of(1, 2, 4, 7, 9);
+  /**
+   * Peer {@code i} dials peer {@code i + offset} for each of these offsets, modulo the number of
+   * peers.
+   */
+  private static final List<Integer> OFFSETS = List.of(1, 2, 4, 7, 9);
 
   @Option(
       names = "--bytes",
       split = ",",
       paramLabel = "N",
       defaultValue = "128,1024,65536",
-      description = "Sizes of payload (default: ${DEFAULT-VALUE}).")
+      description = "Payload sizes (default: ${DEFAULT-VALUE}).")
   private List<Integer> sizes = new ArrayList<>();
 
   private record Load(int bytes, boolean signed) {
-    Figure figure(String name, String unit) {
-      return new Figure(
+    Metric metric(String name, String unit) {
+      return new Metric(
           name + (signed ? "Signed" : "Unsigned") + bytes,
           unit + ", " + bytes + " B " + (signed ? "signed" : "unsigned"),
           false);
     }
 
-    List<Figure> figures() {
+    List<Metric> metrics() {
       return List.of(
-          figure("cpuMicros", "us of CPU a delivery"),
-          figure("p50Millis", "ms at the median"),
-          figure("p99Millis", "ms at p99"),
-          figure("duplicates", "copies beyond the first"));
+          metric("cpuMicros", "µs CPU per delivery"),
+          metric("p50Millis", "ms p50"),
+          metric("p99Millis", "ms p99"),
+          metric("duplicates", "duplicates per delivery"));
     }
 
-    WorkerProcess of(Side side) {
-      return signed ? side.server : side.client;
+    WorkerProcess worker(Participant participant) {
+      return signed ? participant.server : participant.client;
     }
 
-    /** Says so if some are lost: the figures are of those that came. */
-    JsonNode spread(Side side, int rate) {
+    /**
+     * Publishes a batch of messages and warns of lost deliveries, which the results do not include.
+     */
+    JsonNode publish(Participant participant, int rate) {
       int count =
           rate > 0
               ? 2 * RATE
-              : Math.clamp((16 << 20) / bytes, 40, side.who.name().equals("js") ? 200 : 1_000);
-      JsonNode took = of(side).ask("spread " + bytes + ' ' + count + ' ' + rate);
-      int lost = count * (PEERS - 1) - took.path("deliveries").asInt();
+              : Math.clamp(
+                  (16 << 20) / bytes, 40, participant.contender.name().equals("js") ? 200 : 1_000);
+      JsonNode result = worker(participant).execute("spread " + bytes + ' ' + count + ' ' + rate);
+      int lost = count * (PEERS - 1) - result.path("deliveries").asInt();
       if (lost > 0) {
         System.err.println(
-            "kaiku: " + side.who.name() + " has missed " + lost + " deliveries of " + this);
+            "kaiku: "
+                + participant.contender.name()
+                + " missed "
+                + lost
+                + " deliveries of "
+                + this);
       }
-      return took;
+      return result;
     }
   }
 
-  /** The same graph for all. */
+  /** Returns the connection graph, which is the same for all contenders. */
   static String edges() {
-    return STEPS.stream()
+    return OFFSETS.stream()
         .flatMap(
-            step -> IntStream.range(0, PEERS).mapToObj(from -> from + "-" + (from + step) % PEERS))
+            offset ->
+                IntStream.range(0, PEERS).mapToObj(from -> from + "-" + (from + offset) % PEERS))
         .collect(Collectors.joining(" "));
   }
 
   @Override
-  void check(CommandSpec command) {
+  void validate(CommandSpec command) {
     sizes.forEach(bytes -> OptionChecks.check(command, "--bytes", bytes, 16, 512 << 10));
   }
 
   @Override
   CpuAffinity cores() {
-    return CpuAffinity.any("each process has all cores, and they take turns");
+    return CpuAffinity.unpinned("processes are not pinned: they run one at a time, on all cores");
   }
 
   @Override
-  List<Figure> figures() {
-    return loads().stream().flatMap(load -> load.figures().stream()).toList();
+  List<Metric> metrics() {
+    return loads().stream().flatMap(load -> load.metrics().stream()).toList();
   }
 
   @Override
-  Map<Figure, Double> warmUp(Side side) {
-    side.server.ask("mesh sign " + edges());
-    side.client.ask("mesh nosign " + edges());
-    // Threads that fall asleep between messages run other code than busy ones.
-    warm(
+  Map<Metric, Double> warmUp(Participant participant) {
+    participant.server.execute("mesh sign " + edges());
+    participant.client.execute("mesh nosign " + edges());
+    // Warm up at a low rate too: threads that park between messages run different code than busy
+    // ones.
+    repeatUntilSteady(
         () ->
             loads()
                 .forEach(
                     load -> {
-                      load.spread(side, 0);
+                      load.publish(participant, 0);
                       if (load.bytes <= 1_024) {
-                        load.spread(side, 3 * RATE);
+                        load.publish(participant, 3 * RATE);
                       }
                     }));
     return Map.of();
   }
 
   @Override
-  Map<Figure, Double> round(Side side) {
-    Map<Figure, Double> measured = new LinkedHashMap<>();
+  Map<Metric, Double> round(Participant participant) {
+    Map<Metric, Double> measured = new LinkedHashMap<>();
     for (Load load : loads()) {
-      List<Figure> figures = load.figures();
+      List<Metric> metrics = load.metrics();
       long[] nanos =
-          StreamSupport.stream(load.spread(side, RATE).path("eachNanos").spliterator(), false)
+          StreamSupport.stream(
+                  load.publish(participant, RATE).path("eachNanos").spliterator(), false)
               .mapToLong(JsonNode::asLong)
               .sorted()
               .toArray();
-      double before = load.of(side).cpuSeconds();
-      JsonNode took = load.spread(side, 0);
-      double deliveries = took.path("deliveries").asDouble();
-      measured.put(figures.get(0), 1e6 * (load.of(side).cpuSeconds() - before) / deliveries);
-      measured.put(figures.get(1), nanos[nanos.length / 2] / 1e6);
-      measured.put(figures.get(2), nanos[nanos.length * 99 / 100] / 1e6);
-      if (took.has("duplicates")) {
-        measured.put(figures.get(3), took.path("duplicates").asDouble() / deliveries);
+      double before = load.worker(participant).cpuSeconds();
+      JsonNode result = load.publish(participant, 0);
+      double deliveries = result.path("deliveries").asDouble();
+      measured.put(
+          metrics.get(0), 1e6 * (load.worker(participant).cpuSeconds() - before) / deliveries);
+      measured.put(metrics.get(1), nanos[nanos.length / 2] / 1e6);
+      measured.put(metrics.get(2), nanos[nanos.length * 99 / 100] / 1e6);
+      if (result.has("duplicates")) {
+        measured.put(metrics.get(3), result.path("duplicates").asDouble() / deliveries);
       }
     }
     return measured;

@@ -7,7 +7,6 @@ import io.kaiku.app.perf.LoopbackPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicMessage;
@@ -25,12 +24,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Our side of {@link GossipBenchmark}: peers as a user starts them, in one ActorSystem. */
+/** Kaiku's peers for {@link GossipBenchmark}, started through the public API in one ActorSystem. */
 final class GossipMesh implements Flow.Subscriber<Received> {
-  /** Messages under way, unless they are published at a rate. */
+  /** The number of messages in flight when publishing without a rate limit. */
   private static final int WINDOW = 32;
 
-  private static final long PATIENCE_S = 10;
+  private static final long TIMEOUT_S = 10;
 
   private final List<Peer> peers = new ArrayList<>();
   private final List<Topic> topics = new ArrayList<>();
@@ -38,7 +37,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
   private final Semaphore delivered = new Semaphore(0);
   private final AtomicInteger deliveries = new AtomicInteger();
 
-  /** Starts the peers and connects them as edges such as {@code 0-7} say, and no further. */
+  /** Starts the peers and connects exactly the pairs given as edges, such as {@code 0-7}. */
   GossipMesh(Peer host, boolean signed, List<String> edges) {
     for (int i = 0; i < GossipBenchmark.PEERS; i++) {
       Peer peer =
@@ -50,13 +49,13 @@ final class GossipMesh implements Flow.Subscriber<Received> {
       peers.add(peer);
       topics.add(
           peer.topic(WorkerCommand.TOPIC, signed ? TopicRules.signed() : TopicRules.unsigned()));
-      var unused = topics.getLast().subscribe(Buffer.of(Overflow.BACKPRESSURE).withoutOwn(), this);
+      var unused = topics.getLast().subscribe(Buffer.spilling().withoutOwn(), this);
     }
     for (String edge : edges) {
       List<Peer> ends =
           Stream.of(edge.split("-")).map(end -> peers.get(Integer.parseInt(end))).toList();
       CommandFutures.await(
-          ends.getFirst().connect(LoopbackPeers.address(ends.getLast())), "connecting", PATIENCE_S);
+          ends.getFirst().connect(LoopbackPeers.address(ends.getLast())), "connecting", TIMEOUT_S);
     }
     topics.forEach(
         topic ->
@@ -66,17 +65,20 @@ final class GossipMesh implements Flow.Subscriber<Received> {
                 .join());
   }
 
-  /** The peers publish in turn: at a rate a second, or for 0 as fast as all take it. */
-  JsonFields spread(int bytes, int count, int rate) {
+  /**
+   * Publishes from each peer in turn, at {@code rate} messages per second, or as fast as they are
+   * delivered if it is 0.
+   */
+  JsonFields publish(int bytes, int count, int rate) {
     latencies.clear();
     deliveries.set(0);
     delivered.drainPermits();
     long duplicatesBefore = duplicates();
-    long beganNanos = System.nanoTime();
+    long startNanos = System.nanoTime();
     int awaited = 0;
     for (int i = 0; i < count; i++) {
       if (rate > 0) {
-        LockSupport.parkNanos(beganNanos + i * 1_000_000_000L / rate - System.nanoTime());
+        LockSupport.parkNanos(startNanos + i * 1_000_000_000L / rate - System.nanoTime());
       } else if (i >= WINDOW) {
         await(1);
         awaited++;
@@ -97,7 +99,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
 
   private void await(int messages) {
     try {
-      var unused = delivered.tryAcquire(messages, PATIENCE_S, TimeUnit.SECONDS);
+      var unused = delivered.tryAcquire(messages, TIMEOUT_S, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -112,7 +114,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
     subscription.request(Long.MAX_VALUE);
   }
 
-  /** Who waits is woken once a message, not for each delivery. */
+  /** Records a delivery. The publisher is woken once per message rather than once per delivery. */
   @Override
   public void onNext(Received received) {
     if (received instanceof TopicMessage message) {

@@ -25,38 +25,38 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Measures what a subscriber that stands still costs a publisher. */
+/** Measures how a frozen subscriber affects the publisher's rate and latency. */
 @Command(
     name = "publish",
     description =
-        "Rate and latency of publish with two subscribers in processes of their own: while both"
-            + " run, and while one of them is stopped by SIGSTOP. The latency is that of the stage"
-            + " that says who has the event; 64 events at most are under way.")
+        "Publish rate and latency with two subscriber processes: first with both running, then with"
+            + " one stopped by SIGSTOP. Latency is the time until the publish future completes,"
+            + " with at most 64 events in flight.")
 final class PublishBenchmark implements Callable<Integer> {
-  private static final int UNDER_WAY = 64;
+  private static final int MAX_IN_FLIGHT = 64;
   private static final int MAX_RATE = 100_000;
   private static final int MAX_SECONDS = 600;
-  private static final int PAYLOAD = 100;
-  private static final long READY_S = 60;
+  private static final int PAYLOAD_BYTES = 100;
+  private static final long TIMEOUT_S = 60;
 
   @Option(
       names = "--rate",
       paramLabel = "N",
       defaultValue = "1000",
-      description = "Events a second, 1 to 100000 (default: ${DEFAULT-VALUE}).")
+      description = "Events per second, 1 to 100000 (default: ${DEFAULT-VALUE}).")
   private int rate;
 
   @Option(
       names = "--seconds",
       paramLabel = "N",
       defaultValue = "10",
-      description = "Seconds for each of the two measurements (default: ${DEFAULT-VALUE}).")
+      description = "Duration of each of the two measurements (default: ${DEFAULT-VALUE}).")
   private int seconds;
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  /** What was reached, and the latencies in milliseconds. */
+  /** The achieved rate, and latency percentiles in milliseconds. */
   private record Result(double perSecond, double p50, double p99) {
     JsonFields fields() {
       return JsonFields.document()
@@ -82,16 +82,19 @@ final class PublishBenchmark implements Callable<Integer> {
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);
     var cores = CpuAffinity.find();
     try (Peer publisher = LoopbackPeers.listening();
-        WorkerProcess one = Contender.ours().start(cores, 0);
-        WorkerProcess other = Contender.ours().start(cores, 1)) {
+        WorkerProcess one = Contender.kaiku().start(cores, 0);
+        WorkerProcess other = Contender.kaiku().start(cores, 1)) {
       for (WorkerProcess subscriber : List.of(one, other)) {
-        subscriber.ask("join");
+        subscriber.execute("join");
         String address = subscriber.ready().path("address").asText();
-        var unused = CommandFutures.await(publisher.connect(address), "connecting", READY_S);
+        var unused = CommandFutures.await(publisher.connect(address), "connecting", TIMEOUT_S);
       }
       Topic topic = publisher.topic(WorkerCommand.TOPIC);
       var unused =
-          CommandFutures.await(topic.ready(2, Duration.ofSeconds(READY_S)), "meeting", READY_S);
+          CommandFutures.await(
+              topic.ready(2, Duration.ofSeconds(TIMEOUT_S)),
+              "waiting for the subscribers",
+              TIMEOUT_S);
       measure(topic);
       Result running = measure(topic);
       signal("STOP", other);
@@ -101,7 +104,7 @@ final class PublishBenchmark implements Callable<Integer> {
       } finally {
         signal("CONT", other);
       }
-      console
+      outputOptions
           .output()
           .event(
               JsonFields.document()
@@ -111,41 +114,41 @@ final class PublishBenchmark implements Callable<Integer> {
                   .put("oneStopped", stopped.fields())
                   .put("jdk", System.getProperty("java.runtime.version")),
               () ->
-                  running.text("both run")
+                  running.text("both running")
                       + System.lineSeparator()
-                      + stopped.text("one is stopped"));
+                      + stopped.text("one stopped"));
     }
     return ExitCode.OK;
   }
 
   private Result measure(Topic topic) {
-    var places = new Semaphore(UNDER_WAY);
+    var permits = new Semaphore(MAX_IN_FLIGHT);
     List<Long> nanos = Collections.synchronizedList(new ArrayList<>());
-    long beganNanos = System.nanoTime();
-    long lengthNanos = TimeUnit.SECONDS.toNanos(seconds);
+    long originNanos = System.nanoTime();
+    long durationNanos = TimeUnit.SECONDS.toNanos(seconds);
     long count = 0;
-    for (long now = beganNanos; now - beganNanos < lengthNanos; now = System.nanoTime()) {
-      long aheadNanos = beganNanos + count * TimeUnit.SECONDS.toNanos(1) / rate - now;
+    for (long now = originNanos; now - originNanos < durationNanos; now = System.nanoTime()) {
+      long aheadNanos = originNanos + count * TimeUnit.SECONDS.toNanos(1) / rate - now;
       if (aheadNanos > 0) {
         LockSupport.parkNanos(aheadNanos);
         continue;
       }
-      places.acquireUninterruptibly();
+      permits.acquireUninterruptibly();
       long startNanos = System.nanoTime();
       var unused =
           topic
-              .publish(Bytes.wrap(new byte[PAYLOAD]))
+              .publish(Bytes.wrap(new byte[PAYLOAD_BYTES]))
               .whenComplete(
-                  (handed, failure) -> {
+                  (result, failure) -> {
                     nanos.add(System.nanoTime() - startNanos);
-                    places.release();
+                    permits.release();
                   });
       count++;
     }
-    places.acquireUninterruptibly(UNDER_WAY);
+    permits.acquireUninterruptibly(MAX_IN_FLIGHT);
     double[] sorted = nanos.stream().mapToDouble(each -> each / 1e6).sorted().toArray();
     return new Result(
-        count * 1e9 / (System.nanoTime() - beganNanos),
+        count * 1e9 / (System.nanoTime() - originNanos),
         sorted[sorted.length / 2],
         sorted[sorted.length * 99 / 100]);
   }
@@ -154,7 +157,8 @@ final class PublishBenchmark implements Callable<Integer> {
     try {
       if (new ProcessBuilder("kill", "-" + name, Long.toString(worker.pid())).start().waitFor()
           != 0) {
-        throw new CommandException(ExitCode.FAILED, "a process could not be sent SIG" + name);
+        throw new CommandException(
+            ExitCode.FAILED, "failed to send a subscriber process SIG" + name);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -3,7 +3,7 @@ package io.kaiku.lab.bench;
 import java.util.Arrays;
 import java.util.List;
 
-/** Figures of rounds that were measured alike. */
+/** The values of one quantity over several rounds. */
 record Samples(List<Double> values) {
   private static final double HUNDREDTHS = 100;
 
@@ -11,11 +11,11 @@ record Samples(List<Double> values) {
     values = List.copyOf(values);
   }
 
-  /** The middle one, or the mean of the two in the middle. */
+  /** Returns the median; for an even count, the mean of the two middle values. */
   double median() {
     double[] sorted = values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
     if (sorted.length == 0) {
-      throw new IllegalStateException("nothing was measured");
+      throw new IllegalStateException("no samples were recorded");
     }
     int middle = sorted.length / 2;
     return sorted.length % 2 == 1
@@ -23,7 +23,7 @@ record Samples(List<Double> values) {
         : Arrays.stream(sorted, middle - 1, middle + 1).sum() / 2;
   }
 
-  /** What so many percent of them do not exceed. */
+  /** Returns the nearest-rank percentile. */
   double percentile(double percent) {
     double[] sorted = values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
     return sorted[Math.max(0, (int) Math.ceil(percent / 100 * sorted.length) - 1)];
@@ -37,12 +37,12 @@ record Samples(List<Double> values) {
     return values.stream().mapToDouble(Double::doubleValue).max().orElse(Double.NaN);
   }
 
-  /** All of them in their order, with two decimals. */
+  /** Returns the values in their original order, rounded to two decimals. */
   List<Double> rounded() {
     return values.stream().map(Samples::rounded).toList();
   }
 
-  /** A figure with two decimals. */
+  /** Rounds a value to two decimals. */
   static double rounded(double value) {
     return Math.round(value * HUNDREDTHS) / HUNDREDTHS;
   }

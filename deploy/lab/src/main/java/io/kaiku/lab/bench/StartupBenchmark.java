@@ -17,12 +17,12 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Measures how soon a peer is ready. */
+/** Measures the start-up time of a node. */
 @Command(
     name = "start",
     description =
-        "The time from the start of `kaiku node --json` to its first line, which says that the"
-            + " peer listens: from the start of the JVM, and of the launcher.")
+        "Start-up time of `kaiku node --json` until it reports that it is listening, measured from"
+            + " the start of the JVM and from the start of the launcher.")
 final class StartupBenchmark implements Callable<Integer> {
   private static final List<String> NODE =
       List.of("node", "--listen", CommandPeer.LOOPBACK, "--json");
@@ -34,7 +34,7 @@ final class StartupBenchmark implements Callable<Integer> {
       description = "Rounds, 1 to 100 (default: ${DEFAULT-VALUE}).")
   private int rounds;
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override
@@ -43,7 +43,7 @@ final class StartupBenchmark implements Callable<Integer> {
     var jvm = measure(ChildJvm.command(List.of(), List.of()));
     var launcher = System.getProperty("kaiku.launcher");
     var launched = launcher == null ? null : measure(List.of(launcher));
-    console
+    outputOptions
         .output()
         .event(
             JsonFields.document()
@@ -56,7 +56,10 @@ final class StartupBenchmark implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** Milliseconds until a node of this program is ready, in each round. */
+  /**
+   * Starts a node with this program in each round, and returns the times in milliseconds until it
+   * was ready.
+   */
   private Samples measure(List<String> program) throws IOException {
     millis(program);
     List<Double> millis = new ArrayList<>();

@@ -14,7 +14,6 @@ import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -31,36 +30,39 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * We as a {@link Contender}: a peer as a user starts it, which does what the lines of its standard
- * input say and ends with it, so it never outlives the measurement.
+ * Kaiku's worker process for benchmarks: a peer with default settings that executes one command per
+ * line of stdin. It exits when stdin closes, so it never outlives the benchmark.
+ *
+ * <p>The commands and their JSON responses are shared with the foreign peers and with earlier
+ * releases, which {@code --baseline} runs. Change them only by adding to them.
  */
-@Command(name = "bench-worker", hidden = true, description = "A process of a measurement.")
+@Command(name = "bench-worker", hidden = true, description = "Run a worker process of a benchmark.")
 public final class WorkerCommand implements Callable<Integer> {
-  /** Where {@code join} subscribes. */
+  /** The topic to which the {@code join} command subscribes. */
   static final String TOPIC = "bench";
 
-  private static final int COLLECTIONS = 3;
-  private static final long WAIT_S = 60;
-  private static final long RUN_S = 600;
+  private static final int GC_RUNS = 3;
+  private static final long TIMEOUT_S = 60;
+  private static final long TRANSFER_TIMEOUT_S = 600;
 
   @Option(
       names = "--listen",
       defaultValue = CommandPeer.LOOPBACK,
-      description = "Where it listens.")
+      description = "The listen address.")
   private String listen = "";
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  /** Many small peers; made when they are needed. */
-  private @Nullable DialerPool crowd;
+  /** Created on first use. */
+  private @Nullable DialerPool dialers;
 
   private @Nullable DhtCluster servers;
   private @Nullable GossipMesh mesh;
 
   @Override
   public Integer call() throws IOException {
-    Logging.begin();
-    var output = console.output();
+    Logging.initialize();
+    var output = outputOptions.output();
     try (var peer = LoopbackPeers.listening(listen);
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       PerfProtocol.serve(peer, received -> {});
@@ -69,42 +71,42 @@ public final class WorkerCommand implements Callable<Integer> {
           JsonFields.event("ready").put("address", LoopbackPeers.address(peer)), () -> "ready");
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         var words = List.of(line.split(" "));
-        output.event(perform(peer, words), words::getFirst);
+        output.event(execute(peer, words), words::getFirst);
       }
     }
     return ExitCode.OK;
   }
 
-  /** Does one thing and says what came of it. */
-  private JsonFields perform(Peer peer, List<String> words) {
+  /** Executes one command and returns its response. */
+  private JsonFields execute(Peer peer, List<String> words) {
     return switch (words.getFirst()) {
       case "perf" -> {
         int substreams = words.size() > 3 ? Integer.parseInt(words.get(3)) : 1;
         yield perf(peer, words.get(1), Long.parseLong(words.get(2)), substreams);
       }
       case "dialers" -> {
-        crowd().prepare(Integer.parseInt(words.getLast()));
+        dialers().prepareDialers(Integer.parseInt(words.getLast()));
         yield JsonFields.event("prepared");
       }
       case "handshakes" -> {
-        var took = crowd().handshakes(words.getLast(), EchoRequests.PROTOCOL, EchoRequests::ask);
-        yield took(took.connectingNanos()).put("answeredNanos", took.answeredNanos());
+        var took =
+            dialers().runHandshakes(words.getLast(), EchoRequests.PROTOCOL, EchoRequests::send);
+        yield took(took.connectingNanos()).put("answeredNanos", took.respondedNanos());
       }
       case "requests" -> {
         var remote = connect(peer, words.get(1));
         int count = Integer.parseInt(words.get(2));
-        long beganNanos = System.nanoTime();
-        long[] each =
+        long startNanos = System.nanoTime();
+        long[] latencies =
             EchoRequests.run(
                 () -> peer.open(remote, EchoRequests.PROTOCOL),
                 count,
                 Integer.parseInt(words.getLast()));
-        yield took(System.nanoTime() - beganNanos)
-            .put("eachNanos", Arrays.stream(each).boxed().toList());
+        yield took(System.nanoTime() - startNanos)
+            .put("eachNanos", Arrays.stream(latencies).boxed().toList());
       }
       case "join" -> {
-        var unused =
-            peer.topic(TOPIC).subscribe(Buffer.of(Overflow.BACKPRESSURE), new EventCounter());
+        var unused = peer.topic(TOPIC).subscribe(Buffer.spilling(), new EventCounter());
         yield JsonFields.event("joined");
       }
       case "mesh" -> {
@@ -112,13 +114,13 @@ public final class WorkerCommand implements Callable<Integer> {
         yield JsonFields.event("met");
       }
       case "spread" ->
-          Objects.requireNonNull(mesh, "there is no mesh yet")
-              .spread(
+          Objects.requireNonNull(mesh, "spread needs a preceding mesh command")
+              .publish(
                   Integer.parseInt(words.get(1)),
                   Integer.parseInt(words.get(2)),
                   Integer.parseInt(words.get(3)));
       case "connect" -> {
-        crowd().connect(words.get(1), Integer.parseInt(words.getLast()));
+        dialers().connect(words.get(1), Integer.parseInt(words.getLast()));
         yield JsonFields.event("connected");
       }
       case "dht" -> {
@@ -127,14 +129,15 @@ public final class WorkerCommand implements Callable<Integer> {
         yield JsonFields.event("joined").put("address", servers.address());
       }
       case "lookups" -> {
-        long questions = servers().questions();
-        long beganNanos = System.nanoTime();
-        servers().search(Integer.parseInt(words.getLast()));
-        yield took(System.nanoTime() - beganNanos)
-            .put("questions", servers().questions() - questions);
+        long questions = servers().requests();
+        long startNanos = System.nanoTime();
+        servers().runLookups(Integer.parseInt(words.getLast()));
+        yield took(System.nanoTime() - startNanos)
+            .put("questions", servers().requests() - questions);
       }
-      case "settle" -> JsonFields.event("settled").put("heapBytes", collected());
-      default -> throw new IllegalArgumentException("a " + words.getFirst() + " is not known");
+      case "settle" -> JsonFields.event("settled").put("heapBytes", heapAfterGc());
+      default ->
+          throw new IllegalArgumentException("unknown worker command '" + words.getFirst() + "'");
     };
   }
 
@@ -142,42 +145,43 @@ public final class WorkerCommand implements Callable<Integer> {
     return JsonFields.event("took").put("nanos", nanos);
   }
 
-  /** So many bytes each way, in equal parts on so many substreams at the same time. */
+  /** Transfers this many bytes in each direction, split evenly over concurrent substreams. */
   private static JsonFields perf(Peer peer, String address, long bytes, int substreams) {
     var remote = connect(peer, address);
     long part = bytes / substreams;
     var transfers =
         Stream.generate(() -> peer.open(remote, PerfProtocol.PROTOCOL))
             .limit(substreams)
-            .map(opening -> CommandFutures.await(opening, "opening a substream", WAIT_S))
+            .map(opening -> CommandFutures.await(opening, "opening a substream", TIMEOUT_S))
             .toList()
             .stream()
-            .map(substream -> PerfProtocol.begin(substream, part, part))
+            .map(substream -> PerfProtocol.start(substream, part, part))
             .toList();
     var nanos =
         transfers.stream()
-            .mapToLong(transfer -> CommandFutures.await(transfer, "a round", RUN_S))
+            .mapToLong(
+                transfer -> CommandFutures.await(transfer, "the transfer", TRANSFER_TIMEOUT_S))
             .summaryStatistics();
     return took(nanos.getMax()).put("firstNanos", nanos.getMin());
   }
 
-  private DialerPool crowd() {
-    if (crowd == null) {
-      crowd = new DialerPool();
+  private DialerPool dialers() {
+    if (dialers == null) {
+      dialers = new DialerPool();
     }
-    return crowd;
+    return dialers;
   }
 
   private DhtCluster servers() {
-    return Objects.requireNonNull(servers, "there is no DHT yet");
+    return Objects.requireNonNull(servers, "lookups needs a preceding dht command");
   }
 
   private static PeerId connect(Peer peer, String address) {
-    return CommandFutures.await(peer.connect(address), "connecting", WAIT_S);
+    return CommandFutures.await(peer.connect(address), "connecting", TIMEOUT_S);
   }
 
-  private static long collected() {
-    for (int i = 0; i < COLLECTIONS; i++) {
+  private static long heapAfterGc() {
+    for (int i = 0; i < GC_RUNS; i++) {
       System.gc();
     }
     return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();

@@ -16,12 +16,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** A process that does what it is told; closing it ends the process, as does the end of ours. */
+/**
+ * A child process of a benchmark, which reads one command per line and responds with one line of
+ * JSON. It is terminated on close and when this JVM exits.
+ */
 final class WorkerProcess implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
-  private static final long READY_S = 60;
-  private static final long ANSWER_S = 900;
-  private static final long END_S = 10;
+  private static final long READY_TIMEOUT_S = 60;
+  private static final long RESPONSE_TIMEOUT_S = 900;
+  private static final long EXIT_TIMEOUT_S = 10;
 
   private final Process process;
   private final BufferedReader output;
@@ -35,10 +38,13 @@ final class WorkerProcess implements AutoCloseable {
     this.input = process.outputWriter(StandardCharsets.UTF_8);
     this.hook = new Thread(process::destroyForcibly, "kaiku-bench-end");
     Runtime.getRuntime().addShutdownHook(hook);
-    this.ready = next(READY_S);
+    this.ready = next(READY_TIMEOUT_S);
   }
 
-  /** Starts a process, behind a prefix that gives it a core, and waits until it is ready. */
+  /**
+   * Starts a process with a command prefix, such as that of {@link CpuAffinity}, and waits until it
+   * is ready.
+   */
   static WorkerProcess start(List<String> prefix, List<String> program) throws IOException {
     var command = new ArrayList<>(prefix);
     command.addAll(program);
@@ -52,44 +58,43 @@ final class WorkerProcess implements AutoCloseable {
     }
   }
 
-  /** What it said when it was ready. */
+  /** Returns the first JSON line of the process, which signals that it is ready. */
   JsonNode ready() {
     return ready;
   }
 
-  /** Has it perform something and waits for what it says. */
-  JsonNode ask(String line) {
-    tell(line);
-    return answer();
+  /** Sends a command and waits for the response. */
+  JsonNode execute(String line) {
+    send(line);
+    return receive();
   }
 
-  /** Has it perform something. */
-  void tell(String line) {
+  /** Sends a command. */
+  void send(String line) {
     try {
       input.write(line);
       input.newLine();
       input.flush();
     } catch (IOException e) {
-      throw ended(e);
+      throw exitedEarly(e);
     }
   }
 
-  /** Waits for what it says. */
-  JsonNode answer() {
-    return next(ANSWER_S);
+  /** Waits for the next response. */
+  JsonNode receive() {
+    return next(RESPONSE_TIMEOUT_S);
   }
 
-  /** Its number for the system. */
   long pid() {
     return process.pid();
   }
 
-  /** Tells it to end, if the end of its input does not. */
+  /** Sends SIGTERM, for a process that does not exit when its stdin closes. */
   void terminate() {
     process.destroy();
   }
 
-  /** The CPU time that it has used so far, in seconds. */
+  /** Returns the CPU time that the process has used so far, in seconds. */
   double cpuSeconds() {
     return process.info().totalCpuDuration().map(used -> used.toNanos() / 1e9).orElse(Double.NaN);
   }
@@ -98,7 +103,7 @@ final class WorkerProcess implements AutoCloseable {
   public void close() {
     try {
       input.close();
-      if (!process.waitFor(END_S, TimeUnit.SECONDS)) {
+      if (!process.waitFor(EXIT_TIMEOUT_S, TimeUnit.SECONDS)) {
         process.destroyForcibly();
       }
     } catch (IOException e) {
@@ -110,14 +115,14 @@ final class WorkerProcess implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(hook);
     } catch (IllegalStateException e) {
-      process.destroyForcibly(); // this process ends
+      process.destroyForcibly(); // the JVM is shutting down
     }
   }
 
-  private JsonNode next(long withinS) {
+  private JsonNode next(long timeoutS) {
     // A platform thread: a blocked pipe read holds its carrier and can starve all virtual threads.
     var line = CompletableFuture.supplyAsync(this::readLine, Thread.ofPlatform().daemon()::start);
-    var event = CommandFutures.await(line, "waiting for a process of the measurement", withinS);
+    var event = CommandFutures.await(line, "waiting for a benchmark process", timeoutS);
     if (event.path("event").asText().equals("error")) {
       throw new CommandException(ExitCode.FAILED, event.path("message").asText());
     }
@@ -128,19 +133,18 @@ final class WorkerProcess implements AutoCloseable {
     try {
       var line = output.readLine();
       if (line == null) {
-        throw ended(null);
+        throw exitedEarly(null);
       }
       return JSON.readTree(line);
     } catch (JsonProcessingException e) {
-      throw new CommandException(
-          ExitCode.FAILED, "a process of the measurement said what is no JSON", e);
+      throw new CommandException(ExitCode.FAILED, "a benchmark process printed invalid JSON", e);
     } catch (IOException e) {
-      throw ended(e);
+      throw exitedEarly(e);
     }
   }
 
-  private static CommandException ended(@Nullable Throwable cause) {
+  private static CommandException exitedEarly(@Nullable Throwable cause) {
     return new CommandException(
-        ExitCode.FAILED, "a process of the measurement ended early; what it said is above", cause);
+        ExitCode.FAILED, "a benchmark process exited unexpectedly; see its output above", cause);
   }
 }

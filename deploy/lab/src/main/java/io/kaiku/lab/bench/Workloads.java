@@ -16,7 +16,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
-/** What contenders do in a {@link Benchmark}. */
+/** The transport and DHT workloads of {@code kaiku bench}. */
 final class Workloads {
   private Workloads() {}
 
@@ -24,12 +24,12 @@ final class Workloads {
   @Command(
       name = "noise",
       description =
-          "One substream of /perf/1.0.0 over TCP, Noise and Yamux on loopback, there and then back:"
-              + " how fast its bytes are, and how fast the first of a process are.")
+          "Throughput of one /perf/1.0.0 substream over TCP, Noise and Yamux on loopback, upload"
+              + " then download, both after warm-up and in a fresh process.")
   static final class Noise extends Transfer {}
 
-  /** Measures the same over TLS. */
-  @Command(name = "tls", description = "The same over TLS 1.3 in place of Noise.")
+  /** Measures the throughput of one substream over TLS. */
+  @Command(name = "tls", description = "Like noise, but over TLS 1.3.")
   static final class Tls extends Transfer {
     @Override
     String transport() {
@@ -37,8 +37,8 @@ final class Workloads {
     }
   }
 
-  /** Measures the same over QUIC. */
-  @Command(name = "quic", description = "The same over QUIC.")
+  /** Measures the throughput of one QUIC stream. */
+  @Command(name = "quic", description = "Like noise, but over QUIC.")
   static final class Quic extends Transfer {
     @Override
     String transport() {
@@ -46,15 +46,15 @@ final class Workloads {
     }
   }
 
-  /** How much a round transfers. */
-  static final class Size {
+  /** The {@code --mib} option. */
+  static final class TransferSize {
     private static final int MAX_MIB = 64 << 10;
 
     @Option(
         names = "--mib",
         paramLabel = "N",
         defaultValue = "1024",
-        description = "Mebibytes a round and direction, 1 to 65536 (default: ${DEFAULT-VALUE}).")
+        description = "MiB per round and direction, 1 to 65536 (default: ${DEFAULT-VALUE}).")
     private int mib;
 
     void check(CommandSpec command) {
@@ -62,108 +62,110 @@ final class Workloads {
     }
   }
 
-  /** One substream, whatever carries it. */
+  /** Measures the throughput of one substream; subclasses select the transport. */
   abstract static class Transfer extends Benchmark {
-    private static final Figure GBPS = new Figure("gbps", "Gbit/s", true);
-    private static final Figure FIRST = new Figure("gbpsCold", "Gbit/s at first", true);
-    private static final Figure CPU =
-        new Figure("cpuSecondsPerGibibyte", "s of CPU time a GiB, both processes", false);
+    private static final Metric GBPS = new Metric("gbps", "Gbit/s", true);
+    private static final Metric COLD = new Metric("gbpsCold", "Gbit/s cold", true);
+    private static final Metric CPU =
+        new Metric("cpuSecondsPerGibibyte", "CPU seconds per GiB, both processes", false);
 
-    @Mixin private final Size size = new Size();
+    @Mixin private final TransferSize size = new TransferSize();
 
     @Override
-    void check(CommandSpec command) {
+    void validate(CommandSpec command) {
       size.check(command);
     }
 
     @Override
-    List<String> others() {
-      return Stream.concat(super.others().stream(), Stream.of(Contender.FLOOR)).toList();
+    List<String> supportedContenders() {
+      return Stream.concat(super.supportedContenders().stream(), Stream.of(Contender.FLOOR))
+          .toList();
     }
 
     @Override
-    List<Figure> figures() {
-      return List.of(GBPS, CPU, FIRST);
+    List<Metric> metrics() {
+      return List.of(GBPS, CPU, COLD);
     }
 
     @Override
     String warmUp() {
-      return "3 transfers of "
-          + size.mib
-          + " MiB, of which the first is what a process does at first";
+      return "3 transfers of " + size.mib + " MiB, the first of which is reported as cold";
     }
 
     @Override
-    Map<Figure, Double> warmUp(Side side) {
-      double first = gbps(side);
-      gbps(side);
-      gbps(side);
-      return Map.of(FIRST, first);
+    Map<Metric, Double> warmUp(Participant participant) {
+      double first = gbps(participant);
+      gbps(participant);
+      gbps(participant);
+      return Map.of(COLD, first);
     }
 
     @Override
-    Map<Figure, Double> round(Side side) {
-      double before = side.cpu();
-      double gbps = gbps(side);
-      return Map.of(GBPS, gbps, CPU, (side.cpu() - before) / (2 * size.mib / 1024.0));
+    Map<Metric, Double> round(Participant participant) {
+      double before = participant.totalCpuSeconds();
+      double gbps = gbps(participant);
+      return Map.of(
+          GBPS, gbps, CPU, (participant.totalCpuSeconds() - before) / (2 * size.mib / 1024.0));
     }
 
-    private double gbps(Side side) {
+    private double gbps(Participant participant) {
       long bytes = (long) size.mib << 20;
-      return 2 * Byte.SIZE * bytes / side.seconds("perf", bytes) / 1e9;
+      return 2 * Byte.SIZE * bytes / participant.seconds("perf", bytes) / 1e9;
     }
   }
 
-  /** Measures the same far away. */
+  /** Measures the throughput of one substream over a link with high latency. */
   @Command(
       name = "wan",
       description =
-          "The same as noise, over a link in this process that delays all bytes so that a round"
-              + " trip takes 63 ms. What the link itself can do shows --against floor.")
+          "Like noise, but through a proxy that adds a round-trip time of 63 ms. Use --against"
+              + " floor to see the limit of the proxy itself.")
   static final class Wan extends Transfer {
     private static final long DELAY_NANOS = 31_500_000;
 
     @Override
-    Side start(Contender who, CpuAffinity cores) throws IOException {
-      Side side = super.start(who, cores);
-      side.address = DelayProxy.to(side.address, DELAY_NANOS);
-      return side;
+    Participant start(Contender contender, CpuAffinity cores) throws IOException {
+      Participant participant = super.start(contender, cores);
+      participant.address = DelayProxy.start(participant.address, DELAY_NANOS);
+      return participant;
     }
   }
 
-  /** Measures many substreams at the same time. */
+  /** Measures the throughput and fairness of concurrent substreams. */
   @Command(
       name = "many",
       description =
-          "256 substreams of /perf/1.0.0 on one connection that share the bytes of a round, against"
-              + " a single one; and when the first of them ends, for the last: 1 is fair.")
-  static final class Many extends Any {
-    private static final Figure GBPS = new Figure("gbps", "Gbit/s", true);
-    private static final Figure EVEN = new Figure("firstToLast", "of the last's time", true);
+          "Throughput of 256 concurrent /perf/1.0.0 substreams on one connection, compared with a"
+              + " single substream, and fairness: the duration of the fastest divided by that of"
+              + " the slowest, ideally 1.")
+  static final class Many extends AnyTransport {
+    private static final Metric GBPS = new Metric("gbps", "Gbit/s", true);
+    private static final Metric FAIRNESS =
+        new Metric("firstToLast", "fairness (fastest / slowest)", true);
     private static final String SINGLE = "single";
     private static final int SUBSTREAMS = 256;
 
-    @Mixin private final Size size = new Size();
+    @Mixin private final TransferSize size = new TransferSize();
 
     @Override
-    void check(CommandSpec command) {
-      super.check(command);
+    void validate(CommandSpec command) {
+      super.validate(command);
       size.check(command);
     }
 
     @Override
-    List<String> others() {
+    List<String> supportedContenders() {
       return List.of();
     }
 
     @Override
-    List<Contender> against() {
-      return List.of(new Contender(SINGLE, Contender.of(Contender.OURS, transport()).command()));
+    List<Contender> otherContenders() {
+      return List.of(new Contender(SINGLE, Contender.of(Contender.KAIKU, transport()).command()));
     }
 
     @Override
-    List<Figure> figures() {
-      return List.of(GBPS, EVEN);
+    List<Metric> metrics() {
+      return List.of(GBPS, FAIRNESS);
     }
 
     @Override
@@ -172,34 +174,35 @@ final class Workloads {
     }
 
     @Override
-    Map<Figure, Double> warmUp(Side side) {
+    Map<Metric, Double> warmUp(Participant participant) {
       for (int i = 0; i < 3; i++) {
-        round(side);
+        round(participant);
       }
       return Map.of();
     }
 
     @Override
-    Map<Figure, Double> round(Side side) {
-      boolean single = side.who.name().equals(SINGLE);
+    Map<Metric, Double> round(Participant participant) {
+      boolean single = participant.contender.name().equals(SINGLE);
       long bytes = (long) size.mib << 20;
-      JsonNode took =
-          side.client.ask("perf " + side.address + ' ' + bytes + (single ? "" : " " + SUBSTREAMS));
-      double nanos = took.path("nanos").asLong();
+      JsonNode result =
+          participant.client.execute(
+              "perf " + participant.address + ' ' + bytes + (single ? "" : " " + SUBSTREAMS));
+      double nanos = result.path("nanos").asLong();
       double gbps = 2 * Byte.SIZE * bytes / nanos;
       return single
           ? Map.of(GBPS, gbps)
-          : Map.of(GBPS, gbps, EVEN, took.path("firstNanos").asLong() / nanos);
+          : Map.of(GBPS, gbps, FAIRNESS, result.path("firstNanos").asLong() / nanos);
     }
   }
 
-  /** What can be measured over any transport. */
-  abstract static class Any extends Benchmark {
+  /** A benchmark whose transport is selected with {@code --transport}. */
+  abstract static class AnyTransport extends Benchmark {
     @Option(
         names = "--over",
         paramLabel = "noise|tls|quic",
         defaultValue = "noise",
-        description = "What carries substreams (default: ${DEFAULT-VALUE}).")
+        description = "The transport and security protocol (default: ${DEFAULT-VALUE}).")
     private String transport = "";
 
     @Override
@@ -208,85 +211,88 @@ final class Workloads {
     }
 
     @Override
-    void check(CommandSpec command) {
+    void validate(CommandSpec command) {
       OptionChecks.require(
           command,
           List.of("noise", "tls", "quic").contains(transport),
-          "--over is noise, tls or quic, not " + transport);
+          "--transport must be noise, tls or quic, not " + transport);
     }
   }
 
-  /** Measures what it takes to connect. */
+  /** Measures the cost of establishing connections. */
   @Command(
       name = "handshake",
       description =
-          "Connections of peers with new keys to one that listens, one after the other, each with a"
-              + " question that is answered: handshakes a second, and a second of CPU time of both"
-              + " sides, and how long it takes to the answer.")
-  static final class Handshake extends Any {
-    private static final Figure PER_SECOND =
-        new Figure("perSecond", "handshakes a second, one after the other", true);
-    private static final Figure PER_CPU_SECOND =
-        new Figure("perCpuSecond", "handshakes a second of CPU time", true);
-    private static final Figure FIRST_BYTE =
-        new Figure("firstByteMillis", "ms to the first answer", false);
+          "Sequential connections from peers with new keys, each followed by one request:"
+              + " handshakes per second, handshakes per CPU second of both sides, and time to the"
+              + " first response.")
+  static final class Handshake extends AnyTransport {
+    private static final Metric PER_SECOND =
+        new Metric("perSecond", "sequential handshakes per second", true);
+    private static final Metric PER_CPU_SECOND =
+        new Metric("perCpuSecond", "handshakes per CPU second", true);
+    private static final Metric FIRST_BYTE =
+        new Metric("firstByteMillis", "ms to the first response", false);
     private static final int COUNT = 100;
 
     @Override
-    List<Figure> figures() {
+    List<Metric> metrics() {
       return List.of(PER_SECOND, PER_CPU_SECOND, FIRST_BYTE);
     }
 
     @Override
-    Map<Figure, Double> round(Side side) {
-      side.client.ask("dialers " + COUNT);
-      double before = side.cpu();
-      JsonNode took = side.client.ask("handshakes " + side.address);
+    Map<Metric, Double> round(Participant participant) {
+      participant.client.execute("dialers " + COUNT);
+      double before = participant.totalCpuSeconds();
+      JsonNode result = participant.client.execute("handshakes " + participant.address);
       return Map.of(
           PER_SECOND,
-          COUNT * 1e9 / took.path("nanos").asLong(),
+          COUNT * 1e9 / result.path("nanos").asLong(),
           PER_CPU_SECOND,
-          COUNT / (side.cpu() - before),
+          COUNT / (participant.totalCpuSeconds() - before),
           FIRST_BYTE,
-          took.path("answeredNanos").asLong() / 1e6 / COUNT);
+          result.path("answeredNanos").asLong() / 1e6 / COUNT);
     }
   }
 
-  /** Measures questions and answers. */
+  /** Measures request-response latency and throughput. */
   @Command(
       name = "request",
       description =
-          "Questions of 128 bytes on one connection, each on a substream of its own that ends with"
-              + " the answer: how long one takes alone, and how many a second with 64 under way.")
-  static final class Request extends Any {
-    private static final Figure MEDIAN = new Figure("p50Micros", "µs alone, p50", false);
-    private static final Figure WORST = new Figure("p99Micros", "µs alone, p99", false);
-    private static final Figure PER_SECOND =
-        new Figure("perSecond", "requests a second with 64 under way", true);
-    private static final int ALONE = 1_000;
-    private static final int TOGETHER = 5_000;
+          "Requests of 128 bytes on one connection, each on its own substream: the latency of"
+              + " sequential requests, and the rate with 64 in flight.")
+  static final class Request extends AnyTransport {
+    private static final Metric MEDIAN = new Metric("p50Micros", "µs sequential, p50", false);
+    private static final Metric P99 = new Metric("p99Micros", "µs sequential, p99", false);
+    private static final Metric PER_SECOND =
+        new Metric("perSecond", "requests per second with 64 in flight", true);
+    private static final int SEQUENTIAL = 1_000;
+    private static final int CONCURRENT = 5_000;
 
     @Override
-    List<Figure> figures() {
-      return List.of(MEDIAN, WORST, PER_SECOND);
+    List<Metric> metrics() {
+      return List.of(MEDIAN, P99, PER_SECOND);
     }
 
     @Override
-    Map<Figure, Double> round(Side side) {
+    Map<Metric, Double> round(Participant participant) {
       List<Double> micros = new ArrayList<>();
-      ask(side, ALONE, 1).path("eachNanos").forEach(nanos -> micros.add(nanos.asLong() / 1e3));
-      Samples alone = new Samples(micros);
+      sendRequests(participant, SEQUENTIAL, 1)
+          .path("eachNanos")
+          .forEach(nanos -> micros.add(nanos.asLong() / 1e3));
+      Samples sequential = new Samples(micros);
       return Map.of(
           MEDIAN,
-          alone.median(),
-          WORST,
-          alone.percentile(99),
+          sequential.median(),
+          P99,
+          sequential.percentile(99),
           PER_SECOND,
-          TOGETHER * 1e9 / ask(side, TOGETHER, 64).path("nanos").asLong());
+          CONCURRENT * 1e9 / sendRequests(participant, CONCURRENT, 64).path("nanos").asLong());
     }
 
-    private static JsonNode ask(Side side, int count, int atOnce) {
-      return side.client.ask("requests " + side.address + ' ' + count + ' ' + atOnce);
+    private static JsonNode sendRequests(Participant participant, int count, int concurrency) {
+      return participant.client.execute(
+          "requests " + participant.address + ' ' + count + ' ' + concurrency);
     }
   }
 
@@ -294,55 +300,55 @@ final class Workloads {
   @Command(
       name = "dht",
       description =
-          "Searches for the 20 servers nearest to a random key, one after the other, in a DHT of"
-              + " 100 servers: half of them are in the process that searches, half in the other.")
+          "Sequential lookups of the 20 servers closest to a random key, in a DHT of 100 servers"
+              + " that are split evenly between two processes.")
   static final class Dht extends Benchmark {
-    private static final Figure PER_SECOND = new Figure("perSecond", "lookups a second", true);
-    private static final Figure QUESTIONS = new Figure("questions", "questions a lookup", false);
+    private static final Metric PER_SECOND = new Metric("perSecond", "lookups per second", true);
+    private static final Metric REQUESTS = new Metric("questions", "requests per lookup", false);
     private static final int SERVERS = 50;
     private static final int COUNT = 50;
 
     @Override
-    List<Figure> figures() {
-      return List.of(PER_SECOND, QUESTIONS);
+    List<Metric> metrics() {
+      return List.of(PER_SECOND, REQUESTS);
     }
 
     @Override
     String warmUp() {
-      return "lookups, " + untilSteady();
+      return "lookups, " + describeRepeatUntilSteady();
     }
 
     @Override
-    Map<Figure, Double> warmUp(Side side) {
-      String first = side.server.ask("dht " + SERVERS).path("address").asText();
-      side.client.ask("dht " + SERVERS + ' ' + first);
-      warm(() -> side.client.ask("lookups " + COUNT));
+    Map<Metric, Double> warmUp(Participant participant) {
+      String first = participant.server.execute("dht " + SERVERS).path("address").asText();
+      participant.client.execute("dht " + SERVERS + ' ' + first);
+      repeatUntilSteady(() -> participant.client.execute("lookups " + COUNT));
       return Map.of();
     }
 
     @Override
-    Map<Figure, Double> round(Side side) {
-      JsonNode took = side.client.ask("lookups " + COUNT);
+    Map<Metric, Double> round(Participant participant) {
+      JsonNode result = participant.client.execute("lookups " + COUNT);
       return Map.of(
           PER_SECOND,
-          COUNT * 1e9 / took.path("nanos").asLong(),
-          QUESTIONS,
-          took.path("questions").asDouble() / COUNT);
+          COUNT * 1e9 / result.path("nanos").asLong(),
+          REQUESTS,
+          result.path("questions").asDouble() / COUNT);
     }
   }
 
-  /** Measures what idle connections hold. */
+  /** Measures the memory of idle connections. */
   @Command(
       name = "idle",
       description =
-          "Resident memory that a peer takes for each connection that it has accepted, from peers"
-              + " that have told who they are and do nothing else.")
-  static final class Idle extends Any {
-    private static final Figure BYTES =
-        new Figure("rssBytesPerConnection", "bytes resident", false);
-    private static final Figure HEAP = new Figure("heapBytesPerConnection", "bytes of heap", false);
-    private static final Figure ALL =
-        new Figure("rssMebibytes", "MiB resident with all connections so far", false);
+          "Resident memory per inbound connection, from peers that complete identify and then stay"
+              + " idle.")
+  static final class Idle extends AnyTransport {
+    private static final Metric BYTES =
+        new Metric("rssBytesPerConnection", "bytes resident", false);
+    private static final Metric HEAP = new Metric("heapBytesPerConnection", "bytes of heap", false);
+    private static final Metric ALL =
+        new Metric("rssMebibytes", "MiB resident with all connections so far", false);
     private static final int MAX_CONNECTIONS = 20_000;
     private static final int WARM_UP = 500;
 
@@ -350,17 +356,17 @@ final class Workloads {
         names = "--connections",
         paramLabel = "N",
         defaultValue = "500",
-        description = "Connections a round, 10 to 20000 (default: ${DEFAULT-VALUE}).")
+        description = "Connections per round, 10 to 20000 (default: ${DEFAULT-VALUE}).")
     private int connections;
 
     @Override
-    void check(CommandSpec command) {
-      super.check(command);
+    void validate(CommandSpec command) {
+      super.validate(command);
       OptionChecks.check(command, "--connections", connections, 10, MAX_CONNECTIONS);
     }
 
     @Override
-    List<Figure> figures() {
+    List<Metric> metrics() {
       return List.of(BYTES, HEAP, ALL);
     }
 
@@ -369,27 +375,27 @@ final class Workloads {
       return WARM_UP + " connections";
     }
 
-    /** The others are many small peers of ours, whoever is measured. */
+    /** Starts the contender as the server. The client is always Kaiku's pool of minimal peers. */
     @Override
-    Side start(Contender who, CpuAffinity cores) throws IOException {
-      WorkerProcess server = who.start(cores, 0);
-      return new Side(who, server, Contender.crowd().start(cores, 1));
+    Participant start(Contender contender, CpuAffinity cores) throws IOException {
+      WorkerProcess server = contender.start(cores, 0);
+      return new Participant(contender, server, Contender.kaikuWithoutMetrics().start(cores, 1));
     }
 
     @Override
-    Map<Figure, Double> warmUp(Side side) {
-      connect(side, WARM_UP);
+    Map<Metric, Double> warmUp(Participant participant) {
+      connect(participant, WARM_UP);
       return Map.of();
     }
 
     @Override
-    Map<Figure, Double> round(Side side) {
-      long heapBefore = heap(side);
-      long before = resident(side);
-      connect(side, connections);
-      long heap = heap(side) - heapBefore;
-      long all = resident(side);
-      Map<Figure, Double> measured = new HashMap<>();
+    Map<Metric, Double> round(Participant participant) {
+      long heapBefore = heap(participant);
+      long before = resident(participant);
+      connect(participant, connections);
+      long heap = heap(participant) - heapBefore;
+      long all = resident(participant);
+      Map<Metric, Double> measured = new HashMap<>();
       measured.put(BYTES, (double) (all - before) / connections);
       measured.put(ALL, (double) (all >> 20));
       if (heapBefore > 0) {
@@ -398,17 +404,19 @@ final class Workloads {
       return measured;
     }
 
-    private static void connect(Side side, int count) {
-      side.client.ask("connect " + side.address + ' ' + count);
+    private static void connect(Participant participant, int count) {
+      participant.client.execute("connect " + participant.address + ' ' + count);
     }
 
-    /** After the garbage is collected; 0 where the library's language has none. */
-    private static long heap(Side side) {
-      return side.server.ask("settle").path("heapBytes").asLong();
+    /**
+     * Returns the server's heap use after garbage collection, or 0 if its runtime has no collector.
+     */
+    private static long heap(Participant participant) {
+      return participant.server.execute("settle").path("heapBytes").asLong();
     }
 
-    private static long resident(Side side) {
-      Path status = Path.of("/proc/" + side.server.pid() + "/status");
+    private static long resident(Participant participant) {
+      Path status = Path.of("/proc/" + participant.server.pid() + "/status");
       try {
         return Files.readAllLines(status).stream()
             .filter(line -> line.startsWith("VmRSS:"))
@@ -417,7 +425,7 @@ final class Workloads {
             .orElseThrow();
       } catch (IOException e) {
         throw new CommandException(
-            ExitCode.FAILED, "this system does not tell what a process takes in " + status, e);
+            ExitCode.FAILED, "cannot read the resident memory of the process from " + status, e);
       }
     }
   }

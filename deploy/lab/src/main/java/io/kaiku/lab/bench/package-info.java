@@ -1,4 +1,7 @@
-/** Measures what the stack does on this machine, with processes of its own. */
+/**
+ * The benchmarks of {@code kaiku bench}, which run Kaiku and other implementations in child
+ * processes.
+ */
 @NullMarked
 package io.kaiku.lab.bench;
 

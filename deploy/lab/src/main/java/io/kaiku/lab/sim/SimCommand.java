@@ -22,11 +22,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Runs the machines of a protocol in a network of many peers, in virtual time. */
+/**
+ * The {@code kaiku sim} command, which runs the production protocol machines in a simulated network
+ * with virtual time.
+ */
 @Command(
     name = "sim",
     description = {
-      "Run a protocol among up to millions of simulated peers, in virtual time.",
+      "Simulate gossipsub or the DHT with up to millions of peers, in virtual time.",
       "The same seed gives the same report."
     },
     footer = {
@@ -37,8 +40,8 @@ import picocli.CommandLine.Option;
       "          kaiku sim dht --scenario healthy --peers 1000,10000,100000,1000000"
     })
 public final class SimCommand implements Callable<Integer> {
-  /** Each million takes a GiB. */
-  private static final int MOST_PEERS = 10_000_000;
+  /** Each million peers need about 1 GiB of heap. */
+  private static final int MAX_PEERS = 10_000_000;
 
   private static final Map<String, List<Trouble>> SCENARIOS = new LinkedHashMap<>();
 
@@ -60,8 +63,8 @@ public final class SimCommand implements Callable<Integer> {
   }
 
   private static final String HEADER =
-      "                                                     questions       milliseconds\n"
-          + "     peers                              found  hops  mean  95 %      mean    95 %";
+      "                                                      requests       milliseconds\n"
+          + "     peers                              found  hops  mean   p95      mean     p95";
 
   @Mixin private final ScenarioOptions gossip = new ScenarioOptions();
 
@@ -78,20 +81,21 @@ public final class SimCommand implements Callable<Integer> {
   @Command(
       name = "dht",
       description = {
-        "Look for peers, values and providers in a DHT, when all is well and when it is not.",
-        "healthy: for random peers, whose number may be a list to see how the cost grows.",
-        "dead: 30 % of all peers refuse connections, or say nothing.",
-        "sybils: 60 peers around each key hide what is stored there.",
-        "hostile: 10 to 50 % of all peers name only one another; lookups take 1 path or 3.",
-        "churn: 10 % of up to 10,000 peers leave within an hour, while others come.",
-        "So many take some minutes."
+        "Simulate DHT lookups of peers, values and providers, with and without faults.",
+        "healthy: no faults. Give several values of --peers to see how the cost scales.",
+        "dead: 30 % of the peers refuse connections, or accept them and never respond.",
+        "sybils: 60 sybils next to each key hide its records.",
+        "hostile: 10 to 50 % of the peers return only each other; lookups use 1 or 3 disjoint"
+            + " paths.",
+        "churn: 10 % of the peers are replaced within an hour.",
+        "The churn scenario is limited to 10,000 peers, which take a few minutes."
       })
   int dht(
       @Option(
               names = "--scenario",
               paramLabel = "NAME",
               split = ",",
-              description = "healthy, dead, sybils, hostile, churn (default: all of them).")
+              description = "Any of healthy, dead, sybils, hostile and churn (default: all).")
           @Nullable List<String> scenarios,
       @Option(
               names = "--peers",
@@ -99,65 +103,65 @@ public final class SimCommand implements Callable<Integer> {
               split = ",",
               defaultValue = "1000",
               description =
-                  "How many servers there are; a million take a GiB (default: ${DEFAULT-VALUE}).")
+                  "Number of DHT servers; a million need 1 GiB (default: ${DEFAULT-VALUE}).")
           List<Integer> peers,
       @Option(
               names = "--seed",
               paramLabel = "S",
               defaultValue = "1",
-              description = "All that is random follows from it (default: ${DEFAULT-VALUE}).")
+              description = "The random seed (default: ${DEFAULT-VALUE}).")
           long seed,
       @Option(
               names = "--lookups",
               paramLabel = "N",
               defaultValue = "1000",
-              description = "How often something is sought (default: ${DEFAULT-VALUE}).")
+              description = "Number of lookups (default: ${DEFAULT-VALUE}).")
           int lookups,
-      @Mixin OutputOptions console) {
-    check(peers, 100, MOST_PEERS, "--peers");
+      @Mixin OutputOptions outputOptions) {
+    check(peers, 100, MAX_PEERS, "--peers");
     check(List.of(lookups), 1, 1_000_000, "--lookups");
     var chosen = scenarios == null ? List.copyOf(SCENARIOS.keySet()) : scenarios;
     for (var name : chosen) {
       if (!SCENARIOS.containsKey(name)) {
         throw new CommandException(
             ExitCode.USAGE,
-            "--scenario is one of " + String.join(", ", SCENARIOS.keySet()) + ", not " + name);
+            "--scenario must be one of " + String.join(", ", SCENARIOS.keySet()) + ", not " + name);
       }
     }
-    var output = console.output();
+    var output = outputOptions.output();
     if (!output.isJson()) {
       output.stream().println(HEADER);
     }
     var healthy = new ArrayList<Report>();
     for (var name : chosen) {
       for (int size : peers) {
-        for (var trouble : SCENARIOS.getOrDefault(name, List.of())) {
-          var report = DhtSimulation.run(size, seed, lookups, trouble);
-          output.event(fields(name, trouble, seed, lookups, report), () -> row(trouble, report));
+        for (var faults : SCENARIOS.getOrDefault(name, List.of())) {
+          var report = DhtSimulation.run(size, seed, lookups, faults);
+          output.event(fields(name, faults, seed, lookups, report), () -> row(faults, report));
           if (report.greedyHops() > 0) {
             healthy.add(report);
           }
         }
       }
     }
-    conclude(healthy, output);
+    printScaling(healthy, output);
     return ExitCode.OK;
   }
 
-  private static void check(List<Integer> values, int least, int most, String option) {
+  private static void check(List<Integer> values, int min, int max, String option) {
     for (int value : values) {
-      if (value < least || value > most) {
+      if (value < min || value > max) {
         throw new CommandException(
-            ExitCode.USAGE, option + " is " + least + " to " + most + ", not " + value);
+            ExitCode.USAGE, option + " must be from " + min + " to " + max + ", not " + value);
       }
     }
   }
 
   private static JsonFields fields(
-      String scenario, Trouble trouble, long seed, int lookups, Report report) {
+      String scenario, Trouble faults, long seed, int lookups, Report report) {
     return JsonFields.event("sim")
         .put("scenario", scenario)
-        .put("trouble", trouble.name())
+        .put("trouble", faults.name())
         .put("peers", report.peers())
         .put("seed", seed)
         .put("lookups", lookups)
@@ -170,12 +174,12 @@ public final class SimCommand implements Callable<Integer> {
         .put("millisP95", report.millis().p95());
   }
 
-  private static String row(Trouble trouble, Report report) {
+  private static String row(Trouble faults, Report report) {
     return String.format(
         Locale.ROOT,
         "%,10d  %-26s %6.1f %%  %4.1f  %4.0f  %4d  %8.0f  %6d",
         report.peers(),
-        trouble.name(),
+        faults.name(),
         report.foundPercent(),
         report.hops(),
         report.questions().mean(),
@@ -184,8 +188,11 @@ public final class SimCommand implements Callable<Integer> {
         report.millis().p95());
   }
 
-  /** Compares the hops with the fewest that there can be, and shows how the cost grows. */
-  private static void conclude(List<Report> healthy, Output output) {
+  /**
+   * Compares the hop counts with those of greedy routing, and prints how the cost of a lookup
+   * scales.
+   */
+  private static void printScaling(List<Report> healthy, Output output) {
     if (healthy.isEmpty()) {
       return;
     }
@@ -200,21 +207,22 @@ public final class SimCommand implements Callable<Integer> {
         () ->
             String.format(
                 Locale.ROOT,
-                "%nHops are %.2f times those of a greedy lookup that knows all tables%s.%s",
+                "%nLookups take %.2f times the hops of greedy routing over the same tables%s.%s",
                 ratio,
                 healthy.size() > 1 ? ", at most" : "",
                 growth == null
                     ? ""
                     : String.format(
                         Locale.ROOT,
-                        "%nQuestions grow by %.1f with each tenfold of the peers (R² = %.3f).",
+                        "%nRequests per lookup grow by %.1f with each tenfold increase in peers (R²"
+                            + " = %.3f).",
                         growth.perTenfold(),
                         growth.rSquared())));
   }
 
-  /** The line through the questions of a lookup over the logarithm of the peers. */
+  /** The linear regression of requests per lookup on the logarithm of the network size. */
   private record Growth(double perTenfold, double rSquared) {
-    /** Null for less than three sizes, through which there is always a line. */
+    /** Returns null for fewer than three sizes, because a line always fits two points. */
     static @Nullable Growth of(List<Report> reports) {
       if (reports.stream().mapToInt(Report::peers).distinct().count() < 3) {
         return null;

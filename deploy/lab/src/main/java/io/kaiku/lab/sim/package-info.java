@@ -1,4 +1,4 @@
-/** Networks of many peers in virtual time: {@code kaiku sim}. */
+/** The {@code kaiku sim} command, which simulates large networks in virtual time. */
 @NullMarked
 package io.kaiku.lab.sim;
 

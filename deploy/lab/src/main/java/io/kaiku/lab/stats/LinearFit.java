@@ -4,12 +4,12 @@ import io.kaiku.app.cli.JsonFields;
 import java.util.Arrays;
 
 /**
- * The straight line through some points, by least squares.
+ * A least-squares linear regression.
  *
- * @param r2 the share of their variance that it explains
+ * @param r2 the coefficient of determination
  */
 public record LinearFit(double slope, double intercept, double r2) {
-  /** Each of its numbers has three decimals. */
+  /** Fits a line through the points and rounds its parameters to three decimals. */
   public static LinearFit of(double[] xs, double[] ys) {
     double meanX = Arrays.stream(xs).average().orElse(0);
     double meanY = Arrays.stream(ys).average().orElse(0);
@@ -29,7 +29,7 @@ public record LinearFit(double slope, double intercept, double r2) {
     return JsonFields.document().put("slope", slope).put("intercept", intercept).put("r2", r2);
   }
 
-  /** As a formula in this variable. */
+  /** Formats the line as a formula in the given variable. */
   public String in(String variable) {
     return intercept + " + " + slope + " x " + variable + " (r2 " + r2 + ")";
   }

@@ -14,17 +14,17 @@ class BenchCommandTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "noise --mib 0             | --mib is 1 to 65536, not 0",
-        "noise --mib 1 --rounds 101| --rounds is 1 to 100, not 101",
+        "noise --mib 0             | --mib must be from 1 to 65536, not 0",
+        "noise --mib 1 --rounds 101| --rounds must be from 1 to 100, not 101",
         "noise --rounds five       | Invalid value for option '--rounds'",
-        "idle --connections 9      | --connections is 10 to 20000, not 9",
-        "start --rounds -1         | --rounds is 1 to 100, not -1",
-        "gossip --against perl     | --against takes go, rust, js, not perl",
-        "quic --against js         | --against takes go, rust, floor, not js",
-        "request --over udp        | --over is noise, tls or quic, not udp",
-        "''                        | say what to measure: noise, tls, quic, wan, many, handshake"
+        "idle --connections 9      | --connections must be from 10 to 20000, not 9",
+        "start --rounds -1         | --rounds must be from 1 to 100, not -1",
+        "gossip --against perl     | --against accepts go, rust, js, not perl",
+        "quic --against js         | --against accepts go, rust, floor, not js",
+        "request --transport udp        | --transport must be noise, tls or quic, not udp",
+        "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"
       })
-  void wrongOptionsAreNamed(String line, String message) {
+  void rejectsInvalidOptions(String line, String message) {
     var errors = new StringWriter();
     var commandLine = new CommandLine(new BenchCommand()).setErr(new PrintWriter(errors));
     assertThat(commandLine.execute(line.isEmpty() ? new String[0] : line.split(" +")))

@@ -8,23 +8,23 @@ import org.junit.jupiter.api.Test;
 
 class SamplesTest {
   @Test
-  void theMedianIsTheMiddleWhateverTheOrder() {
+  void theMedianIsIndependentOfOrder() {
     assertThat(new Samples(List.of(9.0, 1.0, 5.0)).median()).isEqualTo(5.0);
   }
 
   @Test
-  void ofAnEvenNumberItIsTheMeanOfTheMiddleTwo() {
+  void theMedianOfAnEvenCountIsTheMeanOfTheMiddleTwo() {
     assertThat(new Samples(List.of(8.0, 1.0, 2.0, 4.0)).median()).isEqualTo(3.0);
   }
 
   @Test
-  void nothingHasNoMedian() {
+  void theMedianOfNoSamplesThrows() {
     assertThatThrownBy(() -> new Samples(List.of()).median())
         .isInstanceOf(IllegalStateException.class);
   }
 
   @Test
-  void figuresAreShownInTheirOrderWithTwoDecimals() {
+  void roundingKeepsTheOrder() {
     assertThat(new Samples(List.of(9.876, 1.0)).rounded()).containsExactly(9.88, 1.0);
   }
 }

@@ -7,16 +7,19 @@ import io.kaiku.lab.sim.DhtSimulation.Trouble;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What the DHT must bear; {@code kaiku sim dht} shows the same with more peers. */
+/**
+ * Tests the DHT under faults and attacks. {@code kaiku sim dht} runs the same scenarios with more
+ * peers.
+ */
 class DhtSimulationTest {
   private static final Trouble NONE = new Trouble("", 0, 0, 0, 0, 0, 1);
 
-  private static Report run(int peers, Trouble trouble) {
-    return DhtSimulation.run(peers, 1, 300, trouble);
+  private static Report run(int peers, Trouble faults) {
+    return DhtSimulation.run(peers, 1, 300, faults);
   }
 
   @Test
-  void findsEveryPeerOnAlmostTheShortestWay() {
+  void findsEveryPeerInNearlyTheMinimumHops() {
     var report = run(5_000, NONE);
 
     assertThat(report.foundPercent()).isEqualTo(100);
@@ -25,7 +28,7 @@ class DhtSimulationTest {
   }
 
   @Test
-  void takesLessThanTwiceAsLongThoughAThirdIsGoneOrSaysNothing() {
+  void takesLessThanTwiceAsLongWithAThirdOfPeersDead() {
     var gone = run(2_000, new Trouble("", 30, 0, 0, 0, 0, 1));
     var silent = run(2_000, new Trouble("", 0, 30, 0, 0, 0, 1));
 
@@ -38,19 +41,19 @@ class DhtSimulationTest {
   }
 
   @Test
-  void findsWhatSixtySybilsHide() {
+  void findsRecordsBehindSixtySybils() {
     assertThat(run(5_000, new Trouble("", 0, 0, 0, 60, 0, 1)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }
 
   @Test
-  void findsPeersThoughHalfOfAllAreHostile() {
+  void findsPeersWhenHalfAreHostile() {
     assertThat(run(2_000, new Trouble("", 0, 0, 0, 0, 50, 3)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }
 
   @Test
-  void findsWhatIsThereThoughPeersComeAndGo() {
+  void findsRecordsUnderChurn() {
     assertThat(run(100, new Trouble("", 0, 0, 10, 0, 0, 1)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }

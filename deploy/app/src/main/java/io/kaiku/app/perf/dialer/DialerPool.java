@@ -28,12 +28,12 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Many small peers in one process, each with an identity of its own, which speak identify and ping
- * and nothing else, so that the connections to them stay idle.
+ * Many minimal peers in one process, each with its own identity. They run only identify and ping,
+ * so their connections stay idle.
  */
 public final class DialerPool {
-  private static final long START_S = 120;
-  private static final int AT_ONCE = 20;
+  private static final long TIMEOUT_S = 120;
+  private static final int DIAL_BATCH_SIZE = 20;
 
   private final ActorSystem<Void> system =
       ActorSystem.create(Behaviors.empty(), "kaiku", PekkoSettings.config());
@@ -42,47 +42,49 @@ public final class DialerPool {
   private final SecureRandom random = new SecureRandom();
   private List<PeerHandle> dialers = List.of();
 
-  /** Starts so many more peers and connects them, for as long as the process lives. */
+  /**
+   * Starts more peers and connects them to an address. They stay connected until the process exits.
+   */
   public void connect(String address, int count) {
     var target = Multiaddr.of(address);
-    inBatches(start(count), AT_ONCE, peer -> peer.swarm().dial(target), "dialing");
+    inBatches(start(count), DIAL_BATCH_SIZE, peer -> peer.swarm().dial(target), "dialing");
   }
 
-  /** Starts so many peers for {@link #handshakes}, in place of those before. */
-  public void prepare(int count) {
+  /** Starts new peers for {@link #runHandshakes}, and stops those of the previous call. */
+  public void prepareDialers(int count) {
     inBatches(dialers, dialers.size(), PeerHandle::stop, "stopping");
     dialers = start(count);
   }
 
   /**
-   * How long all together took.
+   * Durations summed over all dialers.
    *
-   * @param connectingNanos until they had their connections
-   * @param answeredNanos until each had an answer over its connection, too
+   * @param connectingNanos the time until the connection was established
+   * @param respondedNanos the time until the first response arrived, including the time to connect
    */
-  public record Took(long connectingNanos, long answeredNanos) {}
+  public record Durations(long connectingNanos, long respondedNanos) {}
 
-  /** Connects the peers that are prepared, one after the other, and has each ask something. */
-  public Took handshakes(
+  /** Connects the prepared peers one at a time, and has each send one request. */
+  public Durations runHandshakes(
       String address,
       String protocol,
-      BiFunction<Flow.Publisher<Bytes>, Flow.Subscriber<Bytes>, CompletionStage<?>> question) {
+      BiFunction<Flow.Publisher<Bytes>, Flow.Subscriber<Bytes>, CompletionStage<?>> request) {
     var target = Multiaddr.of(address);
     long connectingNanos = 0;
-    long answeredNanos = 0;
+    long respondedNanos = 0;
     for (PeerHandle dialer : dialers) {
-      long beganNanos = System.nanoTime();
-      var connection = CommandFutures.await(dialer.swarm().dial(target), "connecting", START_S);
-      connectingNanos += System.nanoTime() - beganNanos;
-      var answer =
+      long startNanos = System.nanoTime();
+      var connection = CommandFutures.await(dialer.swarm().dial(target), "connecting", TIMEOUT_S);
+      connectingNanos += System.nanoTime() - startNanos;
+      var response =
           dialer
               .swarm()
               .open(connection.remotePeer(), List.of(protocol))
-              .thenCompose(substream -> question.apply(substream.inbound(), substream.outbound()));
-      var unused = CommandFutures.await(answer, "an answer", START_S);
-      answeredNanos += System.nanoTime() - beganNanos;
+              .thenCompose(substream -> request.apply(substream.inbound(), substream.outbound()));
+      var unused = CommandFutures.await(response, "the request", TIMEOUT_S);
+      respondedNanos += System.nanoTime() - startNanos;
     }
-    return new Took(connectingNanos, answeredNanos);
+    return new Durations(connectingNanos, respondedNanos);
   }
 
   private List<PeerHandle> start(int count) {
@@ -91,7 +93,7 @@ public final class DialerPool {
         .map(
             settings ->
                 CommandFutures.await(
-                    PeerSupervisor.start(system, settings), "starting a peer", START_S))
+                    PeerSupervisor.start(system, settings), "starting a peer", TIMEOUT_S))
         .toList();
   }
 
@@ -104,16 +106,20 @@ public final class DialerPool {
   }
 
   /**
-   * Has all do the same, a few at a time, and waits until all have succeeded, or one has failed.
+   * Applies an action to all peers in batches, and waits until all have succeeded or one has
+   * failed.
    */
   private static void inBatches(
-      List<PeerHandle> all, int atOnce, Function<PeerHandle, CompletionStage<?>> act, String what) {
-    for (int from = 0; from < all.size(); from += atOnce) {
+      List<PeerHandle> all,
+      int batchSize,
+      Function<PeerHandle, CompletionStage<?>> action,
+      String operation) {
+    for (int from = 0; from < all.size(); from += batchSize) {
       var batch =
-          all.subList(from, Math.min(all.size(), from + atOnce)).stream()
-              .map(peer -> act.apply(peer).toCompletableFuture())
+          all.subList(from, Math.min(all.size(), from + batchSize)).stream()
+              .map(peer -> action.apply(peer).toCompletableFuture())
               .toArray(CompletableFuture<?>[]::new);
-      CommandFutures.await(CompletableFuture.allOf(batch), what, START_S);
+      CommandFutures.await(CompletableFuture.allOf(batch), operation, TIMEOUT_S);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Peers that are smaller than those of users, to be the other end of many connections. */
+/** Minimal peers, built below the public API, that serve as the remote ends of many connections. */
 @NullMarked
 package io.kaiku.app.perf.dialer;
 

@@ -11,21 +11,24 @@ import javax.crypto.Cipher;
 import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
-/** Frames as those of Noise: a length, then what the JDK's ChaCha20-Poly1305 makes of the bytes. */
+/**
+ * Frames bytes as Noise does: a two-byte length followed by the ciphertext, here of the JDK's
+ * ChaCha20-Poly1305.
+ */
 final class CipherFrameCodec extends ChannelDuplexHandler {
   private static final int TAG = 16;
 
-  /** The most bytes in a frame. */
-  static final int MOST = 0xffff - TAG;
+  /** The maximum plaintext size of a frame. */
+  static final int MAX_PLAINTEXT_BYTES = 0xffff - TAG;
 
   private final SecretKeySpec key = new SecretKeySpec(new byte[32], "ChaCha20");
-  private final Cipher sealing = cipher();
-  private final Cipher opening = cipher();
-  private final byte[] out = new byte[MOST + TAG];
-  private final byte[] in = new byte[Short.BYTES + MOST + TAG];
-  private int have;
-  private long sealed;
-  private long opened;
+  private final Cipher encryptor = cipher();
+  private final Cipher decryptor = cipher();
+  private final byte[] out = new byte[MAX_PLAINTEXT_BYTES + TAG];
+  private final byte[] in = new byte[Short.BYTES + MAX_PLAINTEXT_BYTES + TAG];
+  private int buffered;
+  private long sendNonce;
+  private long receiveNonce;
 
   @Override
   public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise)
@@ -34,8 +37,8 @@ final class CipherFrameCodec extends ChannelDuplexHandler {
     int size = plain.readableBytes();
     plain.readBytes(out, 0, size);
     plain.release();
-    sealing.init(Cipher.ENCRYPT_MODE, key, nonce(sealed++));
-    int length = sealing.doFinal(out, 0, size, out, 0);
+    encryptor.init(Cipher.ENCRYPT_MODE, key, nonce(sendNonce++));
+    int length = encryptor.doFinal(out, 0, size, out, 0);
     ByteBuf frame = ctx.alloc().directBuffer(Short.BYTES + length);
     var unused = ctx.write(frame.writeShort(length).writeBytes(out, 0, length), promise);
   }
@@ -45,14 +48,14 @@ final class CipherFrameCodec extends ChannelDuplexHandler {
       throws GeneralSecurityException {
     ByteBuf bytes = (ByteBuf) message;
     while (bytes.isReadable()) {
-      int wanted = Short.BYTES + (have < Short.BYTES ? 0 : length());
-      int next = Math.min(wanted - have, bytes.readableBytes());
-      bytes.readBytes(in, have, next);
-      have += next;
-      if (have > Short.BYTES && have == Short.BYTES + length()) {
-        have = 0;
-        opening.init(Cipher.DECRYPT_MODE, key, nonce(opened++));
-        int size = opening.doFinal(in, Short.BYTES, length(), in, Short.BYTES);
+      int wanted = Short.BYTES + (buffered < Short.BYTES ? 0 : length());
+      int next = Math.min(wanted - buffered, bytes.readableBytes());
+      bytes.readBytes(in, buffered, next);
+      buffered += next;
+      if (buffered > Short.BYTES && buffered == Short.BYTES + length()) {
+        buffered = 0;
+        decryptor.init(Cipher.DECRYPT_MODE, key, nonce(receiveNonce++));
+        int size = decryptor.doFinal(in, Short.BYTES, length(), in, Short.BYTES);
         ctx.fireChannelRead(Unpooled.wrappedBuffer(in, Short.BYTES, size));
       }
     }

@@ -49,26 +49,29 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /**
- * Netty as a contender of the benchmark, without anything of libp2p: encrypted bytes there and
- * back, as fast as its engines for Linux carry them. It listens, and does as the lines of its
- * standard input say: {@code perf PORT BYTES}.
+ * A benchmark worker that uses plain Netty without libp2p, to show the encrypted throughput of
+ * Netty's native Linux transports. It listens on a port and executes {@code perf PORT BYTES}
+ * commands from stdin.
  */
-@Command(name = "bench-floor", hidden = true, description = "A process of a measurement.")
+@Command(
+    name = "bench-floor",
+    hidden = true,
+    description = "Run a plain Netty worker process of a benchmark.")
 public final class FloorCommand implements Callable<Integer> {
   private static final String PROTOCOL = "floor";
   private static final int SOCKET_BUFFER = 4 << 20;
   private static final int WINDOW = 16 << 20;
   private static final int SEGMENTS = 40;
 
-  @Parameters(paramLabel = "noise|tls|quic", description = "What encrypts the bytes.")
+  @Parameters(paramLabel = "noise|tls|quic", description = "The encryption protocol.")
   private String transport = "";
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   private final MultiThreadIoEventLoopGroup loop =
       new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
 
-  private final PeerCertificate own =
+  private final PeerCertificate certificate =
       PeerCertificate.of(
           Identity.generate(KeyType.ED25519, new SecureRandom()),
           "",
@@ -79,15 +82,17 @@ public final class FloorCommand implements Callable<Integer> {
   public Integer call() throws IOException, InterruptedException {
     var listening = listen();
     int port = ((InetSocketAddress) listening.localAddress()).getPort();
-    console.output().event(JsonFields.event("ready").put("address", port), () -> "ready");
+    outputOptions.output().event(JsonFields.event("ready").put("address", port), () -> "ready");
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         var words = line.split(" ");
-        var transfer = TransferHandler.of(Long.parseLong(words[2]));
+        var transfer = TransferHandler.client(Long.parseLong(words[2]));
         var connection = connect(loopback(Integer.parseInt(words[1])), transfer);
         long nanos = transfer.nanos().join();
         connection.close().sync();
-        console.output().event(JsonFields.event("took").put("nanos", nanos), () -> nanos + " ns");
+        outputOptions
+            .output()
+            .event(JsonFields.event("took").put("nanos", nanos), () -> nanos + " ns");
       }
     }
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
@@ -96,26 +101,26 @@ public final class FloorCommand implements Callable<Integer> {
 
   private Channel listen() throws InterruptedException {
     if (transport.equals("quic")) {
-      var tls = QuicSslContextBuilder.forServer(own.key(), null, own.certificate());
+      var tls = QuicSslContextBuilder.forServer(certificate.key(), null, certificate.certificate());
       return udp(
           tuned(new QuicServerCodecBuilder())
               .sslContext(tls.applicationProtocols(PROTOCOL).build())
               .option(
                   QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
                   EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
-              .streamHandler(end(TransferHandler::answering, false))
+              .streamHandler(initializer(TransferHandler::server, false))
               .build());
     }
     return new ServerBootstrap()
         .group(loop)
         .channel(EpollServerSocketChannel.class)
-        .childHandler(end(TransferHandler::answering, false))
+        .childHandler(initializer(TransferHandler::server, false))
         .bind(loopback(0))
         .sync()
         .channel();
   }
 
-  /** Begins a transfer; what it returns is to be closed after it. */
+  /** Starts a transfer and returns the channel, which the caller closes afterwards. */
   private Channel connect(InetSocketAddress to, TransferHandler transfer)
       throws InterruptedException {
     if (transport.equals("quic")) {
@@ -132,50 +137,53 @@ public final class FloorCommand implements Callable<Integer> {
           .option(
               QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
               EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
-          .streamHandler(end(TransferHandler::answering, false))
+          .streamHandler(initializer(TransferHandler::server, false))
           .remoteAddress(to)
           .connect()
           .sync()
           .getNow()
-          .createStream(QuicStreamType.BIDIRECTIONAL, end(() -> transfer, true))
+          .createStream(QuicStreamType.BIDIRECTIONAL, initializer(() -> transfer, true))
           .sync();
       return socket;
     }
     return new Bootstrap()
         .group(loop)
         .channel(EpollSocketChannel.class)
-        .handler(end(() -> transfer, true))
+        .handler(initializer(() -> transfer, true))
         .connect(to)
         .sync()
         .channel();
   }
 
-  /** One end of a transfer, on a socket or a stream of QUIC. */
-  private ChannelHandler end(Supplier<TransferHandler> transfer, boolean dials) {
+  /**
+   * Returns the pipeline initialiser for one end of a transfer, on a TCP socket or a QUIC stream.
+   */
+  private ChannelHandler initializer(Supplier<TransferHandler> transfer, boolean client) {
     return new ChannelInitializer<>() {
       @Override
-      protected void initChannel(Channel made) throws SSLException {
-        made.config()
+      protected void initChannel(Channel channel) throws SSLException {
+        channel
+            .config()
             .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(256 << 10))
             .setWriteBufferWaterMark(new WriteBufferWaterMark(256 << 10, 1 << 20));
         switch (transport) {
-          case "noise" -> made.pipeline().addLast(new CipherFrameCodec());
-          case "tls" -> made.pipeline().addLast(tls(dials).build().newHandler(made.alloc()));
+          case "noise" -> channel.pipeline().addLast(new CipherFrameCodec());
+          case "tls" -> channel.pipeline().addLast(tls(client).build().newHandler(channel.alloc()));
           default -> {}
         }
-        made.pipeline().addLast(transfer.get());
+        channel.pipeline().addLast(transfer.get());
       }
     };
   }
 
-  /** By the engine that our transport has. */
-  private SslContextBuilder tls(boolean dials) {
+  /** Configures TLS with the same engine as Kaiku's transport. */
+  private SslContextBuilder tls(boolean client) {
     var builder =
-        dials
+        client
             ? SslContextBuilder.forClient()
                 .trustManager(InsecureTrustManagerFactory.INSTANCE)
                 .endpointIdentificationAlgorithm(null)
-            : SslContextBuilder.forServer(own.key(), own.certificate());
+            : SslContextBuilder.forServer(certificate.key(), certificate.certificate());
     return builder.sslProvider(SslProvider.OPENSSL).protocols("TLSv1.3");
   }
 

@@ -6,41 +6,45 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.util.concurrent.CompletableFuture;
 
-/** Who dials says how many bytes it sends, and gets as many back when all are there. */
+/**
+ * One end of a transfer. The client sends a size and that many bytes; the server responds with as
+ * many once it has received them all.
+ */
 final class TransferHandler extends ChannelInboundHandlerAdapter {
   private static final ByteBuf CHUNK =
       Unpooled.unreleasableBuffer(
-          Unpooled.directBuffer(CipherFrameCodec.MOST).writeZero(CipherFrameCodec.MOST));
+          Unpooled.directBuffer(CipherFrameCodec.MAX_PLAINTEXT_BYTES)
+              .writeZero(CipherFrameCodec.MAX_PLAINTEXT_BYTES));
 
-  private final boolean dials;
+  private final boolean client;
   private final CompletableFuture<Long> nanos = new CompletableFuture<>();
   private long size;
   private long received;
   private long unsent;
-  private long beganNanos;
+  private long startNanos;
 
-  private TransferHandler(boolean dials, long size) {
-    this.dials = dials;
+  private TransferHandler(boolean client, long size) {
+    this.client = client;
     this.size = size;
   }
 
-  static TransferHandler of(long size) {
+  static TransferHandler client(long size) {
     return new TransferHandler(true, size);
   }
 
-  static TransferHandler answering() {
+  static TransferHandler server() {
     return new TransferHandler(false, 0);
   }
 
-  /** How long it took, there and back. */
+  /** Completes on the client with the duration of both directions. */
   CompletableFuture<Long> nanos() {
     return nanos;
   }
 
   @Override
   public void channelActive(ChannelHandlerContext ctx) {
-    if (dials) {
-      beganNanos = System.nanoTime();
+    if (client) {
+      startNanos = System.nanoTime();
       var unused = ctx.write(ctx.alloc().directBuffer(Long.BYTES).writeLong(size));
       unsent = size;
       send(ctx);
@@ -55,8 +59,8 @@ final class TransferHandler extends ChannelInboundHandlerAdapter {
     }
     received += in.readableBytes();
     in.release();
-    if (received == size && dials) {
-      nanos.complete(System.nanoTime() - beganNanos);
+    if (received == size && client) {
+      nanos.complete(System.nanoTime() - startNanos);
     } else if (received == size) {
       unsent = size;
       send(ctx);
@@ -75,7 +79,7 @@ final class TransferHandler extends ChannelInboundHandlerAdapter {
 
   private void send(ChannelHandlerContext ctx) {
     while (unsent > 0 && ctx.channel().isWritable()) {
-      int next = (int) Math.min(unsent, CipherFrameCodec.MOST);
+      int next = (int) Math.min(unsent, CipherFrameCodec.MAX_PLAINTEXT_BYTES);
       unsent -= next;
       var unused = ctx.write(CHUNK.slice(0, next));
     }

@@ -1,4 +1,4 @@
-/** Plain Netty, which shows what a machine leaves room for. */
+/** A plain Netty contender, which shows the throughput that the machine allows without libp2p. */
 @NullMarked
 package io.kaiku.lab.bench.floor;
 

@@ -32,61 +32,65 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
 /**
- * Fits what a message and a heartbeat cost the router to what they should, and should not, depend
- * on.
+ * Measures how the gossipsub router's cost per message scales, and the cost of its heartbeat. The
+ * cost per message should depend on the mesh degree, but not on the number of other peers or
+ * topics.
  */
 @Command(
     name = "router",
     description =
-        "What the gossipsub router alone takes for a message with all its copies, by the degree of"
-            + " its mesh, by other peers and by topics; and for a heartbeat.")
+        "CPU time of the gossipsub router alone: per message including its duplicates, as a"
+            + " function of mesh degree, peers and topics; and per heartbeat.")
 public final class RouterBenchmark implements Runnable {
   private static final int ROUNDS = 15;
   private static final int MESSAGES = 10_000;
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public void run() {
-    law("degree", List.of(2, 4, 8, 16, 32), degree -> new Rig(degree, degree, 0, 1));
-    law("subscribers", List.of(20, 50, 100, 200), peers -> new Rig(6, peers, 0, 1));
-    law("idlePeers", List.of(0, 250, 500, 1_000), idle -> new Rig(6, 6, idle, 1));
-    law("topics", List.of(1, 250, 500, 1_000), topics -> new Rig(6, 6, 0, topics));
-    Rig large = new Rig(6, 100, 0, 1_000);
+    measureScaling("degree", List.of(2, 4, 8, 16, 32), degree -> new Fixture(degree, degree, 0, 1));
+    measureScaling("subscribers", List.of(20, 50, 100, 200), peers -> new Fixture(6, peers, 0, 1));
+    measureScaling("idlePeers", List.of(0, 250, 500, 1_000), idle -> new Fixture(6, 6, idle, 1));
+    measureScaling("topics", List.of(1, 250, 500, 1_000), topics -> new Fixture(6, 6, 0, topics));
+    Fixture large = new Fixture(6, 100, 0, 1_000);
     long[] nanos = LongStream.generate(large::heartbeatNanos).limit(301).sorted().toArray();
     double percent = Math.round(nanos[nanos.length / 2] / 1e4) / 1e3;
-    console
+    outputOptions
         .output()
         .event(
             JsonFields.document().put("heartbeatPercentOfCore", percent),
             () -> "the heartbeat of 1000 topics x 100 peers takes " + percent + " % of a core");
   }
 
-  /** The points are measured in turn, and the best round of each counts. */
-  private void law(String variable, List<Integer> values, IntFunction<Rig> make) {
-    List<Rig> rigs = values.stream().map(make::apply).toList();
-    double[] best = new double[rigs.size()];
+  /**
+   * Fits the cost per message to a variable. The values are measured in turn, and the best round of
+   * each counts.
+   */
+  private void measureScaling(String variable, List<Integer> values, IntFunction<Fixture> factory) {
+    List<Fixture> fixtures = values.stream().map(factory::apply).toList();
+    double[] best = new double[fixtures.size()];
     Arrays.fill(best, Double.MAX_VALUE);
     for (int round = 0; round < ROUNDS; round++) {
-      Arrays.setAll(best, i -> Math.min(best[i], rigs.get(i).messageNanos()));
+      Arrays.setAll(best, i -> Math.min(best[i], fixtures.get(i).messageNanos()));
     }
     LinearFit fit = LinearFit.of(values.stream().mapToDouble(value -> value).toArray(), best);
-    console
+    outputOptions
         .output()
         .event(
             fit.document().put("nanosPerMessageBy", variable),
-            () -> "ns a message = " + fit.in(variable));
+            () -> "ns per message = " + fit.in(variable));
   }
 
-  /** One router whose peers are played. */
-  private static final class Rig implements LinkStatus {
+  /** One router, driven directly with the RPCs of fake peers. */
+  private static final class Fixture implements LinkStatus {
     private final Gossipsub router;
     private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> out = new Outbox<>();
     private long nowMs;
     private long messages;
 
-    Rig(int degree, int subscribers, int idle, int topics) {
-      Config said =
+    Fixture(int degree, int subscribers, int idle, int topics) {
+      Config overrides =
           ConfigFactory.parseString(
                   "topic.signature-policy = strict-no-sign, mesh { d = "
                       + degree
@@ -96,7 +100,7 @@ public final class RouterBenchmark implements Runnable {
           new Gossipsub(
               SimPeer.numbered(0),
               GossipsubSettings.parse(
-                      said.withFallback(
+                      overrides.withFallback(
                           ConfigFactory.defaultReference().getConfig("kaiku.gossipsub")))
                   .router(),
               this,
@@ -121,7 +125,7 @@ public final class RouterBenchmark implements Runnable {
 
     double messageNanos() {
       List<PeerId> mesh = router.meshOf("0");
-      long beganNanos = System.nanoTime();
+      long startNanos = System.nanoTime();
       for (int i = 0; i < MESSAGES; i++) {
         Rpc rpc =
             Rpc.ofMessages(
@@ -130,16 +134,16 @@ public final class RouterBenchmark implements Runnable {
                         "0", Bytes.wrap(ByteBuffer.allocate(128).putLong(messages++).array()))));
         mesh.forEach(peer -> handle(new In.Received<>(peer, rpc)));
       }
-      double nanos = (double) (System.nanoTime() - beganNanos) / MESSAGES;
+      double nanos = (double) (System.nanoTime() - startNanos) / MESSAGES;
       var unused = heartbeatNanos();
       return nanos;
     }
 
     long heartbeatNanos() {
       nowMs += 1_000;
-      long beganNanos = System.nanoTime();
+      long startNanos = System.nanoTime();
       handle(new In.Fired<>(GossipsubTimer.HEARTBEAT));
-      return System.nanoTime() - beganNanos;
+      return System.nanoTime() - startNanos;
     }
 
     private void handle(In<GossipsubCommand, Rpc, GossipsubTimer> in) {

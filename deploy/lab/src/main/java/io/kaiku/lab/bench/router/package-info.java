@@ -1,4 +1,4 @@
-/** The gossipsub router alone, without sockets and actors. */
+/** A benchmark of the gossipsub router alone, without sockets or actors. */
 @NullMarked
 package io.kaiku.lab.bench.router;
 

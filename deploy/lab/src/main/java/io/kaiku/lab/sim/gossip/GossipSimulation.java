@@ -24,86 +24,92 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Runs this process's part of a scenario, on a shard for each thread. */
+/**
+ * Runs this process's part of a scenario as a parallel discrete-event simulation, with one shard
+ * per thread.
+ */
 final class GossipSimulation {
   private static final RpcCodec CODEC = new RpcCodec(64 << 20);
   private static final List<Signal> SIGNALS = List.of(Signal.values());
 
   private final Scenario scenario;
-  private final @Nullable SimCluster crew;
+  private final @Nullable SimCluster cluster;
   private final int processes;
   private final int process;
   private final List<Shard<ScenarioEvent>> shards = new ArrayList<>();
-  private final List<ScenarioCounters> counted = new ArrayList<>();
+  private final List<ScenarioCounters> shardCounters = new ArrayList<>();
 
-  /** Each process has every so manyth peer. */
+  /** The peers of this process. Peers are assigned to processes in round-robin order. */
   private final ScenarioPeer[] nodes;
 
-  /** What comes from other processes is one object for all peers, too. */
+  /**
+   * Interns the messages that arrive from other processes, so that all local peers share one
+   * instance.
+   */
   private final Map<GossipMessage, GossipMessage> messages = new HashMap<>();
 
-  /** Prepares the peers; all of them, if there is no crew. */
-  GossipSimulation(Scenario scenario, int threads, @Nullable SimCluster crew) {
+  /** Creates this process's peers, which are all peers if there is no cluster. */
+  GossipSimulation(Scenario scenario, int threads, @Nullable SimCluster cluster) {
     this.scenario = scenario;
-    this.crew = crew;
-    this.processes = crew == null ? 1 : crew.size();
-    this.process = crew == null ? 0 : crew.place();
+    this.cluster = cluster;
+    this.processes = cluster == null ? 1 : cluster.size();
+    this.process = cluster == null ? 0 : cluster.index();
     this.nodes = new ScenarioPeer[Math.ceilDiv(scenario.peers() - process, processes)];
     for (int thread = 0; thread < threads; thread++) {
       var shard = new Shard<ScenarioEvent>(scenario.windowMicros());
-      var sums = new ScenarioCounters();
+      var counters = new ScenarioCounters();
       var outbox = new Outbox<Rpc, GossipsubTimer, GossipsubEvent>();
       for (int i = thread; i < nodes.length; i += threads) {
-        nodes[i] = new ScenarioPeer(scenario, i * processes + process, shard, sums, outbox);
+        nodes[i] = new ScenarioPeer(scenario, i * processes + process, shard, counters, outbox);
       }
       shards.add(shard);
-      counted.add(sums);
+      shardCounters.add(counters);
     }
   }
 
-  /** Runs to the end; what all processes have counted. */
+  /** Runs the scenario to its end, and returns the counters summed over all processes. */
   ScenarioCounters run() {
     byte[] fingerprint = ByteBuffer.allocate(Integer.BYTES).putInt(scenario.fingerprint()).array();
     Scenario.require(
-        toAll(fingerprint).stream().allMatch(theirs -> Arrays.equals(theirs, fingerprint)),
-        "another process has another scenario or seed: give all the same arguments");
+        broadcast(fingerprint).stream().allMatch(theirs -> Arrays.equals(theirs, fingerprint)),
+        "another process has a different scenario or seed; start all with the same arguments");
     for (long micros = 0; micros < 1_000 * scenario.endMs(); micros += scenario.windowMicros()) {
       var sent =
           shards.parallelStream()
-              .map(shard -> shard.advance(letter -> nodes[letter.to() / processes].read(letter)))
+              .map(shard -> shard.advance(letter -> nodes[letter.to() / processes].onEvent(letter)))
               .toList();
       try {
         deliver(sent);
       } catch (IOException | MalformedException e) {
-        throw new IllegalStateException("a letter of another process cannot be read", e);
+        throw new IllegalStateException("cannot decode an event from another process", e);
       }
     }
     ScenarioCounters all = new ScenarioCounters();
-    counted.forEach(sums -> all.addEncoded(sums.encoded()));
-    toAll(all.encoded()).forEach(all::addEncoded);
+    shardCounters.forEach(counters -> all.addEncoded(counters.encoded()));
+    broadcast(all.encoded()).forEach(all::addEncoded);
     return all;
   }
 
-  private List<byte[]> toAll(byte[] same) {
-    return crew == null ? List.of() : crew.swap(place -> same);
+  private List<byte[]> broadcast(byte[] bytes) {
+    return cluster == null ? List.of() : cluster.exchange(destination -> bytes);
   }
 
   private void deliver(List<List<Envelope<ScenarioEvent>>> sent)
       throws IOException, MalformedException {
-    var bags = Stream.generate(ByteArrayOutputStream::new).limit(processes).toList();
+    var batches = Stream.generate(ByteArrayOutputStream::new).limit(processes).toList();
     for (var letters : sent) {
       for (var letter : letters) {
-        int place = letter.to() % processes;
-        if (place == process) {
+        int destination = letter.to() % processes;
+        if (destination == process) {
           receive(letter);
         } else {
-          write(letter, new DataOutputStream(bags.get(place)));
+          write(letter, new DataOutputStream(batches.get(destination)));
         }
       }
     }
-    if (crew != null) {
-      for (byte[] bag : crew.swap(place -> bags.get(place).toByteArray())) {
-        for (var in = ByteBuffer.wrap(bag); in.hasRemaining(); ) {
+    if (cluster != null) {
+      for (byte[] batch : cluster.exchange(destination -> batches.get(destination).toByteArray())) {
+        for (var in = ByteBuffer.wrap(batch); in.hasRemaining(); ) {
           receive(new Envelope<>(in.getLong(), in.getInt(), in.getLong(), in.getInt(), read(in)));
         }
       }
@@ -114,7 +120,10 @@ final class GossipSimulation {
     shards.get(letter.to() / processes % shards.size()).receive(letter);
   }
 
-  /** Hops, or below zero a signal. */
+  /**
+   * Serialises an event. After the header comes a frame's hop count, or a negative code for a
+   * signal.
+   */
   private static void write(Envelope<ScenarioEvent> letter, DataOutputStream out)
       throws IOException {
     out.writeLong(letter.atMicros());

@@ -17,23 +17,23 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /**
- * A scenario file, read; {@code scenarios/steady.conf} explains each key. All that peers must agree
- * on, such as who dials whom and how far they are, is a function of it and the seed. Honest peers
- * are numbered from 0, publishers first; sybils follow.
+ * A parsed scenario file; {@code scenarios/steady.conf} documents each key. Everything that the
+ * peers must agree on, such as the topology and the latencies, is a function of the file and the
+ * seed. Honest peers are numbered from 0, publishers first, and the sybils follow.
  */
 final class Scenario {
   static final String TOPIC = "events";
 
-  /** Where sybils earn merits. */
-  static final String FARM = "farm";
+  /** The topic in which sybils build up their score. */
+  static final String FARMING_TOPIC = "farm";
 
-  /** The criterion of the evaluation of gossipsub v1.1, for the 99th percentile. */
+  /** The limit on the p99 latency in the gossipsub v1.1 evaluation report. */
   static final long DEADLINE_MS = 6_000;
 
-  /** How long a peer that has died is not missed, how long it is away, and takes to settle. */
-  static final long UNNOTICED_MS = 5_000;
+  /** How long it takes other peers to detect a crash. */
+  static final long FAILURE_DETECTION_MS = 5_000;
 
-  static final long AWAY_MS = 10_000;
+  static final long DOWNTIME_MS = 10_000;
   private static final long SETTLE_MS = 3_000;
 
   final String name;
@@ -48,8 +48,8 @@ final class Scenario {
   final int messages;
   final long connectMs;
   final long verifyMicros;
-  final long partedMs;
-  final long healedMs;
+  final long partitionStartMs;
+  final long partitionEndMs;
   final double loss;
   private final Config file;
   private final List<Long> sizes;
@@ -59,15 +59,15 @@ final class Scenario {
   private final double churn;
   private final double slow;
   private final long localMicros;
-  private final long nearestMicros;
-  private final long farthestMicros;
+  private final long minLatencyMicros;
+  private final long maxLatencyMicros;
   private final PeerId[] ids;
 
-  /** What is drawn by lot. */
-  enum Lot {
+  /** The purpose of a random draw, which keeps draws for different purposes independent. */
+  enum Purpose {
     MACHINE,
     DIAL,
-    WAY,
+    LATENCY,
     CHURN,
     SLOW,
     LURE
@@ -92,24 +92,25 @@ final class Scenario {
     this.megabits = file.getIntList("megabits");
     this.connectMs = ms(file, "connect");
     this.beginMs = ms(file, "begin");
-    this.partedMs = ms(file, "partition.from");
-    this.healedMs = ms(file, "partition.until");
+    this.partitionStartMs = ms(file, "partition.from");
+    this.partitionEndMs = ms(file, "partition.until");
     this.verifyMicros = file.getDuration("verify", TimeUnit.MICROSECONDS);
     this.localMicros = 1_000 * ms(file, "latency.local");
-    this.nearestMicros = 1_000 * ms(file, "latency.min");
-    this.farthestMicros = 1_000 * ms(file, "latency.max");
+    this.minLatencyMicros = 1_000 * ms(file, "latency.min");
+    this.maxLatencyMicros = 1_000 * ms(file, "latency.max");
     this.attack = SybilAttack.of(file.getConfig("attack"), honest);
-    require(Gossipsub.PROTOCOLS.contains(protocol), "protocol is one of " + Gossipsub.PROTOCOLS);
     require(
-        localMicros > 0 && localMicros <= nearestMicros && nearestMicros <= farthestMicros,
-        "latency needs 1ms <= local <= min <= max");
+        Gossipsub.PROTOCOLS.contains(protocol), "protocol must be one of " + Gossipsub.PROTOCOLS);
+    require(
+        localMicros > 0 && localMicros <= minLatencyMicros && minLatencyMicros <= maxLatencyMicros,
+        "latency must satisfy 1ms <= local <= min <= max");
     require(
         !sizes.isEmpty()
             && sizes.stream()
                 .allMatch(
                     size -> size >= Integer.BYTES && size <= router.topicDefaults().maxDataBytes()),
-        "sizes are from 4 to gossipsub.topic.max-data-bytes");
-    require(megabits.stream().allMatch(speed -> speed > 0), "megabits are positive");
+        "sizes must be from 4 to gossipsub.topic.max-data-bytes");
+    require(megabits.stream().allMatch(speed -> speed > 0), "megabits must be positive");
     this.ids =
         IntStream.range(0, honest + attack.sybils())
             .mapToObj(SimPeer::numbered)
@@ -128,7 +129,10 @@ final class Scenario {
     return id.beInt(id.size() - Integer.BYTES);
   }
 
-  /** Each in a network of its own, as far as there are enough, unless sybils share some. */
+  /**
+   * Returns a peer's address. Each peer has its own subnet while enough are available, unless
+   * sybils share addresses.
+   */
   Multiaddr address(int peer) {
     int host = peer < honest || attack.addresses() == 0 ? peer : honest + peer % attack.addresses();
     return Multiaddr.of(
@@ -147,15 +151,19 @@ final class Scenario {
     return dataCentres == 0 ? "" : "dc" + peer % dataCentres;
   }
 
-  /** Whom a peer dials. With data centres: one in each other, the rest in its own. */
+  /**
+   * Returns the peers that a peer dials. With data centres, that is one in each remote data centre
+   * and the rest in its own.
+   */
   IntStream contacts(int peer) {
     if (peer >= honest) {
-      return IntStream.range(0, attack.dials()).map(i -> draw(Lot.DIAL, peer, i, attack.victims()));
+      return IntStream.range(0, attack.dials())
+          .map(i -> draw(Purpose.DIAL, peer, i, attack.victims()));
     }
     return IntStream.range(0, dials)
         .map(
             i -> {
-              int other = draw(Lot.DIAL, peer, i, honest);
+              int other = draw(Purpose.DIAL, peer, i, honest);
               return dataCentres == 0
                   ? other
                   : other - other % dataCentres + (peer + (i < dataCentres ? i : 0)) % dataCentres;
@@ -163,38 +171,40 @@ final class Scenario {
         .filter(other -> other < honest);
   }
 
-  /** The sybils that an honest peer takes for honest, and dials. */
+  /** Returns the sybils that an honest peer is tricked into dialing. */
   IntStream lures(int peer) {
     return IntStream.range(0, peer < attack.victims() && attack.sybils() > 0 ? attack.lures() : 0)
-        .map(i -> honest + draw(Lot.LURE, peer, i, attack.sybils()));
+        .map(i -> honest + draw(Purpose.LURE, peer, i, attack.sybils()));
   }
 
   long latencyMicros(int from, int to) {
     int one = dataCentres == 0 ? from : from % dataCentres;
     int other = dataCentres == 0 ? to : to % dataCentres;
-    long way =
+    long oneWay =
         one == other
             ? localMicros
-            : nearestMicros
+            : minLatencyMicros
                 + draw(
-                    Lot.WAY,
+                    Purpose.LATENCY,
                     Math.min(one, other),
                     Math.max(one, other),
-                    (int) (farthestMicros - nearestMicros + 1));
-    return way + (isSlow(to) ? 1_500_000 : 0);
+                    (int) (maxLatencyMicros - minLatencyMicros + 1));
+    return oneWay + (isSlow(to) ? 1_500_000 : 0);
   }
 
   long windowMicros() {
-    return dataCentres == 0 ? nearestMicros : localMicros;
+    return dataCentres == 0 ? minLatencyMicros : localMicros;
   }
 
-  /** Bits a microsecond that a peer can send; 0: any number. */
+  /** Returns a peer's uplink bandwidth in Mbit/s, or 0 if it is unlimited. */
   int megabits(int peer) {
     return megabits.isEmpty() ? 0 : megabits.get(peer % megabits.size());
   }
 
   boolean isSlow(int peer) {
-    return slow > 0 && peer >= publishers && draw(Lot.SLOW, peer, 0, 1_000_000) < slow * 1_000_000;
+    return slow > 0
+        && peer >= publishers
+        && draw(Purpose.SLOW, peer, 0, 1_000_000) < slow * 1_000_000;
   }
 
   int size(int message) {
@@ -209,46 +219,56 @@ final class Scenario {
     return publishedMicros(messages) / 1_000 + DEADLINE_MS + SETTLE_MS;
   }
 
-  /** When a peer is killed, which may be after the end. */
-  long diesMs(int peer) {
+  /** Returns the time at which a peer crashes, which may be after the end of the scenario. */
+  long crashTimeMs(int peer) {
     return churn == 0 || peer < publishers
         ? Integer.MAX_VALUE
-        : beginMs + draw(Lot.CHURN, peer, 0, (int) (60_000 / churn));
+        : beginMs + draw(Purpose.CHURN, peer, 0, (int) (60_000 / churn));
   }
 
-  boolean isApart(int one, int other, long atMs) {
-    return atMs >= partedMs && atMs < healedMs && (one + other) % 2 != 0;
+  boolean isPartitioned(int one, int other, long atMs) {
+    return atMs >= partitionStartMs && atMs < partitionEndMs && (one + other) % 2 != 0;
   }
 
-  /** Whether a peer was there for a message, on the side of its publisher, for long enough. */
-  boolean isDue(int peer, int message) {
+  /**
+   * Returns whether a peer is expected to receive a message: it must be up, and not partitioned
+   * from the publisher, for long enough around the publish.
+   */
+  boolean isExpected(int peer, int message) {
     long atMs = publishedMicros(message) / 1_000;
     int publisher = message % publishers;
-    boolean cut = isApart(peer, publisher, partedMs) && touches(atMs, partedMs, healedMs);
+    boolean partitioned =
+        isPartitioned(peer, publisher, partitionStartMs)
+            && overlaps(atMs, partitionStartMs, partitionEndMs);
     return peer < honest
         && peer != publisher
-        && !cut
-        && !touches(atMs, diesMs(peer), diesMs(peer) + AWAY_MS);
+        && !partitioned
+        && !overlaps(atMs, crashTimeMs(peer), crashTimeMs(peer) + DOWNTIME_MS);
   }
 
-  /** Differs between processes that were not told the same. */
+  /**
+   * Returns a hash of the scenario and the seed, to detect processes that were started with
+   * different arguments.
+   */
   int fingerprint() {
     return Objects.hash(seed, file.root().render(ConfigRenderOptions.concise()));
   }
 
-  /** A number below the bound that follows from the seed and the arguments. */
+  /**
+   * Returns a pseudo-random number below the bound that depends only on the seed and the arguments.
+   */
   @SuppressWarnings("EnumOrdinal")
-  int draw(Lot lot, int one, int other, int bound) {
+  int draw(Purpose purpose, int one, int other, int bound) {
     return (int)
         Long.remainderUnsigned(
-            mix(mix(mix(seed) + lot.ordinal()) + ((long) one << 32 | other)), bound);
+            mix(mix(mix(seed) + purpose.ordinal()) + ((long) one << 32 | other)), bound);
   }
 
   private static long mix(long value) {
     return new SplittableRandom(value).nextLong();
   }
 
-  private static boolean touches(long publishedMs, long fromMs, long untilMs) {
+  private static boolean overlaps(long publishedMs, long fromMs, long untilMs) {
     return publishedMs + DEADLINE_MS > fromMs && publishedMs < untilMs + SETTLE_MS;
   }
 
@@ -258,23 +278,23 @@ final class Scenario {
     return ms;
   }
 
-  static double number(Config file, String key, double least, int most) {
+  static double number(Config file, String key, double min, int max) {
     double value = file.getDouble(key);
     require(
-        value >= least && value <= most,
+        value >= min && value <= max,
         key
-            + " is from "
-            + BigDecimal.valueOf(least).stripTrailingZeros().toPlainString()
+            + " must be from "
+            + BigDecimal.valueOf(min).stripTrailingZeros().toPlainString()
             + " to "
-            + most
+            + max
             + ", not "
             + file.getString(key));
     return value;
   }
 
-  static void require(boolean holds, String rule) {
-    if (!holds) {
-      throw new IllegalArgumentException(rule);
+  static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new IllegalArgumentException(message);
     }
   }
 }

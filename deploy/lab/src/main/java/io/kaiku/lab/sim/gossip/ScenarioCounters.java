@@ -6,59 +6,67 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** What the peers of a shard have counted. Nothing but sums, so shards are added in any order. */
+/** The counters of one shard. They are plain sums, so shards can be merged in any order. */
 final class ScenarioCounters {
-  /** Each is a row of numbers; most have only one. */
-  enum Of {
-    DUE,
+  /** The counters. Each is an array; those without a documented index use only element 0. */
+  enum Counter {
+    EXPECTED,
     COPIES,
     CONTROL_BYTES,
     FIRST_COPIES,
     EXCHANGE_DIALS,
-    /** By milliseconds after the publish. */
+    /** Deliveries, indexed by latency in milliseconds. */
     LATENCY,
-    /** Deliveries and their milliseconds, by the second of the publish. */
+    /**
+     * Deliveries, indexed by the second of the publish. {@code DELAY} sums their latencies in the
+     * same way.
+     */
     DELIVERIES,
     DELAY,
-    /** By the links that were crossed. */
+    /** Deliveries, indexed by hop count. */
     HOPS,
-    /** By the data centre that sends, times their number, and the one that receives. */
+    /** Copies between data centres, indexed by {@code sender * dataCentres + receiver}. */
     CROSSINGS,
-    /** Members of the meshes of victims at their heartbeats, by the second. */
+    /**
+     * The mesh sizes of victims at their heartbeats, indexed by second. {@code SYBILS_IN_MESH}
+     * counts the sybils among them.
+     */
     MESH,
     SYBILS_IN_MESH,
-    /** By the ordinal of a refusal. */
-    REFUSED
+    /** Rejected input, indexed by the ordinal of the reason. */
+    REJECTED
   }
 
-  private final Map<Of, long[]> rows = new EnumMap<>(Of.class);
+  private final Map<Counter, long[]> rows = new EnumMap<>(Counter.class);
 
-  void add(Of what, int at, long amount) {
-    long[] row = rows.get(what);
+  void add(Counter counter, int at, long amount) {
+    long[] row = rows.get(counter);
     if (row == null || at >= row.length) {
-      row = Arrays.copyOf(row(what), at + 1);
-      rows.put(what, row);
+      row = Arrays.copyOf(row(counter), at + 1);
+      rows.put(counter, row);
     }
     row[at] += amount;
   }
 
-  long[] row(Of what) {
-    return rows.getOrDefault(what, new long[0]);
+  long[] row(Counter counter) {
+    return rows.getOrDefault(counter, new long[0]);
   }
 
-  long at(Of what, int at) {
-    return at < row(what).length ? row(what)[at] : 0;
+  long at(Counter counter, int at) {
+    return at < row(counter).length ? row(counter)[at] : 0;
   }
 
-  long total(Of what) {
-    return Arrays.stream(row(what)).sum();
+  long total(Counter counter) {
+    return Arrays.stream(row(counter)).sum();
   }
 
-  /** The first place up to which a row has this share of its total. */
-  int quantile(Of what, double share) {
-    long left = (long) Math.ceil(share * (double) total(what));
+  /**
+   * Returns the lowest index at which a counter's cumulative sum reaches this share of its total.
+   */
+  int quantile(Counter counter, double share) {
+    long left = (long) Math.ceil(share * (double) total(counter));
     int at = 0;
-    for (long amount : row(what)) {
+    for (long amount : row(counter)) {
       left -= amount;
       if (left <= 0) {
         break;
@@ -71,25 +79,25 @@ final class ScenarioCounters {
   byte[] encoded() {
     var out =
         ByteBuffer.allocate(
-            Stream.of(Of.values())
-                .mapToInt(what -> Integer.BYTES + Long.BYTES * row(what).length)
+            Stream.of(Counter.values())
+                .mapToInt(counter -> Integer.BYTES + Long.BYTES * row(counter).length)
                 .sum());
-    for (Of what : Of.values()) {
-      out.putInt(row(what).length);
-      Arrays.stream(row(what)).forEach(out::putLong);
+    for (Counter counter : Counter.values()) {
+      out.putInt(row(counter).length);
+      Arrays.stream(row(counter)).forEach(out::putLong);
     }
     return out.array();
   }
 
   void addEncoded(byte[] other) {
     var in = ByteBuffer.wrap(other);
-    for (Of what : Of.values()) {
+    for (Counter counter : Counter.values()) {
       int length = in.getInt();
       if (length > 0) {
-        add(what, length - 1, 0);
+        add(counter, length - 1, 0);
       }
       for (int at = 0; at < length; at++) {
-        add(what, at, in.getLong());
+        add(counter, at, in.getLong());
       }
     }
   }

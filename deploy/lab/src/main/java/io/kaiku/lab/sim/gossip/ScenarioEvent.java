@@ -6,22 +6,27 @@ import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.kernel.machine.In;
 
-/** What can happen to a simulated peer. Only the first two travel between peers. */
+/**
+ * An event that the simulator delivers to a peer. Only {@link Frame} and {@link Signal} travel
+ * between peers.
+ */
 sealed interface ScenarioEvent {
-  /** An RPC; {@code hops} is how many links its message has crossed with this one. */
+  /**
+   * An RPC. {@code hops} is the number of links that its message has crossed, including this one.
+   */
   record Frame(Rpc rpc, int hops) implements ScenarioEvent {}
 
-  /** What becomes of a connection. */
+  /** A change in the state of a connection. */
   enum Signal implements ScenarioEvent {
     DIALED,
     ACCEPTED,
     CLOSED
   }
 
-  /** An input for one life of its router. */
+  /** An input for one incarnation of the peer's router. It is ignored after a restart. */
   record Input(Gossipsub router, In<GossipsubCommand, Rpc, GossipsubTimer> in)
       implements ScenarioEvent {}
 
-  /** Something that it has planned. */
-  record Plan(Runnable action) implements ScenarioEvent {}
+  /** An action that the peer has scheduled for itself. */
+  record Task(Runnable action) implements ScenarioEvent {}
 }

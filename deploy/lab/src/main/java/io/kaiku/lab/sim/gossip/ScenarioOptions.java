@@ -25,7 +25,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code kaiku sim SCENARIO}. */
+/**
+ * The options of {@code kaiku sim SCENARIO}. Loads a gossipsub scenario, runs it and prints the
+ * report.
+ */
 public final class ScenarioOptions {
   static final String NAMES =
       "steady, data-centres, churn, partition, loss, mixed-bandwidth, slow-consumers,"
@@ -37,33 +40,36 @@ public final class ScenarioOptions {
   @Parameters(
       arity = "0..1",
       paramLabel = "SCENARIO",
-      description = "Of gossipsub: a file, or one of " + NAMES + ".")
+      description = "A gossipsub scenario: a file, or one of " + NAMES + ".")
   private @Nullable String scenario;
 
   @Option(
       names = "--peers",
       paramLabel = "N",
       split = ",",
-      description = "Honest peers; with several numbers, the time to the last delivery is fitted.")
+      description =
+          "Number of honest peers. With several values, also fit the time of the last delivery to"
+              + " the network size.")
   private List<Integer> peers = new ArrayList<>();
 
-  @Option(names = "--messages", paramLabel = "N", description = "How many are published.")
+  @Option(names = "--messages", paramLabel = "N", description = "Number of messages to publish.")
   private @Nullable Integer messages;
 
   @Option(
       names = "--seed",
       paramLabel = "S",
       defaultValue = "1",
-      description = "All choices follow from it (default: ${DEFAULT-VALUE}).")
+      description = "The random seed (default: ${DEFAULT-VALUE}).")
   private long seed;
 
   @Option(
       names = "--set",
       paramLabel = "KEY=VALUE",
-      description = "Change the scenario, such as loss=0.05 or gossipsub.mesh.d-eager=3.")
-  private List<String> changes = new ArrayList<>();
+      description =
+          "Override a key of the scenario, such as loss=0.05 or gossipsub.mesh.d-eager=3.")
+  private List<String> overrides = new ArrayList<>();
 
-  @Option(names = "--svg", paramLabel = "FILE", description = "Write a plot there.")
+  @Option(names = "--svg", paramLabel = "FILE", description = "Write a plot to this SVG file.")
   private @Nullable Path svg;
 
   @Option(
@@ -71,22 +77,29 @@ public final class ScenarioOptions {
       paramLabel = "HOST:PORT",
       split = ",",
       description =
-          "Spread the run over processes at these addresses, each started with the same arguments"
-              + " and its own --member. They trust whoever reaches them.")
+          "Distribute the run over processes at these addresses, each started with the same"
+              + " arguments and its own --member. Connections are not authenticated, so use a"
+              + " trusted network.")
   private List<String> cluster = new ArrayList<>();
 
-  @Option(names = "--member", paramLabel = "I", description = "Which of them this is, from 0.")
+  @Option(
+      names = "--member",
+      paramLabel = "I",
+      description = "The zero-based index of this process in --cluster.")
   private int member;
 
-  @Mixin private final OutputOptions console = new OutputOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  /** Runs it; fails unless every delivery was made, 99 of 100 within 6 s. */
+  /**
+   * Runs the scenario and returns the exit code, which indicates failure unless all deliveries were
+   * made with a p99 of at most 6 s.
+   */
   public int run() throws IOException {
     if (scenario == null) {
       throw new CommandException(
-          ExitCode.USAGE, "say what to simulate: dht, a file, or one of " + NAMES);
+          ExitCode.USAGE, "specify what to simulate: dht, a scenario file, or one of " + NAMES);
     }
-    Logging.begin();
+    Logging.initialize();
     try {
       return run(scenario);
     } catch (ConfigException | IllegalArgumentException e) {
@@ -100,18 +113,18 @@ public final class ScenarioOptions {
     Config file =
         read(
             name,
-            String.join("\n", changes) + (messages == null ? "" : "\nmessages = " + messages));
+            String.join("\n", overrides) + (messages == null ? "" : "\nmessages = " + messages));
     List<ScenarioReport> reports = new ArrayList<>();
-    try (SimCluster crew = cluster.isEmpty() ? null : new SimCluster(cluster, member)) {
+    try (SimCluster processes = cluster.isEmpty() ? null : new SimCluster(cluster, member)) {
       for (int size : peers.isEmpty() ? List.of(file.getInt("peers")) : peers) {
         var sized =
             new Scenario(name, file.withValue("peers", ConfigValueFactory.fromAnyRef(size)), seed);
         var report =
             new ScenarioReport(
                 sized,
-                new GossipSimulation(sized, Runtime.getRuntime().availableProcessors(), crew)
+                new GossipSimulation(sized, Runtime.getRuntime().availableProcessors(), processes)
                     .run());
-        console.output().event(report.document(), report::text);
+        outputOptions.output().event(report.document(), report::text);
         reports.add(report);
       }
     }
@@ -120,7 +133,7 @@ public final class ScenarioOptions {
           LinearFit.of(
               reports.stream().mapToDouble(report -> depth(report.scenario())).toArray(),
               reports.stream().mapToDouble(report -> report.latencyMs(1)).toArray());
-      console
+      outputOptions
           .output()
           .event(
               JsonFields.document().put("lastDeliveryMsByLogNOverLogD", fit.document()),
@@ -136,29 +149,32 @@ public final class ScenarioOptions {
     return StrictMath.log(scenario.honest) / StrictMath.log(scenario.router.mesh().d());
   }
 
-  /** What a scenario does not say is as in {@code steady}. */
-  static Config read(String name, String changes) {
-    boolean ours = List.of(NAMES.split(", ")).contains(name);
+  /**
+   * Loads a scenario and applies overrides. Keys that it does not set are taken from {@code
+   * steady}.
+   */
+  static Config read(String name, String overrides) {
+    boolean isBuiltIn = List.of(NAMES.split(", ")).contains(name);
     Scenario.require(
-        ours || Files.isRegularFile(Path.of(name)),
-        name + " is no file, and none of dht, " + NAMES);
-    Config said =
-        ConfigFactory.parseString(changes)
-            .withFallback(ours ? builtIn(name) : fromFile(Path.of(name)));
+        isBuiltIn || Files.isRegularFile(Path.of(name)),
+        name + " is neither a file nor one of dht, " + NAMES);
+    Config given =
+        ConfigFactory.parseString(overrides)
+            .withFallback(isBuiltIn ? builtIn(name) : fromFile(Path.of(name)));
     Config defaults =
         builtIn("steady")
             .withFallback(
                 ConfigFactory.defaultReference().getConfig("kaiku").withOnlyPath("gossipsub"));
-    Config all = said.withFallback(defaults).resolve();
+    Config all = given.withFallback(defaults).resolve();
     List<String> keys = defaults.entrySet().stream().map(Map.Entry::getKey).sorted().toList();
     for (var setting : all.entrySet()) {
       if (!keys.contains(setting.getKey())) {
         throw new IllegalArgumentException(
-            "a scenario has no "
+            "unknown scenario key "
                 + setting.getKey()
                 + Spelling.closestMatch(setting.getKey(), keys)
-                    .map(meant -> "; did you mean " + meant + "?")
-                    .orElse("; steady.conf has all keys"));
+                    .map(suggestion -> "; did you mean " + suggestion + "?")
+                    .orElse("; steady.conf lists all keys"));
       }
     }
     return all;
@@ -168,8 +184,7 @@ public final class ScenarioOptions {
     try {
       return ConfigFile.parse(file);
     } catch (IOException e) {
-      throw new IllegalArgumentException(
-          "the file " + file + " cannot be used: " + TextReader.describe(e), e);
+      throw new IllegalArgumentException("cannot load " + file + ": " + TextReader.describe(e), e);
     }
   }
 

@@ -18,11 +18,11 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
-import io.kaiku.lab.sim.gossip.ScenarioCounters.Of;
+import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Input;
-import io.kaiku.lab.sim.gossip.ScenarioEvent.Plan;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
+import io.kaiku.lab.sim.gossip.ScenarioEvent.Task;
 import io.kaiku.simkit.Shard;
 import io.kaiku.simkit.Shard.Envelope;
 import java.nio.ByteBuffer;
@@ -37,23 +37,23 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One simulated peer: the production router, and in place of its shell a processor that verifies
- * one signature at a time and an uplink that sends one message at a time. It checks the invariants
- * as it goes.
+ * One peer of a gossipsub scenario. It runs the production router with a model of its host: a CPU
+ * that verifies one signature at a time, and an uplink that sends one message at a time. It also
+ * checks the router's invariants.
  */
 final class ScenarioPeer implements LinkStatus {
-  /** Stands for a signed peer record. */
+  /** A placeholder of the size of a signed peer record. */
   static final Bytes RECORD = Bytes.wrap(new byte[200]);
 
   private static final Bytes KEY = Bytes.wrap(new byte[36]);
   private static final Bytes SIGNATURE = Bytes.wrap(new byte[64]);
 
-  /** What SHA-512 takes in. */
-  private static final int HASHED_BYTES_A_MICRO = 500;
+  /** The modelled throughput of SHA-512. */
+  private static final int HASHED_BYTES_PER_MICRO = 500;
 
   private final Scenario scenario;
   private final Shard<ScenarioEvent> shard;
-  private final ScenarioCounters sums;
+  private final ScenarioCounters counters;
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox;
   private final int self;
   private final boolean honest;
@@ -63,14 +63,14 @@ final class ScenarioPeer implements LinkStatus {
   private final Deque<Queued> uplink = new ArrayDeque<>(0);
   private final PeerExchangeBudget budget = new PeerExchangeBudget(0);
 
-  /** For each message: 0 until it has come, then one more than the links that it has crossed. */
+  /** For each message: 0 until it is received, then its hop count plus one. */
   private final byte[] hops;
 
   private final BitSet delivered = new BitSet();
   private @Nullable Gossipsub router;
   private Bytes lastId = Bytes.EMPTY;
   private long nowMicros;
-  private long letters;
+  private long sequence;
   private long verifyingUntilMicros;
   private boolean sending;
 
@@ -80,48 +80,49 @@ final class ScenarioPeer implements LinkStatus {
       Scenario scenario,
       int self,
       Shard<ScenarioEvent> shard,
-      ScenarioCounters sums,
+      ScenarioCounters counters,
       Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox) {
     this.scenario = scenario;
     this.self = self;
     this.shard = shard;
-    this.sums = sums;
+    this.counters = counters;
     this.outbox = outbox;
     this.honest = self < scenario.honest;
     this.random =
         new SplittableRandom(
-            (long) scenario.draw(Scenario.Lot.MACHINE, self, 0, Integer.MAX_VALUE) << 32 | self);
+            (long) scenario.draw(Scenario.Purpose.MACHINE, self, 0, Integer.MAX_VALUE) << 32
+                | self);
     this.author = new MessageAuthor(scenario.id(self).bytes(), KEY, signed -> SIGNATURE, 1L << 60);
     this.hops = new byte[scenario.messages];
-    plan();
+    schedule();
   }
 
-  private void plan() {
+  private void schedule() {
     atMs(0, this::start);
     atMs(
         (honest ? scenario.connectMs : scenario.attack.connectMs()) + random.nextInt(1_000),
         this::dialContacts);
     atMs(scenario.attack.connectMs(), () -> scenario.lures(self).forEach(this::dial));
-    atMs(scenario.diesMs(self), this::die);
-    if (scenario.partedMs < scenario.healedMs) {
+    atMs(scenario.crashTimeMs(self), this::crash);
+    if (scenario.partitionStartMs < scenario.partitionEndMs) {
       atMs(
-          scenario.partedMs,
+          scenario.partitionStartMs,
           () ->
               List.copyOf(connected).stream()
-                  .filter(other -> scenario.isApart(self, other, nowMs()))
+                  .filter(other -> scenario.isPartitioned(self, other, nowMs()))
                   .forEach(this::down));
-      atMs(scenario.healedMs, this::dialContacts);
+      atMs(scenario.partitionEndMs, this::dialContacts);
     }
     for (int i = 0; i < scenario.messages; i++) {
       int message = i;
-      sums.add(Of.DUE, 0, scenario.isDue(self, message) ? 1 : 0);
+      counters.add(Counter.EXPECTED, 0, scenario.isExpected(self, message) ? 1 : 0);
       if (message % scenario.publishers == self) {
-        post(self, scenario.publishedMicros(message), new Plan(() -> publish(message)));
+        post(self, scenario.publishedMicros(message), new Task(() -> publish(message)));
       }
     }
   }
 
-  void read(Envelope<ScenarioEvent> letter) {
+  void onEvent(Envelope<ScenarioEvent> letter) {
     nowMicros = letter.atMicros();
     int from = letter.from();
     switch (letter.body()) {
@@ -134,7 +135,7 @@ final class ScenarioPeer implements LinkStatus {
           }
         }
       }
-      case Plan plan -> plan.action().run();
+      case Task schedule -> schedule.action().run();
       case Signal.DIALED -> up(from, Direction.INBOUND);
       case Signal.ACCEPTED -> up(from, Direction.OUTBOUND);
       case Signal.CLOSED -> down(from);
@@ -156,7 +157,7 @@ final class ScenarioPeer implements LinkStatus {
     return RECORD;
   }
 
-  // Life and connections.
+  // Life cycle and connections
 
   private void start() {
     GossipsubConfig config =
@@ -165,22 +166,24 @@ final class ScenarioPeer implements LinkStatus {
             : scenario.router.withDataCentre(scenario.dataCentre(self));
     router =
         new Gossipsub(
-            scenario.id(self), honest ? config : SybilAttack.greedy(config), this, random);
+            scenario.id(self), honest ? config : SybilAttack.routerConfig(config), this, random);
     boolean farmed = honest && scenario.attack.spam() == SybilAttack.Spam.LAUNDER;
     handle(
         new In.Do<>(
             new GossipsubCommand.Subscribe(
-                farmed ? List.of(Scenario.TOPIC, Scenario.FARM) : List.of(Scenario.TOPIC))));
+                farmed
+                    ? List.of(Scenario.TOPIC, Scenario.FARMING_TOPIC)
+                    : List.of(Scenario.TOPIC))));
   }
 
-  private void die() {
+  private void crash() {
     connected.forEach(
-        other -> post(other, nowMicros + 1_000 * Scenario.UNNOTICED_MS, Signal.CLOSED));
+        other -> post(other, nowMicros + 1_000 * Scenario.FAILURE_DETECTION_MS, Signal.CLOSED));
     connected.clear();
     uplink.clear();
     router = null;
     atMs(
-        nowMs() + Scenario.AWAY_MS,
+        nowMs() + Scenario.DOWNTIME_MS,
         () -> {
           start();
           dialContacts();
@@ -198,7 +201,7 @@ final class ScenarioPeer implements LinkStatus {
   }
 
   private void up(int other, Direction direction) {
-    if (router == null || scenario.isApart(self, other, nowMs()) || !connected.add(other)) {
+    if (router == null || scenario.isPartitioned(self, other, nowMs()) || !connected.add(other)) {
       return;
     }
     if (direction == Direction.INBOUND) {
@@ -218,28 +221,29 @@ final class ScenarioPeer implements LinkStatus {
     }
   }
 
-  private void heartbeat(Gossipsub beating) {
+  private void heartbeat(Gossipsub current) {
     if (!honest) {
       for (Rpc rpc : scenario.attack.spam(scenario, author, lastId, nowMs(), random)) {
         connected.forEach(victim -> transmit(victim, new Frame(rpc, 0)));
       }
       return;
     }
-    List<PeerId> mesh = beating.meshOf(Scenario.TOPIC);
+    List<PeerId> mesh = current.meshOf(Scenario.TOPIC);
     check(
         mesh.size() <= scenario.router.mesh().dHigh() + scenario.router.mesh().d(),
-        "its mesh is too large after a heartbeat");
+        "the mesh is too large after a heartbeat");
     for (PeerId member : mesh) {
       int other = Scenario.numberOf(member.bytes());
-      check(connected.contains(other), "a peer of its mesh is not connected");
+      check(connected.contains(other), "a mesh peer is not connected");
       if (self < scenario.attack.victims()) {
-        sums.add(Of.MESH, (int) (nowMs() / 1_000), 1);
-        sums.add(Of.SYBILS_IN_MESH, (int) (nowMs() / 1_000), other < scenario.honest ? 0 : 1);
+        counters.add(Counter.MESH, (int) (nowMs() / 1_000), 1);
+        counters.add(
+            Counter.SYBILS_IN_MESH, (int) (nowMs() / 1_000), other < scenario.honest ? 0 : 1);
       }
     }
   }
 
-  // Messages.
+  // Messages
 
   private void publish(int number) {
     Bytes data = Bytes.wrap(ByteBuffer.allocate(scenario.size(number)).putInt(number).array());
@@ -260,12 +264,12 @@ final class ScenarioPeer implements LinkStatus {
         int number = message.data().beInt(0);
         if (hops[number] == 0) {
           hops[number] = (byte) Math.min(Byte.MAX_VALUE, frame.hops() + 1);
-          sums.add(Of.FIRST_COPIES, 0, honest ? 1 : 0);
+          counters.add(Counter.FIRST_COPIES, 0, honest ? 1 : 0);
         }
-        sums.add(Of.COPIES, 0, honest ? 1 : 0);
-        int places = scenario.dataCentres;
-        if (places > 0) {
-          sums.add(Of.CROSSINGS, from % places * places + self % places, 1);
+        counters.add(Counter.COPIES, 0, honest ? 1 : 0);
+        int dataCentres = scenario.dataCentres;
+        if (dataCentres > 0) {
+          counters.add(Counter.CROSSINGS, from % dataCentres * dataCentres + self % dataCentres, 1);
         }
       }
     }
@@ -280,70 +284,73 @@ final class ScenarioPeer implements LinkStatus {
   private void perform(Out<Rpc, GossipsubTimer, GossipsubEvent> effect) {
     switch (effect) {
       case Out.Send(PeerId to, Rpc rpc) -> send(Scenario.numberOf(to.bytes()), rpc);
-      case Out.Emit(GossipsubEvent event) -> told(event);
+      case Out.Emit(GossipsubEvent event) -> onRouterEvent(event);
       case Out.After(long delayMs, GossipsubTimer timer) ->
           post(
               self,
               nowMicros + 1_000 * delayMs,
               new Input(Objects.requireNonNull(router), new In.Fired<>(timer)));
-      default -> check(false, "it wants " + effect);
+      default -> check(false, "unexpected effect " + effect);
     }
   }
 
   @SuppressWarnings("EnumOrdinal")
-  private void told(GossipsubEvent event) {
+  private void onRouterEvent(GossipsubEvent event) {
     switch (event) {
-      case GossipsubEvent.Validate asked ->
+      case GossipsubEvent.Validate request ->
           afterSignature(
-              asked.message(),
+              request.message(),
               new GossipsubCommand.CompleteValidation(
-                  asked.ticket(),
-                  isForged(asked.message()) ? ValidationResult.FORGED : ValidationResult.ACCEPT));
+                  request.ticket(),
+                  isForged(request.message()) ? ValidationResult.FORGED : ValidationResult.ACCEPT));
       case GossipsubEvent.Delivered(Bytes id, GossipMessage message, PeerId from) ->
           deliver(id, message);
       case GossipsubEvent.Dropped refused ->
-          sums.add(Of.REFUSED, refused.reason().ordinal(), honest ? refused.count() : 0);
+          counters.add(Counter.REJECTED, refused.reason().ordinal(), honest ? refused.count() : 0);
       case GossipsubEvent.IDontWantReceived(PeerId by, Bytes id) -> {
         if (sending) {
           uplink.removeIf(
-              one ->
-                  one.to == Scenario.numberOf(by.bytes())
-                      && id.equals(one.frame.rpc().messageId()));
+              queued ->
+                  queued.to == Scenario.numberOf(by.bytes())
+                      && id.equals(queued.frame.rpc().messageId()));
         }
       }
       case GossipsubEvent.PeersExchanged exchanged ->
-          exchanged.peers().forEach(named -> follow(Scenario.numberOf(named.peerId())));
+          exchanged
+              .peers()
+              .forEach(
+                  exchangedPeer -> dialExchangedPeer(Scenario.numberOf(exchangedPeer.peerId())));
       case GossipsubEvent.PublishRejected refused -> check(false, refused.reason());
       default -> {}
     }
   }
 
   private void deliver(Bytes id, GossipMessage message) {
-    check(!isForged(message), "it has delivered a forgery");
+    check(!isForged(message), "a forged message was delivered");
     if (!isEvent(message)) {
       return;
     }
     int number = message.data().beInt(0);
-    check(!delivered.get(number), "it has delivered a message twice");
+    check(!delivered.get(number), "a message was delivered twice");
     delivered.set(number);
     lastId = id;
-    if (scenario.isDue(self, number)) {
+    if (scenario.isExpected(self, number)) {
       long publishedMicros = scenario.publishedMicros(number);
       int ms = (int) ((nowMicros - publishedMicros) / 1_000);
-      sums.add(Of.LATENCY, ms, 1);
-      sums.add(Of.DELIVERIES, (int) (publishedMicros / 1_000_000), 1);
-      sums.add(Of.DELAY, (int) (publishedMicros / 1_000_000), ms);
-      sums.add(Of.HOPS, hops[number] - 1, 1);
+      counters.add(Counter.LATENCY, ms, 1);
+      counters.add(Counter.DELIVERIES, (int) (publishedMicros / 1_000_000), 1);
+      counters.add(Counter.DELAY, (int) (publishedMicros / 1_000_000), ms);
+      counters.add(Counter.HOPS, hops[number] - 1, 1);
     }
   }
 
-  private void follow(int named) {
+  private void dialExchangedPeer(int exchangedPeer) {
     if (honest
-        && !connected.contains(named)
+        && !connected.contains(exchangedPeer)
         && budget.tryVerify(nowMs())
-        && budget.tryDial(List.of(scenario.address(named)), nowMs())) {
-      sums.add(Of.EXCHANGE_DIALS, 0, 1);
-      dial(named);
+        && budget.tryDial(List.of(scenario.address(exchangedPeer)), nowMs())) {
+      counters.add(Counter.EXCHANGE_DIALS, 0, 1);
+      dial(exchangedPeer);
     }
   }
 
@@ -351,36 +358,39 @@ final class ScenarioPeer implements LinkStatus {
     long micros =
         message.signature() == null
             ? 0
-            : scenario.verifyMicros + message.data().size() / HASHED_BYTES_A_MICRO;
+            : scenario.verifyMicros + message.data().size() / HASHED_BYTES_PER_MICRO;
     verifyingUntilMicros = Math.max(nowMicros, verifyingUntilMicros) + micros;
     post(self, verifyingUntilMicros, new Input(Objects.requireNonNull(router), new In.Do<>(then)));
   }
 
-  /** Only messages wait for the uplink; what changes the state of a link is never lost. */
+  /**
+   * Sends an RPC. Only RPCs with messages queue for the uplink, and control RPCs that change the
+   * state of a link are never lost.
+   */
   private void send(int to, Rpc rpc) {
     int controlBytes = rpc.size();
-    int crossed = 0;
+    int hopCount = 0;
     for (GossipMessage message : rpc.messages()) {
       controlBytes -= message.encodedSize();
       if (isEvent(message)) {
         int number = message.data().beInt(0);
-        crossed = Math.max(crossed, hops[number]);
+        hopCount = Math.max(hopCount, hops[number]);
         if (!honest && scenario.attack.drops(number % scenario.publishers, nowMs(), random)) {
           return;
         }
       }
     }
-    check(controlBytes <= 16 << 10, "it sends more control in one RPC than rust-libp2p reads");
-    sums.add(Of.CONTROL_BYTES, 0, honest ? controlBytes : 0);
+    check(controlBytes <= 16 << 10, "the control part of an RPC exceeds the limit of rust-libp2p");
+    counters.add(Counter.CONTROL_BYTES, 0, honest ? controlBytes : 0);
     if (scenario.loss > 0
         && rpc.priority() != Rpc.Priority.CONTROL
         && random.nextDouble() < scenario.loss) {
       return;
     }
     if (scenario.megabits(self) == 0 || rpc.messages().isEmpty()) {
-      transmit(to, new Frame(rpc, crossed));
+      transmit(to, new Frame(rpc, hopCount));
     } else {
-      uplink.add(new Queued(to, new Frame(rpc, crossed), nowMicros));
+      uplink.add(new Queued(to, new Frame(rpc, hopCount), nowMicros));
       if (!sending) {
         sendNext();
       }
@@ -388,14 +398,15 @@ final class ScenarioPeer implements LinkStatus {
   }
 
   private void sendNext() {
-    uplink.removeIf(one -> nowMicros - one.sinceMicros > 1_000 * one.frame.rpc().priority().ttlMs);
+    uplink.removeIf(
+        queued -> nowMicros - queued.sinceMicros > 1_000 * queued.frame.rpc().priority().ttlMs);
     Queued next = uplink.poll();
     sending = next != null;
     if (next != null) {
       post(
           self,
           nowMicros + 8L * next.frame.rpc().size() / scenario.megabits(self),
-          new Plan(
+          new Task(
               () -> {
                 transmit(next.to, next.frame);
                 sendNext();
@@ -403,25 +414,28 @@ final class ScenarioPeer implements LinkStatus {
     }
   }
 
-  private void transmit(int to, ScenarioEvent what) {
-    post(to, nowMicros + scenario.latencyMicros(self, to), what);
+  private void transmit(int to, ScenarioEvent body) {
+    post(to, nowMicros + scenario.latencyMicros(self, to), body);
   }
 
   private void atMs(long atMs, Runnable action) {
     if (atMs <= scenario.endMs()) {
-      post(self, 1_000 * atMs, new Plan(action));
+      post(self, 1_000 * atMs, new Task(action));
     }
   }
 
-  private void post(int to, long atMicros, ScenarioEvent what) {
-    shard.send(new Envelope<>(atMicros, self, letters++, to, what));
+  private void post(int to, long atMicros, ScenarioEvent body) {
+    shard.send(new Envelope<>(atMicros, self, sequence++, to, body));
   }
 
   private long nowMs() {
     return nowMicros / 1_000;
   }
 
-  /** Whether it is one of the scenario's, whose payload begins with its number. */
+  /**
+   * Returns whether this is a message of the scenario, whose payload starts with its sequence
+   * number.
+   */
   private static boolean isEvent(GossipMessage message) {
     return !message.data().isEmpty();
   }
@@ -430,17 +444,17 @@ final class ScenarioPeer implements LinkStatus {
     return !isEvent(message) && message.topic().equals(Scenario.TOPIC);
   }
 
-  private void check(boolean holds, String otherwise) {
-    if (!holds) {
+  private void check(boolean invariant, String violation) {
+    if (!invariant) {
       throw new IllegalStateException(
           "peer "
               + self
-              + " breaks an invariant at "
+              + " violated an invariant at "
               + nowMs()
-              + " ms with the seed "
+              + " ms with seed "
               + scenario.seed
               + ": "
-              + otherwise);
+              + violation);
     }
   }
 }

@@ -2,7 +2,7 @@ package io.kaiku.lab.sim.gossip;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
-import io.kaiku.lab.sim.gossip.ScenarioCounters.Of;
+import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -13,31 +13,39 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * What came of a scenario: as JSON, as text, and as a plot. Nothing in it depends on the machine.
+ * Formats the results of a scenario as JSON, text or an SVG plot. The results do not depend on the
+ * host machine.
  */
-record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
-  /** The criterion of the evaluation of gossipsub v1.1. */
+record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
+  /**
+   * Returns whether all expected deliveries were made with a p99 of at most 6 s, the criterion of
+   * the gossipsub v1.1 evaluation report.
+   */
   boolean passed() {
-    return sums.total(Of.LATENCY) == sums.total(Of.DUE) && latencyMs(0.99) <= Scenario.DEADLINE_MS;
+    return counters.total(Counter.LATENCY) == counters.total(Counter.EXPECTED)
+        && latencyMs(0.99) <= Scenario.DEADLINE_MS;
   }
 
   int latencyMs(double share) {
-    return sums.quantile(Of.LATENCY, share);
+    return counters.quantile(Counter.LATENCY, share);
   }
 
-  double copies() {
-    return ratio(sums.total(Of.COPIES), sums.total(Of.FIRST_COPIES));
+  double copiesPerDelivery() {
+    return ratio(counters.total(Counter.COPIES), counters.total(Counter.FIRST_COPIES));
   }
 
-  /** Copies of one message between each pair of data centres, in both directions together. */
-  Map<String, Double> crossings() {
+  /**
+   * Returns the mean copies per message between each pair of data centres, counting both
+   * directions.
+   */
+  Map<String, Double> copiesBetweenDataCentres() {
     Map<String, Double> pairs = new LinkedHashMap<>();
-    int places = scenario.dataCentres;
-    for (int one = 0; one < places; one++) {
-      for (int other = one + 1; other < places; other++) {
+    int dataCentres = scenario.dataCentres;
+    for (int one = 0; one < dataCentres; one++) {
+      for (int other = one + 1; other < dataCentres; other++) {
         long copies =
-            sums.at(Of.CROSSINGS, one * places + other)
-                + sums.at(Of.CROSSINGS, other * places + one);
+            counters.at(Counter.CROSSINGS, one * dataCentres + other)
+                + counters.at(Counter.CROSSINGS, other * dataCentres + one);
         pairs.put(
             scenario.dataCentre(one) + "-" + scenario.dataCentre(other),
             ratio(copies, scenario.messages));
@@ -46,37 +54,42 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
     return pairs;
   }
 
-  /** Copies of one message that enter each data centre but its own. */
-  double entries() {
+  /** Returns the mean copies per message that enter each data centre other than the publisher's. */
+  double copiesPerDataCentre() {
     return rounded(
-        crossings().values().stream().mapToDouble(copies -> copies).sum()
+        copiesBetweenDataCentres().values().stream().mapToDouble(copies -> copies).sum()
             / Math.max(1, scenario.dataCentres - 1));
   }
 
-  /** The share of sybils in the meshes of their victims, each second up to the last publish. */
+  /**
+   * Returns the share of sybils in their victims' meshes, for each second up to the last publish.
+   */
   List<Double> sybilShares() {
-    return bySecond(Of.SYBILS_IN_MESH, Of.MESH);
+    return bySecond(Counter.SYBILS_IN_MESH, Counter.MESH);
   }
 
-  /** The mean latency of what was published in each second: it shows an attack, and its end. */
+  /**
+   * Returns the mean latency of the messages published in each second, which shows when an attack
+   * starts and ends.
+   */
   List<Double> meanLatenciesMs() {
-    return bySecond(Of.DELAY, Of.DELIVERIES);
+    return bySecond(Counter.DELAY, Counter.DELIVERIES);
   }
 
-  private List<Double> bySecond(Of part, Of whole) {
+  private List<Double> bySecond(Counter part, Counter whole) {
     return IntStream.rangeClosed(
             0, (int) (scenario.publishedMicros(scenario.messages - 1) / 1_000_000))
-        .mapToObj(second -> ratio(sums.at(part, second), sums.at(whole, second)))
+        .mapToObj(second -> ratio(counters.at(part, second), counters.at(whole, second)))
         .toList();
   }
 
   @SuppressWarnings("EnumOrdinal")
-  Map<String, Long> refused() {
+  Map<String, Long> rejections() {
     Map<String, Long> counts = new LinkedHashMap<>();
-    for (DropReason why : DropReason.values()) {
-      long count = sums.at(Of.REFUSED, why.ordinal());
+    for (DropReason reason : DropReason.values()) {
+      long count = counters.at(Counter.REJECTED, reason.ordinal());
       if (count > 0) {
-        counts.put(why.name().toLowerCase(Locale.ROOT), count);
+        counts.put(reason.name().toLowerCase(Locale.ROOT), count);
       }
     }
     return counts;
@@ -91,8 +104,8 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
             .put("sybils", scenario.attack.sybils())
             .put("messages", scenario.messages)
             .put("passed", passed())
-            .put("due", sums.total(Of.DUE))
-            .put("delivered", sums.total(Of.LATENCY))
+            .put("due", counters.total(Counter.EXPECTED))
+            .put("delivered", counters.total(Counter.LATENCY))
             .put(
                 "latencyMs",
                 JsonFields.document()
@@ -101,14 +114,14 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
                     .put("p99", latencyMs(0.99))
                     .put("max", latencyMs(1)))
             .put("meanLatencyMsBySecond", meanLatenciesMs())
-            .put("copiesPerDelivery", copies())
-            .put("medianHop", sums.quantile(Of.HOPS, 0.5))
-            .put("lastHop", sums.quantile(Of.HOPS, 1))
+            .put("copiesPerDelivery", copiesPerDelivery())
+            .put("medianHop", counters.quantile(Counter.HOPS, 0.5))
+            .put("lastHop", counters.quantile(Counter.HOPS, 1))
             .put("controlBytesPerDelivery", controlBytes())
-            .put("exchangeDials", sums.total(Of.EXCHANGE_DIALS))
-            .put("refused", refused())
-            .put("copiesPerPairOfDataCentres", crossings())
-            .put("copiesIntoEachDataCentre", entries());
+            .put("exchangeDials", counters.total(Counter.EXCHANGE_DIALS))
+            .put("refused", rejections())
+            .put("copiesPerPairOfDataCentres", copiesBetweenDataCentres())
+            .put("copiesIntoEachDataCentre", copiesPerDataCentre());
     return scenario.attack.sybils() == 0
         ? all
         : all.put("sybilShareOfMeshesBySecond", sybilShares());
@@ -122,31 +135,31 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
   delivered      %d of %d: %s
   latency        p50 %d ms, p90 %d, p99 %d, max %d
   hops           median %d, last %d
-  a delivery     %.3f copies, %.0f bytes of control
-  refused        %s
+  per delivery   %.3f copies, %.0f control bytes
+  rejected       %s
 """,
             scenario.name,
             scenario.seed,
             scenario.honest,
             scenario.attack.sybils(),
             scenario.messages,
-            sums.total(Of.LATENCY),
-            sums.total(Of.DUE),
-            passed() ? "passed" : "FAILED (all are due, with p99 <= 6 s)",
+            counters.total(Counter.LATENCY),
+            counters.total(Counter.EXPECTED),
+            passed() ? "passed" : "FAILED (requires all deliveries, with p99 <= 6 s)",
             latencyMs(0.5),
             latencyMs(0.9),
             latencyMs(0.99),
             latencyMs(1),
-            sums.quantile(Of.HOPS, 0.5),
-            sums.quantile(Of.HOPS, 1),
-            copies(),
+            counters.quantile(Counter.HOPS, 0.5),
+            counters.quantile(Counter.HOPS, 1),
+            copiesPerDelivery(),
             controlBytes(),
-            listed(refused()));
+            listed(rejections()));
     if (scenario.dataCentres > 1) {
       text +=
           format(
               "  data centres   %.3f copies enter each; between %s\n",
-              entries(), listed(crossings()));
+              copiesPerDataCentre(), listed(copiesBetweenDataCentres()));
     }
     if (scenario.attack.sybils() > 0) {
       text +=
@@ -157,13 +170,16 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
     return text.stripTrailing();
   }
 
-  /** The share of deliveries over time, and below it that of sybils in meshes. */
+  /**
+   * Plots the cumulative share of deliveries over latency, and below it the share of sybils in
+   * meshes.
+   */
   String svg() {
     List<Double> delivered = new ArrayList<>();
     long sum = 0;
-    for (long count : sums.row(Of.LATENCY)) {
+    for (long count : counters.row(Counter.LATENCY)) {
       sum += count;
-      delivered.add(ratio(sum, sums.total(Of.DUE)));
+      delivered.add(ratio(sum, counters.total(Counter.EXPECTED)));
     }
     boolean attacked = scenario.attack.sybils() > 0;
     return format(
@@ -173,7 +189,7 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
 %s%s</svg>
 """,
         attacked ? 600 : 300,
-        plot(0, "Deliveries, by the time since the publish", "ms", delivered),
+        plot(0, "Deliveries by time since publishing", "ms", delivered),
         attacked ? plot(300, "Sybils in the meshes of their victims", "s", sybilShares()) : "");
   }
 
@@ -201,7 +217,7 @@ record ScenarioReport(Scenario scenario, ScenarioCounters sums) {
   }
 
   private double controlBytes() {
-    return ratio(sums.total(Of.CONTROL_BYTES), sums.total(Of.FIRST_COPIES));
+    return ratio(counters.total(Counter.CONTROL_BYTES), counters.total(Counter.FIRST_COPIES));
   }
 
   private static String listed(Map<String, ?> all) {

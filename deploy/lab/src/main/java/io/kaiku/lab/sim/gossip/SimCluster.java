@@ -23,40 +23,41 @@ import org.apache.pekko.cluster.Cluster;
 import org.apache.pekko.pattern.Patterns;
 
 /**
- * The processes of one simulation, as a Pekko Cluster: it finds them, notices when one is gone, and
- * carries their letters. They go in step, so at most two swaps of each wait here.
+ * Connects the processes of a distributed simulation with Pekko Cluster, which handles membership
+ * and failure detection. The processes run in lockstep, so at most two exchanges per process are
+ * queued here.
  */
 final class SimCluster implements AutoCloseable {
   private static final String SYSTEM = "kaiku-sim";
 
-  /** Below Pekko's largest frame. A shorter chunk is the last of its swap. */
+  /** Smaller than Pekko's maximum frame size. A shorter chunk is the last one of its exchange. */
   private static final int CHUNK_BYTES = 200_000;
 
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private final List<String> members;
-  private final int place;
+  private final int index;
   private final ActorSystem system;
   private final List<BlockingQueue<byte[]>> inboxes = new ArrayList<>();
 
   /**
-   * Listens, and waits for the others.
+   * Joins the cluster and waits until all processes have joined.
    *
-   * @param members host:port of all, in the same order at each
-   * @param place ours among them
+   * @param members the host:port of each process, in the same order in all processes
+   * @param index the index of this process in {@code members}
    */
-  SimCluster(List<String> members, int place) {
+  SimCluster(List<String> members, int index) {
     this.members = members.stream().map(member -> "pekko://" + SYSTEM + "@" + member).toList();
-    this.place = place;
+    this.index = index;
     Scenario.require(
-        members.size() <= Byte.MAX_VALUE && place >= 0 && place < members.size(),
-        "--member is a place in --cluster, from 0; that has at most 127");
+        members.size() <= Byte.MAX_VALUE && index >= 0 && index < members.size(),
+        "--member must be a zero-based index into --cluster, which may list at most 127 processes");
     Scenario.require(
         this.members.stream().allMatch(member -> URI.create(member).getPort() > 0),
-        "--cluster takes HOST:PORT of each process");
+        "--cluster must list the HOST:PORT of each process");
     members.forEach(member -> inboxes.add(new LinkedBlockingQueue<>()));
-    URI own = URI.create(this.members.get(place));
-    Config where =
+    URI own = URI.create(this.members.get(index));
+    Config addresses =
         ConfigFactory.parseMap(
             Map.of(
                 "remote.artery.canonical.hostname",
@@ -71,20 +72,20 @@ final class SimCluster implements AutoCloseable {
         ActorSystem.create(
             SYSTEM,
             ConfigFactory.load(
-                where
+                addresses
                     .atKey("pekko")
-                    .withFallback(ConfigFactory.parseResources(SimCluster.class, "crew.conf"))));
+                    .withFallback(ConfigFactory.parseResources(SimCluster.class, "cluster.conf"))));
     system.actorOf(Props.create(Inbox.class, () -> new Inbox(inboxes)), "inbox");
     var up = new CompletableFuture<Boolean>();
     Cluster.get(system).registerOnMemberUp((Runnable) () -> up.complete(true));
-    if (!up.completeOnTimeout(false, PATIENCE.toSeconds(), TimeUnit.SECONDS).join()) {
+    if (!up.completeOnTimeout(false, TIMEOUT.toSeconds(), TimeUnit.SECONDS).join()) {
       system.terminate();
       throw new IllegalStateException(
-          "not all of " + members + " have come: start each with its own --member");
+          "not all of " + members + " have joined; start each process with its own --member");
     }
   }
 
-  /** Takes chunks, each behind the place of its sender, and confirms them. */
+  /** Receives and acknowledges chunks. The first byte of a chunk is the index of its sender. */
   private static final class Inbox extends AbstractActor {
     private final List<BlockingQueue<byte[]>> inboxes;
 
@@ -109,15 +110,15 @@ final class SimCluster implements AutoCloseable {
     return members.size();
   }
 
-  int place() {
-    return place;
+  int index() {
+    return index;
   }
 
-  /** Sends each other process its bytes, and waits for theirs. */
-  List<byte[]> swap(IntFunction<byte[]> outgoing) {
+  /** Sends each other process its bytes, and waits for the bytes from each of them. */
+  List<byte[]> exchange(IntFunction<byte[]> outgoing) {
     var sent = others().mapToObj(other -> send(other, outgoing.apply(other), 0)).toList();
     List<byte[]> received = others().mapToObj(this::receive).toList();
-    sent.forEach(confirmed -> confirmed.toCompletableFuture().join());
+    sent.forEach(ack -> ack.toCompletableFuture().join());
     return received;
   }
 
@@ -128,17 +129,17 @@ final class SimCluster implements AutoCloseable {
   }
 
   private IntStream others() {
-    return IntStream.range(0, size()).filter(other -> other != place);
+    return IntStream.range(0, size()).filter(other -> other != index);
   }
 
   private CompletionStage<Object> send(int to, byte[] all, int from) {
     int length = Math.min(CHUNK_BYTES, all.length - from);
-    byte[] chunk = ByteBuffer.allocate(1 + length).put((byte) place).put(all, from, length).array();
-    CompletionStage<Object> confirmed =
-        Patterns.ask(system.actorSelection(members.get(to) + "/user/inbox"), chunk, PATIENCE);
+    byte[] chunk = ByteBuffer.allocate(1 + length).put((byte) index).put(all, from, length).array();
+    CompletionStage<Object> ack =
+        Patterns.ask(system.actorSelection(members.get(to) + "/user/inbox"), chunk, TIMEOUT);
     return length < CHUNK_BYTES
-        ? confirmed
-        : confirmed.thenComposeAsync(yes -> send(to, all, from + length));
+        ? ack
+        : ack.thenComposeAsync(ignored -> send(to, all, from + length));
   }
 
   private byte[] receive(int from) {
@@ -147,7 +148,7 @@ final class SimCluster implements AutoCloseable {
       while (true) {
         byte[] chunk = inboxes.get(from).poll(1, TimeUnit.SECONDS);
         if (chunk == null) {
-          requireWhole();
+          requireAllReachable();
           continue;
         }
         all.write(chunk, 1, chunk.length - 1);
@@ -161,11 +162,11 @@ final class SimCluster implements AutoCloseable {
     }
   }
 
-  private void requireWhole() {
+  private void requireAllReachable() {
     var state = Cluster.get(system).state();
     if (!state.getUnreachable().isEmpty() || state.members().size() < size()) {
       throw new IllegalStateException(
-          "a process of the simulation is gone: see what it has said, and start all again");
+          "a process of the simulation has failed; check its output and restart all processes");
     }
   }
 }

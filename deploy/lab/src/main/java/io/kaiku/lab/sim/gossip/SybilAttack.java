@@ -16,9 +16,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * What sybils do. They run our own router with a mesh that takes everybody, so they graft whenever
- * they may, and announce what they never hand out. {@code scenarios/steady.conf} explains each
- * value.
+ * The behaviour of the sybils in a scenario. They run Kaiku's router with a mesh that accepts every
+ * peer, so they graft whenever they can, and they announce messages that they never deliver. {@code
+ * scenarios/steady.conf} documents each parameter.
  */
 record SybilAttack(
     int sybils,
@@ -31,7 +31,7 @@ record SybilAttack(
     double drop,
     int censored,
     Spam spam) {
-  /** What a sybil sends to each victim, each heartbeat. */
+  /** The spam that a sybil sends to each victim on every heartbeat. */
   enum Spam {
     NONE,
     IHAVE,
@@ -42,15 +42,18 @@ record SybilAttack(
     LAUNDER
   }
 
-  /** Ids of no message: twice as many, with {@link #RPCS}, as a peer reads. */
+  /**
+   * Ids of nonexistent messages. Spread over {@link #RPCS} RPCs, they are twice what a peer
+   * accepts.
+   */
   private static final List<Bytes> IDS =
       IntStream.range(0, 10_000).mapToObj(i -> Bytes.utf8("none " + i)).toList();
 
   private static final int RPCS = 20;
   private static final List<Rpc> IHAVES =
-      inParts(ids -> Rpc.gossip(List.of(new Rpc.IHave(Scenario.TOPIC, ids)), List.of()));
-  private static final List<Rpc> IWANTS = inParts(ids -> Rpc.gossip(List.of(), ids));
-  private static final List<Rpc> IDONTWANTS = inParts(Rpc::idontwant);
+      splitIntoRpcs(ids -> Rpc.gossip(List.of(new Rpc.IHave(Scenario.TOPIC, ids)), List.of()));
+  private static final List<Rpc> IWANTS = splitIntoRpcs(ids -> Rpc.gossip(List.of(), ids));
+  private static final List<Rpc> IDONTWANTS = splitIntoRpcs(Rpc::idontwant);
 
   static SybilAttack of(Config attack, int honest) {
     int victims = (int) Scenario.number(attack, "victims", 0, Integer.MAX_VALUE);
@@ -67,20 +70,23 @@ record SybilAttack(
         attack.getEnum(Spam.class, "spam"));
   }
 
-  /** The router of a sybil: it wants everybody, and thinks ill of nobody. */
-  static GossipsubConfig greedy(GossipsubConfig honest) {
+  /**
+   * Returns the router configuration of a sybil, which grafts every peer and disables topic
+   * scoring.
+   */
+  static GossipsubConfig routerConfig(GossipsubConfig honest) {
     return new GossipsubConfig(
         new GossipsubConfig.MeshParams(1_000, 1_000, 1_000, 0, 0),
         honest.gossip(),
         honest.timing(),
         honest.limits(),
-        honest.topicDefaults().withScore(blind(honest.score().topic())),
+        honest.topicDefaults().withScore(unscored(honest.score().topic())),
         honest.score(),
         honest.dataCentre(),
         List.of());
   }
 
-  private static ScoreParams.TopicScoreParams blind(ScoreParams.TopicScoreParams topic) {
+  private static ScoreParams.TopicScoreParams unscored(ScoreParams.TopicScoreParams topic) {
     return new ScoreParams.TopicScoreParams(
         0,
         topic.timeInMesh(),
@@ -93,20 +99,22 @@ record SybilAttack(
         topic.invalid());
   }
 
-  /** Whether a sybil keeps back a message of this publisher. */
+  /** Returns whether a sybil drops a message of this publisher. */
   boolean drops(int publisher, long nowMs, RandomGenerator random) {
     return nowMs >= fromMs && (publisher < censored || random.nextDouble() < drop);
   }
 
   /**
-   * The spam of one heartbeat.
+   * Returns the spam RPCs for one heartbeat.
    *
-   * @param lastId that of a message that the victims have
+   * @param lastId the id of a message that the victims have
    */
   List<Rpc> spam(
       Scenario scenario, MessageAuthor author, Bytes lastId, long nowMs, RandomGenerator random) {
     if (nowMs < fromMs) {
-      return spam == Spam.LAUNDER ? List.of(junk(author, Scenario.FARM)) : List.of();
+      return spam == Spam.LAUNDER
+          ? List.of(emptyMessage(author, Scenario.FARMING_TOPIC))
+          : List.of();
     }
     return switch (spam) {
       case NONE -> List.of();
@@ -124,9 +132,11 @@ record SybilAttack(
                   List.of(),
                   Collections.nCopies(50, Scenario.TOPIC),
                   List.of(new Rpc.Prune(Scenario.TOPIC, 60, List.of()))));
-      case LAUNDER -> List.of(junk(author, Scenario.FARM), junk(author, Scenario.TOPIC));
+      case LAUNDER ->
+          List.of(
+              emptyMessage(author, Scenario.FARMING_TOPIC), emptyMessage(author, Scenario.TOPIC));
       case EXCHANGE -> {
-        var named =
+        var sybilRecords =
             Stream.generate(
                     () ->
                         new Rpc.PeerInfo(
@@ -135,18 +145,22 @@ record SybilAttack(
                 .limit(RpcCodec.MAX_EXCHANGED_PEERS)
                 .toList();
         yield List.of(
-            Rpc.control(List.of(), List.of(), List.of(new Rpc.Prune(Scenario.TOPIC, 1, named))));
+            Rpc.control(
+                List.of(), List.of(), List.of(new Rpc.Prune(Scenario.TOPIC, 1, sybilRecords))));
       }
     };
   }
 
-  /** Valid in the farm, and forged elsewhere. */
-  private static Rpc junk(MessageAuthor author, String topic) {
+  /**
+   * Returns an empty message, which counts as valid in the farming topic and as forged in the main
+   * topic.
+   */
+  private static Rpc emptyMessage(MessageAuthor author, String topic) {
     return Rpc.ofMessages(
         List.of(author.create(topic, Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, false).detached()));
   }
 
-  private static List<Rpc> inParts(Function<List<Bytes>, Rpc> rpc) {
+  private static List<Rpc> splitIntoRpcs(Function<List<Bytes>, Rpc> rpc) {
     int each = IDS.size() / RPCS;
     return IntStream.range(0, RPCS)
         .mapToObj(i -> rpc.apply(IDS.subList(i * each, (i + 1) * each)))

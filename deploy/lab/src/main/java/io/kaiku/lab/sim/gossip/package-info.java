@@ -1,4 +1,4 @@
-/** Gossipsub routers in virtual time: scenarios, attacks, and the report. */
+/** The gossipsub simulation: scenarios, sybil attacks and reports. */
 @NullMarked
 package io.kaiku.lab.sim.gossip;
 

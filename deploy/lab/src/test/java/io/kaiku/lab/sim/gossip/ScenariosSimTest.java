@@ -19,15 +19,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Every scenario, with fewer peers than {@code kaiku sim} has. */
+/** Runs every gossipsub scenario, with fewer peers than {@code kaiku sim} uses. */
 class ScenariosSimTest {
-  private static ScenarioReport run(String name, String changes, int threads) {
-    var scenario = new Scenario(name, ScenarioOptions.read(name, changes), 1);
+  private static ScenarioReport run(String name, String overrides, int threads) {
+    var scenario = new Scenario(name, ScenarioOptions.read(name, overrides), 1);
     return new ScenarioReport(scenario, new GossipSimulation(scenario, threads, null).run());
   }
 
-  private static ScenarioReport passed(String name, String changes) {
-    ScenarioReport report = run(name, changes, 1);
+  private static ScenarioReport passed(String name, String overrides) {
+    ScenarioReport report = run(name, overrides, 1);
     assertThat(report.passed()).as(report.text()).isTrue();
     return report;
   }
@@ -43,14 +43,13 @@ class ScenariosSimTest {
         "slow-consumers",
         "large-messages"
       })
-  void allIsDeliveredWithAtMostOneCopyBeyondTheFirst(String name) {
-    assertThat(passed(name, "peers = 100").copies()).isBetween(1.0, 2.0);
+  void deliversEverythingWithAtMostOneDuplicate(String name) {
+    assertThat(passed(name, "peers = 100").copiesPerDelivery()).isBetween(1.0, 2.0);
   }
 
-  /** GS13, GS15. */
   @Test
-  void twentySybilsAPeerEclipseNoPeer() {
-    twentySybilsAPeerStopNothing("eclipse-network");
+  void twentySybilsPerPeerCannotEclipseTheNetwork() {
+    twentySybilsPerPeerCannotPreventDelivery("eclipse-network");
   }
 
   @ParameterizedTest
@@ -66,12 +65,11 @@ class ScenariosSimTest {
         "poisoned-peer-exchange",
         "false-bridges"
       })
-  void twentySybilsAPeerStopNothing(String name) {
+  void twentySybilsPerPeerCannotPreventDelivery(String name) {
     assertThat(passed(name, "peers = 40, messages = 30").sybilShares())
         .anyMatch(share -> share > 0.2);
   }
 
-  /** GS3, GS4, GS6, GS17. */
   @ParameterizedTest
   @CsvSource({
     "ihave-flood, broken_promise",
@@ -81,15 +79,17 @@ class ScenariosSimTest {
     "ip-colocation, graylisted",
     "score-laundering, graylisted"
   })
-  void spamIsRefused(String name, String how) {
-    assertThat(passed(name, "peers = 8, messages = 10, attack.from = 5s").refused())
-        .containsKey(how);
+  void spamIsRejected(String name, String reason) {
+    assertThat(passed(name, "peers = 8, messages = 10, attack.from = 5s").rejections())
+        .containsKey(reason);
   }
 
-  /** GS14: after two decay periods of 44 s they are a minority, and later gone. */
+  /**
+   * The sybils are a minority of the meshes after two decay periods of 44 s, and later disappear.
+   */
   @Test
   @Tag("system")
-  void afterACovertFlashSybilsLoseTheirPlaces() {
+  void sybilsArePrunedAfterACovertFlash() {
     List<Double> shares =
         passed("covert-flash", "peers = 20, messages = 400, attack.from = 30s").sybilShares();
     assertThat(shares.get(29)).isGreaterThan(0.8);
@@ -113,7 +113,7 @@ class ScenariosSimTest {
   }
 
   @Test
-  void withoutRepairAnEclipseSucceeds() {
+  void withoutGossipAnEclipseSucceeds() {
     assertThat(
             run(
                     "cold-boot",
@@ -131,18 +131,19 @@ class ScenariosSimTest {
         "peers = 120",
         "peers = 60, churn = 0.5"
       })
-  void anEventEntersEachDataCentreAboutOnce(String changes) {
-    assertThat(passed("data-centres", changes + ", messages = 200, rate = 10").entries())
+  void anEventEntersEachDataCentreAboutOnce(String overrides) {
+    assertThat(
+            passed("data-centres", overrides + ", messages = 200, rate = 10").copiesPerDataCentre())
         .isBetween(1.0, 1.2);
   }
 
   @Test
   @Tag("system")
-  void threeProcessesReportWhatOneThreadDoes(@TempDir Path directory) throws IOException {
-    String changes =
+  void threeProcessesGiveTheSameReportAsOneThread(@TempDir Path directory) throws IOException {
+    String overrides =
         "peers = 20, messages = 4, begin = 2s, loss = 0.1, latency.min = 70ms, attack.sybils = 2,"
             + " sizes = [1KiB, 300KiB]";
-    ScenarioReport alone = run("steady", changes, 1);
+    ScenarioReport alone = run("steady", overrides, 1);
     // Below the ephemeral range, so that no other socket takes a port before its process binds it.
     String cluster =
         IntStream.range(19_000, 20_000)
@@ -159,7 +160,7 @@ class ScenariosSimTest {
                         "sim",
                         "steady",
                         "--set",
-                        changes,
+                        overrides,
                         "--cluster",
                         cluster,
                         "--member",
@@ -172,11 +173,11 @@ class ScenariosSimTest {
     } finally {
       members.forEach(LabProcess::close);
     }
-    assertThat(run("steady", changes, 5).svg()).isEqualTo(alone.svg());
+    assertThat(run("steady", overrides, 5).svg()).isEqualTo(alone.svg());
   }
 
   @Test
-  void aMisspeltKeyIsRefused() {
+  void aMisspeltKeyIsRejected() {
     assertThatThrownBy(() -> ScenarioOptions.read("steady", "attack.sybil = 3"))
         .hasMessageContaining("did you mean attack.sybils?");
   }
