@@ -7,6 +7,7 @@ import io.kaiku.app.admin.TraceCommand;
 import io.kaiku.app.cli.ArgumentFiles;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.CommandProvider;
+import io.kaiku.app.cli.DeprecatedNames;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.ProcessInput;
@@ -138,6 +139,7 @@ public final class Kaiku {
     } else {
       commands.forEach(commandLine::addSubcommand);
     }
+    DeprecatedNames.addAliases(commandLine);
     return commandLine.setExpandAtFiles(false).setCaseInsensitiveEnumValuesAllowed(true);
   }
 

@@ -23,13 +23,13 @@ class CrashRecoveryTest {
     try (var other = node()) {
       var ready = other.await("ready");
       String id;
-      try (var killed = node("--folder", directory.toString(), "--seed", other.address())) {
+      try (var killed = node("--data-dir", directory.toString(), "--seed", other.address())) {
         id = killed.await("ready").path("peerId").asText();
         while (!isWritten(other.address(), directory.resolve("known.db"))) {
           Thread.onSpinWait(); // a crash may lose the last second of writes
         }
       }
-      try (var restarted = node("--folder", directory.toString())) {
+      try (var restarted = node("--data-dir", directory.toString())) {
         assertThat(restarted.await("ready").path("peerId").asText()).isEqualTo(id);
         assertThat(restarted.await("connected").path("peerId")).isEqualTo(ready.path("peerId"));
       }

@@ -35,7 +35,7 @@ class DhtCommandTest {
 
   private static KaikuProcess server(String... more) {
     var arguments = new String[] {"node", "--json", "--listen", KaikuProcess.LOOPBACK};
-    var dht = new String[] {"--dht", "server", "--dht-open", "text"};
+    var dht = new String[] {"--dht", "server", "--dht-open-namespace", "text"};
     return KaikuProcess.start(concat(concat(arguments, dht), more));
   }
 

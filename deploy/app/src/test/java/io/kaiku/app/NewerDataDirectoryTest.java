@@ -45,9 +45,9 @@ class NewerDataDirectoryTest {
   void aNodeRejectsIt() {
     var key = directory.resolve("node.key").toString();
 
-    try (var node = KaikuProcess.run("node", "--folder", directory.toString(), "--key", key)) {
+    try (var node = KaikuProcess.run("node", "--data-dir", directory.toString(), "--key", key)) {
       assertThat(node.exitCode()).isEqualTo(2);
-      assertThat(node.stderr()).contains(ERROR, "(--folder)");
+      assertThat(node.stderr()).contains(ERROR, "(--data-dir)");
     }
   }
 }

@@ -184,7 +184,7 @@ class NodeCommandTest {
       var input = "\u0000binary".getBytes(UTF_8);
       input[0] = (byte) 0xff;
       try (var pub =
-          KaikuProcess.start("pub", "sport", "--policy=sign", "--seed", node.address())) {
+          KaikuProcess.start("pub", "sport", "--signature-policy=sign", "--seed", node.address())) {
         pub.write("goal\n".getBytes(UTF_8));
         pub.write(input);
         pub.closeStdin();

@@ -34,7 +34,8 @@ class UsageTest {
         invalid(2, "\"/ip4/1.2.3/tcp/1\" is no address", "node", "--listen", "/ip4/1.2.3/tcp/1"),
         invalid(2, "(--seed)", "peers", "--seed", "/ip4/127.0.0.1/tcp/99999"),
         invalid(2, "'echo' is not a protocol id", "listen", "echo"),
-        invalid(2, "use --signature-policy sign or nosign", "sub", "t", "--policy", "maybe"),
+        invalid(
+            2, "use --signature-policy sign or nosign", "sub", "t", "--signature-policy", "maybe"),
         invalid(2, "specify one with --seed, or accept", "pub", "t"),
         invalid(2, "specify a running peer with --seed", "peers"),
         invalid(2, "/nowhere/events does not exist", "demo", "--input", "/nowhere/events"),

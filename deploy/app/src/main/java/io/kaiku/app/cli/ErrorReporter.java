@@ -183,7 +183,7 @@ public final class ErrorReporter {
         case "listen", "kaiku.node.listen" -> "--listen";
         case "seeds" -> "--seed";
         case "keyFile" -> "--key";
-        case "kaiku.node.data-folder" -> "--folder";
+        case "kaiku.node.data-folder" -> "--data-dir";
         case "kaiku.node.network-key-file" -> "--network-key";
         case "kaiku.node.members-file" -> "--members";
         case "kaiku.netty.websocket.certificate-file" -> "--certificate";

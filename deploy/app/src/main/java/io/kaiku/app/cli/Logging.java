@@ -87,13 +87,20 @@ public final class Logging extends ContextAwareBase implements Configurator {
           entry.substring(entry.indexOf('=') + 1));
       if (!logger.isEmpty() && !logger.equals(Logger.ROOT_LOGGER_NAME)) {
         CONFIGURED.add(logger);
+        DeprecatedNames.currentLogger(logger).ifPresent(CONFIGURED::add);
       }
     }
   }
 
-  /** Sets the level of a logger and its descendants. {@code ROOT} names the root logger. */
+  /**
+   * Sets the level of a logger and its descendants. {@code ROOT} names the root logger. The name of
+   * a package that has moved also sets the level of its successor.
+   */
   public static void setLevel(String logger, String level) {
-    context().getLogger(logger).setLevel(parseLevel(level));
+    var parsed = parseLevel(level);
+    context().getLogger(logger).setLevel(parsed);
+    DeprecatedNames.currentLogger(logger)
+        .ifPresent(current -> context().getLogger(current).setLevel(parsed));
   }
 
   private static Level parseLevel(String name) {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -28,6 +29,9 @@ import picocli.CommandLine.ParameterException;
  * Supplies the options that are not on the command line. For example, {@code --data-centre} comes
  * from the environment variable {@code KAIKU_DATA_CENTRE}, or else from {@code
  * kaiku.options.data-centre} in the file given by {@code --config}.
+ *
+ * <p>Within each source, an option's {@linkplain DeprecatedNames old name} takes precedence over
+ * its current one, so that an existing deployment still overrides the defaults that Kaiku ships.
  */
 public final class OptionDefaults implements IDefaultValueProvider {
   private static final String PREFIX = "KAIKU_";
@@ -35,7 +39,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   private final Map<String, String> environment;
   private final Predicate<String> isReadElsewhere;
-  private final Set<String> quotedVariables = new TreeSet<>();
+  private final Set<String> warnings = new TreeSet<>();
   private String path = "";
   private Config file = ConfigFactory.empty();
 
@@ -54,6 +58,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
     // Without toggling, picocli sets a flag to the opposite of its default, so that --json would
     // turn off what KAIKU_JSON=true turns on.
     commandLine.setDefaultValueProvider(this).setToggleBooleanFlags(true);
+    DeprecatedNames.addAliases(commandLine);
     initialiseFlags(commandLine);
   }
 
@@ -75,6 +80,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
     var command = argument.command();
     if (!(argument instanceof OptionSpec option)
         || !isSettable(option)
+        || option.hidden()
         || command.commandLine().isUsageHelpRequested()
         || command.usageMessage().hidden()) { // child processes get all options as arguments
       return null;
@@ -89,22 +95,19 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   /** Returns the name of the environment variable that sets an option. */
   public static String variable(OptionSpec option) {
-    return PREFIX + name(option).replace('-', '_').toUpperCase(Locale.ROOT);
+    return variable(name(option));
+  }
+
+  private static String variable(String name) {
+    return PREFIX + name.replace('-', '_').toUpperCase(Locale.ROOT);
   }
 
   /**
-   * Logs a warning for each variable whose value is enclosed in quotes. Call it after parsing,
-   * because the options decide the log format.
+   * Logs the warnings about suspicious environment variables. Call it after parsing, because the
+   * options decide the log format.
    */
   public void logWarnings() {
-    for (var variable : quotedVariables) {
-      LoggerFactory.getLogger(OptionDefaults.class)
-          .warn(
-              "The quotes in {}={} are part of the value; remove them unless that is intended"
-                  + " (docker --env-file does not remove quotes)",
-              variable,
-              environment.get(variable));
-    }
+    warnings.forEach(warning -> LoggerFactory.getLogger(OptionDefaults.class).warn(warning));
   }
 
   /** Maps the usual spellings of a boolean to true or false, and returns other text unchanged. */
@@ -117,20 +120,42 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   private List<String> values(OptionSpec option) {
-    var value = environment.getOrDefault(variable(option), "").strip();
-    if (!value.isEmpty()) {
-      var values = parse(option, value);
-      if (Stream.concat(Stream.of(value), values.stream()).anyMatch(QUOTED.asMatchPredicate())) {
-        quotedVariables.add(variable(option));
+    var names =
+        Stream.concat(
+                DeprecatedNames.of(option).map(flag -> flag.substring("--".length())).stream(),
+                Stream.of(name(option)))
+            .toList();
+    for (var name : names) {
+      var value = environment.getOrDefault(variable(name), "");
+      if (!value.isBlank()) {
+        return fromVariable(option, variable(name), value);
       }
-      return values;
     }
-    rejectMisspelt(option);
+    checkSpelling(option, names.getFirst());
     var options = file(option.command());
-    var name = name(option);
-    if (!options.hasPath(name)) {
-      return List.of();
+    return names.stream()
+        .filter(options::hasPath)
+        .findFirst()
+        .map(name -> fromFile(option, name, options))
+        .orElse(List.of());
+  }
+
+  private List<String> fromVariable(OptionSpec option, String variable, String value) {
+    var values = parse(option, value.strip());
+    if (Stream.concat(Stream.of(value.strip()), values.stream())
+        .anyMatch(QUOTED.asMatchPredicate())) {
+      warnings.add(
+          "The quotes in "
+              + variable
+              + "="
+              + value
+              + " are part of the value; remove them unless that is intended"
+              + " (docker --env-file does not remove quotes)");
     }
+    return values;
+  }
+
+  private static List<String> fromFile(OptionSpec option, String name, Config options) {
     var setting = options.getValue(name);
     try {
       boolean isList =
@@ -161,28 +186,35 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   /**
    * Rejects a variable that no option reads and that looks like a misspelling of this option's
-   * variable.
+   * variable. One that resembles only the new name of a renamed option causes a warning instead,
+   * because earlier releases accepted it.
    */
-  private void rejectMisspelt(OptionSpec option) {
-    var read = options(option.command()).map(OptionDefaults::variable).collect(Collectors.toSet());
-    var unread = new TreeSet<String>();
+  private void checkSpelling(OptionSpec option, String originalName) {
+    var suggestion = "; did you mean " + variable(option) + "?";
+    var misspelt = similarUnknownVariable(option.command(), variable(originalName));
+    if (misspelt.isPresent()) {
+      throw new ParameterException(
+          option.command().commandLine(),
+          "unknown environment variable " + misspelt.get() + suggestion);
+    }
+    if (!originalName.equals(name(option))) {
+      similarUnknownVariable(option.command(), variable(option))
+          .ifPresent(
+              similar ->
+                  warnings.add(
+                      "Ignoring the unknown environment variable " + similar + suggestion));
+    }
+  }
+
+  private Optional<String> similarUnknownVariable(CommandSpec command, String expected) {
+    var known = options(command).map(OptionDefaults::variable).collect(Collectors.toSet());
+    var unknown = new TreeSet<String>();
     for (var variable : environment.keySet()) {
-      if (variable.startsWith(PREFIX) && !read.contains(variable)) {
-        unread.add(variable);
+      if (variable.startsWith(PREFIX) && !known.contains(variable)) {
+        unknown.add(variable);
       }
     }
-    Spelling.closestMatch(variable(option), unread)
-        .filter(isReadElsewhere.negate())
-        .ifPresent(
-            misspelt -> {
-              throw new ParameterException(
-                  option.command().commandLine(),
-                  "unknown environment variable "
-                      + misspelt
-                      + "; did you mean "
-                      + variable(option)
-                      + "?");
-            });
+    return Spelling.closestMatch(expected, unknown).filter(isReadElsewhere.negate());
   }
 
   /** Returns the options in the file of {@code --config}, reading it when its path is new. */

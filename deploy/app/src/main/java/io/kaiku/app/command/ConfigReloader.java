@@ -101,7 +101,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   private static Map<String, @Nullable Object> values(CommandSpec command) {
     var values = new HashMap<String, @Nullable Object>();
     for (OptionSpec option : command.options()) {
-      if (!option.usageHelp() && !option.versionHelp()) {
+      if (!option.usageHelp() && !option.versionHelp() && !option.hidden()) {
         values.put(option.longestName().substring(2), option.getValue());
       }
     }

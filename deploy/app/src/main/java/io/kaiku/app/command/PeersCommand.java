@@ -51,7 +51,7 @@ public final class PeersCommand implements Callable<Integer> {
   private int waitSeconds;
 
   @Option(
-      names = "--why",
+      names = "--explain",
       paramLabel = "PEER",
       description =
           "Connect to this PeerId and explain each dialing decision, with its success probability"

@@ -27,7 +27,7 @@ public final class RelayCommand extends NodeCommand {
   private boolean unlimited;
 
   @Option(
-      names = "--trust",
+      names = "--trusted-peer",
       paramLabel = "PEERID",
       arity = "1..*",
       description = "Exempt the circuits of these peers from the limits.")

@@ -45,7 +45,7 @@ public final class PeerOptions {
   @Mixin private final PasswordOptions password = new PasswordOptions();
 
   @Option(
-      names = "--folder",
+      names = "--data-dir",
       paramLabel = "DIR",
       description =
           "Store the key and the known peers in this directory, so that the peer can rejoin its"
@@ -95,7 +95,7 @@ public final class PeerOptions {
   private @Nullable Path certificateKey;
 
   @Option(
-      names = "--lan",
+      names = "--mdns",
       description = "Discover peers on the local network with mDNS, and advertise this peer there.")
   private boolean mdns;
 
@@ -115,7 +115,7 @@ public final class PeerOptions {
   private boolean rendezvousPoint;
 
   @Option(
-      names = "--via",
+      names = "--static-relay",
       paramLabel = "MULTIADDR",
       arity = "1..*",
       parameterConsumer = AddressListConsumer.class,
@@ -125,7 +125,7 @@ public final class PeerOptions {
   private List<String> staticRelays = new ArrayList<>();
 
   @Option(
-      names = "--relay",
+      names = "--relay-service",
       description = "Serve as a circuit relay. The peer needs a publicly reachable address.")
   private boolean relayService;
 
@@ -151,7 +151,7 @@ public final class PeerOptions {
   private @Nullable String dht;
 
   @Option(
-      names = "--dht-open",
+      names = "--dht-open-namespace",
       paramLabel = "NAMESPACE",
       arity = "1..*",
       description =

@@ -10,7 +10,7 @@ import picocli.CommandLine.Option;
 /** The options of commands that publish or subscribe. */
 public final class TopicOptions {
   @Option(
-      names = "--policy",
+      names = "--signature-policy",
       paramLabel = "sign|nosign|hop-by-hop",
       description =
           "The message signature policy. All peers of a topic must use the same one (default:"

@@ -199,7 +199,7 @@ final class Workloads {
   /** A benchmark whose transport is selected with {@code --transport}. */
   abstract static class AnyTransport extends Benchmark {
     @Option(
-        names = "--over",
+        names = "--transport",
         paramLabel = "noise|tls|quic",
         defaultValue = "noise",
         description = "The transport and security protocol (default: ${DEFAULT-VALUE}).")
