@@ -55,6 +55,9 @@ public final class ConfigFile {
       var all = ConfigFactory.load();
       rejectUnknown(ConfigFactory.defaultApplication().resolveWith(all), names);
       return all.hasPath(OPTIONS) ? all.getConfig(OPTIONS) : ConfigFactory.empty();
+    } catch (ConfigException.Parse | ConfigException.BadPath e) {
+      throw new ParameterException(
+          command.commandLine(), "cannot load " + file + ": " + describeSyntaxError(e));
     } catch (IOException | ConfigException | IllegalArgumentException e) {
       throw new ParameterException(
           command.commandLine(), "cannot load " + file + ": " + TextReader.describe(e), e);
@@ -74,11 +77,28 @@ public final class ConfigFile {
         throw new IOException("it contains NUL characters; save the file as UTF-8");
       }
     }
-    var config =
-        ConfigFactory.parseFile(
-            file.toFile(), ConfigParseOptions.defaults().setAllowMissing(false));
-    requireUtf8("", config.root());
-    return config;
+    try {
+      var config =
+          ConfigFactory.parseFile(
+              file.toFile(), ConfigParseOptions.defaults().setAllowMissing(false));
+      requireUtf8("", config.root());
+      return config;
+    } catch (ConfigException.Parse | ConfigException.BadPath e) {
+      throw new IOException(describeSyntaxError(e));
+    }
+  }
+
+  /**
+   * Describes a syntax error by its position only. The parser's message quotes the offending text,
+   * which is a secret if the user passed a key or token file by mistake, so the exception must not
+   * become a cause either.
+   */
+  private static String describeSyntaxError(ConfigException error) {
+    var origin = error.origin();
+    var position = origin == null ? "" : " at " + origin.description();
+    return "invalid HOCON syntax"
+        + position
+        + "; check that this is a configuration file, and its quotes and braces";
   }
 
   private static void requireUtf8(String key, ConfigValue value) throws IOException {

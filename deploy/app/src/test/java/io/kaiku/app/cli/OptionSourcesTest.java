@@ -13,12 +13,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.assertj.core.util.Throwables;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
@@ -76,6 +78,24 @@ class OptionSourcesTest {
     assertThatThrownBy(() -> fromFile("--name", text, charset))
         .isInstanceOf(ParameterException.class)
         .hasMessageMatching(".*" + message + ".*");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "-----BEGIN PRIVATE KEY-----\nSECRETSECRET\n-----END PRIVATE KEY-----\n",
+        "-----BEGIN PRIVATE KEY-----\nSECRET+SECRET==\n-----END PRIVATE KEY-----\n",
+        "SECRET\n",
+        "SECRET..SECRET = 1\n"
+      })
+  void aSyntaxErrorDoesNotRevealTheContentOfTheFile(String content) throws IOException {
+    Files.writeString(directory.resolve("key.conf"), content);
+
+    for (var text : List.of(content, "include \"key.conf\"")) {
+      assertThatThrownBy(() -> fromFile("--name", text, UTF_8))
+          .hasMessageMatching(".*invalid HOCON syntax at .*\\.conf: \\d.*")
+          .satisfies(error -> assertThat(Throwables.getStackTrace(error)).doesNotContain("SECRET"));
+    }
   }
 
   @Test
