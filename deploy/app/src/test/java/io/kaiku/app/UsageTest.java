@@ -30,8 +30,8 @@ class UsageTest {
         invalid(2, "did you mean ping?", "pingg"),
         invalid(2, "Missing required parameter: 'ADDR'", "ping"),
         invalid(2, "--seed needs an address", "peers", "--seed"),
-        invalid(2, "\"nonsense\" is no address", "ping", "nonsense"),
-        invalid(2, "\"/ip4/1.2.3/tcp/1\" is no address", "node", "--listen", "/ip4/1.2.3/tcp/1"),
+        invalid(2, "\"nonsense\" is not a valid address", "ping", "nonsense"),
+        invalid(2, "\"/ip4/1.2.3/tcp/1\" is not a valid address", "node", "--listen", "/ip4/1.2.3/tcp/1"),
         invalid(2, "(--seed)", "peers", "--seed", "/ip4/127.0.0.1/tcp/99999"),
         invalid(2, "'echo' is not a protocol id", "listen", "echo"),
         invalid(
@@ -47,7 +47,7 @@ class UsageTest {
         invalid(3, "/udp/4001/quic-v1", "node", "--listen", "/ip4/127.0.0.1/udp/0/quic"),
         invalid(4, "/udp/4001/quic-v1", "ping", "/ip4/127.0.0.1/udp/1/quic"),
         invalid(4, "Connection refused); is the peer running", "ping", NOWHERE),
-        invalid(4, "no seed answers: cannot reach", "peers", "--seed", NOWHERE),
+        invalid(4, "no seed is reachable: cannot reach", "peers", "--seed", NOWHERE),
         invalid(4, "(--seed)", "pub", "t", "--wait", "1", "--seed", NOWHERE));
   }
 

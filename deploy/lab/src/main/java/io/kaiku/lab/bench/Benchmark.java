@@ -1,14 +1,10 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -35,8 +31,8 @@ abstract class Benchmark implements Callable<Integer> {
    */
   record Metric(String name, String unit, boolean higherIsBetter) {
     /** Returns the ratio of two values, oriented so that more than 1 means Kaiku is better. */
-    double ratio(double ours, double theirs) {
-      return higherIsBetter ? ours / theirs : theirs / ours;
+    double ratio(double kaiku, double other) {
+      return higherIsBetter ? kaiku / other : other / kaiku;
     }
   }
 
@@ -48,9 +44,6 @@ abstract class Benchmark implements Callable<Integer> {
 
     /** The address that the client dials. */
     String address;
-
-    final Map<Metric, List<Double>> values = new LinkedHashMap<>();
-    final List<Double> cpuSeconds = new ArrayList<>();
 
     Participant(Contender contender, WorkerProcess server, WorkerProcess client) {
       this.contender = contender;
@@ -69,14 +62,6 @@ abstract class Benchmark implements Callable<Integer> {
       return server.cpuSeconds() + client.cpuSeconds();
     }
 
-    private boolean has(Metric metric) {
-      return values.containsKey(metric);
-    }
-
-    private Samples samples(Metric metric) {
-      return new Samples(values.getOrDefault(metric, List.of()));
-    }
-
     @Override
     public void close() {
       client.close();
@@ -89,7 +74,7 @@ abstract class Benchmark implements Callable<Integer> {
       split = ",",
       paramLabel = "go,rust,js",
       description = "Also measure these libp2p implementations, in alternating rounds.")
-  private List<String> otherContenders = new ArrayList<>();
+  private List<String> against = new ArrayList<>();
 
   @Option(
       names = "--rounds",
@@ -105,6 +90,7 @@ abstract class Benchmark implements Callable<Integer> {
       description = "Maximum warm-up time per contender, 0 to 3600 (default: ${DEFAULT-VALUE}).")
   private int warmUpS;
 
+  @Mixin private final Baseline baseline = new Baseline();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -172,7 +158,7 @@ abstract class Benchmark implements Callable<Integer> {
 
   /** Returns the other implementations to measure. */
   List<Contender> otherContenders() {
-    return otherContenders.stream().map(name -> Contender.of(name, transport())).toList();
+    return against.stream().map(name -> Contender.of(name, transport())).toList();
   }
 
   /** Starts the processes of a contender. */
@@ -191,144 +177,54 @@ abstract class Benchmark implements Callable<Integer> {
     OptionChecks.check(spec, "--rounds", rounds, 1, OptionChecks.MAX_ROUNDS);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_WARM_UP_S);
     validate(spec);
-    for (String name : otherContenders) {
+    for (String name : against) {
       OptionChecks.require(
           spec,
           supportedContenders().contains(name),
           "--against accepts " + String.join(", ", supportedContenders()) + ", not " + name);
     }
+    var contenders =
+        new ArrayList<>(baseline.withCurrent(Contender.of(Contender.KAIKU, transport()), spec));
+    contenders.addAll(otherContenders());
     CpuAffinity cores = cores();
     if (!cores.pinned()) {
       System.err.println("kaiku: " + cores.reason());
     }
+    var results = run(contenders, cores);
+    var json =
+        results
+            .json(spec.name())
+            .put("warmUp", warmUp())
+            .put("rounds", rounds)
+            .put("pinned", cores.pinned())
+            .put("jdk", System.getProperty("java.runtime.version"));
+    var lines = new ArrayList<>(results.lines());
+    lines.addFirst("warm-up: " + warmUp());
+    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
+    return ExitCode.OK;
+  }
+
+  private BenchmarkResults run(List<Contender> contenders, CpuAffinity cores) throws IOException {
+    var results = new BenchmarkResults(metrics());
     List<Participant> participants = new ArrayList<>();
     try {
-      participants.add(start(Contender.of(Contender.KAIKU, transport()), cores));
-      for (Contender other : otherContenders()) {
-        participants.add(start(other, cores));
+      for (Contender contender : contenders) {
+        participants.add(start(contender, cores));
       }
-      participants.forEach(participant -> note(participant, warmUp(participant)));
+      for (Participant participant : participants) {
+        results.add(participant.contender.name(), warmUp(participant));
+      }
       for (int i = 0; i < rounds; i++) {
         for (Participant participant : participants) {
+          String name = participant.contender.name();
           double before = participant.totalCpuSeconds();
-          note(participant, round(participant));
-          participant.cpuSeconds.add(participant.totalCpuSeconds() - before);
+          results.add(name, round(participant));
+          results.addCpuSeconds(name, participant.totalCpuSeconds() - before);
         }
       }
     } finally {
       participants.forEach(Participant::close);
     }
-    outputOptions.output().event(document(participants, cores), () -> text(participants));
-    return ExitCode.OK;
-  }
-
-  private static void note(Participant participant, Map<Metric, Double> measured) {
-    measured.forEach(
-        (metric, value) ->
-            participant.values.computeIfAbsent(metric, first -> new ArrayList<>()).add(value));
-  }
-
-  /**
-   * How far we are ahead of the best of the others in a figure that they have, too; not a number if
-   * none has it.
-   */
-  private static double ratio(Metric metric, List<Participant> participants, boolean floor) {
-    double ours = participants.getFirst().samples(metric).median();
-    return participants.stream()
-        .skip(1)
-        .filter(
-            other -> other.contender.name().equals(Contender.FLOOR) == floor && other.has(metric))
-        .mapToDouble(other -> metric.ratio(ours, other.samples(metric).median()))
-        .min()
-        .orElse(Double.NaN);
-  }
-
-  /** The same by the name of the figure, for those of which it is a number. */
-  private Map<String, Double> ratios(List<Participant> participants, boolean floor) {
-    Map<String, Double> ratios = new LinkedHashMap<>();
-    for (Metric metric : metrics()) {
-      double ratio = ratio(metric, participants, floor);
-      if (!Double.isNaN(ratio)) {
-        ratios.put(metric.name(), Samples.rounded(ratio));
-      }
-    }
-    return ratios;
-  }
-
-  private JsonFields document(List<Participant> participants, CpuAffinity cores) {
-    JsonFields all = JsonFields.document().put("bench", spec.name());
-    // Released scripts read Kaiku's own medians at the top level.
-    Participant ours = participants.getFirst();
-    for (Metric metric : metrics().stream().filter(ours::has).toList()) {
-      all.put(metric.name(), Samples.rounded(ours.samples(metric).median()));
-    }
-    Map<String, Double> ratios = ratios(participants, false);
-    if (!ratios.isEmpty()) {
-      all.put("ratioToBest", Collections.min(ratios.values())).put("ratios", ratios);
-    }
-    ratios(participants, true).values().stream()
-        .findFirst()
-        .ifPresent(ratio -> all.put("ratioToFloor", ratio));
-    JsonFields contenders = JsonFields.document();
-    for (Participant participant : participants) {
-      JsonFields fields = JsonFields.document();
-      for (Metric metric : metrics().stream().filter(participant::has).toList()) {
-        Samples samples = participant.samples(metric);
-        fields.put(
-            metric.name(),
-            JsonFields.document()
-                .put("median", Samples.rounded(samples.median()))
-                .put("min", Samples.rounded(samples.min()))
-                .put("max", Samples.rounded(samples.max()))
-                .put("rounds", samples.rounded()));
-      }
-      contenders.put(
-          participant.contender.name(),
-          fields.put("cpuSeconds", Samples.rounded(new Samples(participant.cpuSeconds).median())));
-    }
-    return all.put("contenders", contenders)
-        .put("warmUp", warmUp())
-        .put("rounds", rounds)
-        .put("pinned", cores.pinned())
-        .put("jdk", System.getProperty("java.runtime.version"));
-  }
-
-  private String text(List<Participant> participants) {
-    StringBuilder text =
-        new StringBuilder("after ").append(warmUp()).append(System.lineSeparator());
-    for (Metric metric : metrics()) {
-      for (Participant participant :
-          participants.stream().filter(one -> one.has(metric)).toList()) {
-        Samples samples = participant.samples(metric);
-        text.append(
-            String.format(
-                Locale.ROOT,
-                "%-6s %12.2f %s  (%.2f to %.2f)%n",
-                participant.contender.name(),
-                samples.median(),
-                metric.unit(),
-                samples.min(),
-                samples.max()));
-      }
-    }
-    for (Participant participant : participants) {
-      double cpu = new Samples(participant.cpuSeconds).median();
-      text.append(
-          String.format(
-              Locale.ROOT,
-              "%-6s %12.2f s of CPU a round, both processes%n",
-              participant.contender.name(),
-              cpu));
-    }
-    ratios(participants, false)
-        .forEach(
-            (metric, ratio) ->
-                text.append(
-                    String.format(Locale.ROOT, "%-6.2f of the best in %s%n", ratio, metric)));
-    ratios(participants, true).values().stream()
-        .findFirst()
-        .ifPresent(
-            ratio -> text.append(String.format(Locale.ROOT, "%-6.2f of the floor%n", ratio)));
-    return text.toString().stripTrailing();
+    return results;
   }
 }

@@ -8,6 +8,7 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -21,6 +22,9 @@ import java.util.stream.Stream;
  */
 record Contender(String name, List<String> command) {
   static final String KAIKU = "kaiku";
+
+  /** Another build of Kaiku; see {@link Baseline}. */
+  static final String BASELINE = "baseline";
 
   /**
    * Plain Netty without libp2p. It is a reference for what the machine can do, not a competitor.
@@ -49,9 +53,23 @@ record Contender(String name, List<String> command) {
         Stream.of(classPath.split(File.pathSeparator))
             .filter(jar -> !Path.of(jar).getFileName().toString().startsWith("kamon-"))
             .collect(Collectors.joining(File.pathSeparator));
+    return kaiku().withClassPath(KAIKU, without);
+  }
+
+  /** Returns a JVM contender that differs from this one in its name and class path. */
+  Contender withClassPath(String newName, String classPath) {
+    var changed = new ArrayList<>(command);
+    changed.set(changed.indexOf("-cp") + 1, classPath);
+    return new Contender(newName, changed);
+  }
+
+  /** Returns this JVM contender without the AOT or CDS cache that it inherits from this process. */
+  Contender withoutClassCache() {
     return new Contender(
-        KAIKU,
-        kaiku().command.stream().map(part -> part.equals(classPath) ? without : part).toList());
+        name,
+        command.stream()
+            .filter(option -> !option.matches("-XX:(AOTCache|SharedArchiveFile)=.*"))
+            .toList());
   }
 
   /**
@@ -63,6 +81,7 @@ record Contender(String name, List<String> command) {
     String security = transport.equals("tls") ? "tls" : "noise";
     String listen = transport.equals("quic") ? QUIC_LOOPBACK : CommandPeer.LOOPBACK;
     if (name.equals(KAIKU)) {
+      // A baseline gets the same command line, so it must use names that earlier releases accept.
       return new Contender(
           name,
           ChildJvm.command(

@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -34,39 +33,53 @@ final class StartupBenchmark implements Callable<Integer> {
       description = "Rounds, 1 to 100 (default: ${DEFAULT-VALUE}).")
   private int rounds;
 
+  @Mixin private final Baseline baseline = new Baseline();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override
   public Integer call() throws IOException {
     OptionChecks.check(spec, "--rounds", rounds, 1, OptionChecks.MAX_ROUNDS);
-    var jvm = measure(ChildJvm.command(List.of(), List.of()));
+    var current = new Contender(Contender.KAIKU, ChildJvm.command(List.of(), List.of()));
+    var builds =
+        measure(baseline.withCurrent(current, spec).stream().map(Contender::command).toList());
+    var json =
+        JsonFields.document()
+            .put("bench", "start")
+            .put("millis", Math.round(builds.getFirst().median()));
+    var lines = new ArrayList<>(List.of(line("from the start of the JVM", builds.getFirst())));
+    if (builds.size() > 1) {
+      json.put("millisOfBaseline", Math.round(builds.getLast().median()));
+      lines.add(line("the same for the baseline", builds.getLast()));
+    }
     var launcher = System.getProperty("kaiku.launcher");
-    var launched = launcher == null ? null : measure(List.of(launcher));
-    outputOptions
-        .output()
-        .event(
-            JsonFields.document()
-                .put("bench", "start")
-                .put("millis", Math.round(jvm.median()))
-                .put("millisWithLauncher", launched == null ? null : Math.round(launched.median()))
-                .put("rounds", rounds)
-                .put("jdk", System.getProperty("java.runtime.version")),
-            () -> text(jvm, launched));
+    var launched = launcher == null ? null : measure(List.of(List.of(launcher))).getFirst();
+    if (launched != null) {
+      lines.add(line("from the start of the launcher", launched));
+    }
+    json.put("millisWithLauncher", launched == null ? null : Math.round(launched.median()))
+        .put("rounds", rounds)
+        .put("jdk", System.getProperty("java.runtime.version"));
+    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
     return ExitCode.OK;
   }
 
   /**
-   * Starts a node with this program in each round, and returns the times in milliseconds until it
-   * was ready.
+   * Starts a node with each program in alternating rounds, after one unmeasured start, and returns
+   * each program's times in milliseconds.
    */
-  private Samples measure(List<String> program) throws IOException {
-    millis(program);
-    List<Double> millis = new ArrayList<>();
-    for (int i = 0; i < rounds; i++) {
-      millis.add(millis(program));
+  private List<Samples> measure(List<List<String>> programs) throws IOException {
+    List<List<Double>> millis = new ArrayList<>();
+    for (var program : programs) {
+      millis(program);
+      millis.add(new ArrayList<>());
     }
-    return new Samples(millis);
+    for (int round = 0; round < rounds; round++) {
+      for (int i = 0; i < programs.size(); i++) {
+        millis.get(i).add(millis(programs.get(i)));
+      }
+    }
+    return millis.stream().map(Samples::new).toList();
   }
 
   private static double millis(List<String> program) throws IOException {
@@ -78,18 +91,11 @@ final class StartupBenchmark implements Callable<Integer> {
     }
   }
 
-  private static String text(Samples jvm, @Nullable Samples launched) {
-    var text = line("from the start of the JVM", jvm);
-    return launched == null
-        ? text
-        : text + System.lineSeparator() + line("from the start of the launcher", launched);
-  }
-
-  private static String line(String what, Samples samples) {
+  private static String line(String label, Samples samples) {
     return String.format(
         Locale.ROOT,
         "%-30s  %,.0f ms   %s",
-        what,
+        label,
         samples.median(),
         samples.values().stream().map(Math::round).toList());
   }

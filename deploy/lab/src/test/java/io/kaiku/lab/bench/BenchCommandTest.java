@@ -18,6 +18,7 @@ class BenchCommandTest {
         "noise --mib 1 --rounds 101| --rounds must be from 1 to 100, not 101",
         "noise --rounds five       | Invalid value for option '--rounds'",
         "idle --connections 9      | --connections must be from 10 to 20000, not 9",
+        "noise --baseline missing  | --baseline missing contains no jars",
         "start --rounds -1         | --rounds must be from 1 to 100, not -1",
         "gossip --against perl     | --against accepts go, rust, js, not perl",
         "quic --against js         | --against accepts go, rust, floor, not js",
