@@ -31,7 +31,12 @@ class UsageTest {
         invalid(2, "Missing required parameter: 'ADDR'", "ping"),
         invalid(2, "--seed needs an address", "peers", "--seed"),
         invalid(2, "\"nonsense\" is not a valid address", "ping", "nonsense"),
-        invalid(2, "\"/ip4/1.2.3/tcp/1\" is not a valid address", "node", "--listen", "/ip4/1.2.3/tcp/1"),
+        invalid(
+            2,
+            "\"/ip4/1.2.3/tcp/1\" is not a valid address",
+            "node",
+            "--listen",
+            "/ip4/1.2.3/tcp/1"),
         invalid(2, "(--seed)", "peers", "--seed", "/ip4/127.0.0.1/tcp/99999"),
         invalid(2, "'echo' is not a protocol id", "listen", "echo"),
         invalid(

@@ -42,7 +42,8 @@ class LabCommandsTest {
   }
 
   @Test
-  @Tag("long") void aBenchmarkMeasuresItsBaselineInTheSameRun(@TempDir Path directory) throws IOException {
+  @Tag("long")
+  void aBenchmarkMeasuresItsBaselineInTheSameRun(@TempDir Path directory) throws IOException {
     writeJarThatReferencesThisBuild(directory.resolve("baseline.jar"));
 
     try (var bench =

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * Renders the overlay as lines of text for {@code kaiku top}, with the most important lines first.
  */
 final class TopView {
-  private static final Set<String> SERIOUS = Set.of("lost", "disconnected", "missed");
+  private static final Set<String> ALERT_KINDS = Set.of("lost", "disconnected", "missed");
   private static final DateTimeFormatter CLOCK =
       DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT).withZone(ZoneId.systemDefault());
 
@@ -236,7 +236,7 @@ final class TopView {
     for (var note : overlay.notes().subList(0, Math.min(overlay.notes().size(), MAX_NOTES))) {
       lines.add(
           new Line(
-              SERIOUS.contains(note.kind()) ? Tone.ALERT : Tone.PLAIN,
+              ALERT_KINDS.contains(note.kind()) ? Tone.ALERT : Tone.PLAIN,
               CLOCK.format(Instant.ofEpochMilli(note.atMs())) + " " + sanitize(note.text(), 512)));
     }
     return lines;

@@ -1,11 +1,11 @@
 package io.kaiku.app.demo;
 
 /**
- * What the peers of one data centre have done so far, as a member process reports it.
+ * The cumulative statistics that a demo peer reports, or their sum over several peers.
  *
- * @param published events that its peers published
- * @param delivered events of others that its subscribers received
- * @param missed events that its subscribers were told they missed
+ * @param published events that the peer published
+ * @param delivered events of other peers that its subscriber received
+ * @param missed events that its subscriber dropped on overflow
  * @param failed events that could not be published
  */
 record DemoStats(

@@ -39,14 +39,13 @@ public final class TrainCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    try (Peer server = LoopbackPeers.listening();
-        Peer client = LoopbackPeers.listening()) {
+    try (Peer server = PerfPeers.listening();
+        Peer client = PerfPeers.listening()) {
       PerfProtocol.serve(server, received -> {});
       var remote =
-          CommandFutures.await(
-              client.connect(LoopbackPeers.address(server)), "connecting", TIMEOUT_S);
-      run("identify", LoopbackPeers.address(server), "--json");
-      run("ping", LoopbackPeers.address(server), "--count", "3");
+          CommandFutures.await(client.connect(PerfPeers.address(server)), "connecting", TIMEOUT_S);
+      run("identify", PerfPeers.address(server), "--json");
+      run("ping", PerfPeers.address(server), "--count", "3");
       for (int i = 0; i < 2; i++) {
         var substream =
             CommandFutures.await(client.open(remote, PerfProtocol.PROTOCOL), "opening", TIMEOUT_S);
@@ -56,9 +55,8 @@ public final class TrainCommand implements Callable<Integer> {
       EchoRequests.serve(server);
       var dialers = new DialerPool();
       dialers.prepareDialers(CONNECTIONS);
-      dialers.runHandshakes(
-          LoopbackPeers.address(server), EchoRequests.PROTOCOL, EchoRequests::send);
-      serve(LoopbackPeers.address(server));
+      dialers.runHandshakes(PerfPeers.address(server), EchoRequests.PROTOCOL, EchoRequests::send);
+      serve(PerfPeers.address(server));
       outputOptions
           .output()
           .event(

@@ -13,10 +13,10 @@ class PerfProtocolTest {
   @Test
   void transfersAndCountsBytesInBothDirections() throws InterruptedException {
     var served = new LinkedBlockingQueue<Long>();
-    try (Peer server = LoopbackPeers.listening();
-        Peer client = LoopbackPeers.listening()) {
+    try (Peer server = PerfPeers.listening();
+        Peer client = PerfPeers.listening()) {
       PerfProtocol.serve(server, served::add);
-      var remote = client.connect(LoopbackPeers.address(server)).toCompletableFuture().join();
+      var remote = client.connect(PerfPeers.address(server)).toCompletableFuture().join();
       var substream = client.open(remote, PerfProtocol.PROTOCOL).toCompletableFuture().join();
       assertThat(PerfProtocol.run(substream, SIZE, 3 * SIZE)).isPositive();
       assertThat(served.poll(30, TimeUnit.SECONDS)).isEqualTo(SIZE);

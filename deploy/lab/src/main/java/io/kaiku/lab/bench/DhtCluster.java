@@ -2,7 +2,7 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.app.perf.LoopbackPeers;
+import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Dht;
 import io.kaiku.streams.Peer;
@@ -41,7 +41,7 @@ final class DhtCluster {
           Peer.builder().system(system).listen(CommandPeer.LOOPBACK).config(DHT_ONLY).dhtServer();
       if (bootstrap.isEmpty()) {
         all.add(CommandFutures.await(peer.start(), "starting a server", TIMEOUT_S));
-        bootstrap = LoopbackPeers.address(all.getFirst());
+        bootstrap = PerfPeers.address(all.getFirst());
       } else {
         Peer next =
             CommandFutures.await(peer.seeds(bootstrap).start(), "starting a server", TIMEOUT_S);
@@ -62,7 +62,7 @@ final class DhtCluster {
   }
 
   String address() {
-    return LoopbackPeers.address(first);
+    return PerfPeers.address(first);
   }
 
   /** Returns the total number of requests that the lookups have sent. */

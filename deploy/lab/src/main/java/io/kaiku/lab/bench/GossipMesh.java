@@ -3,7 +3,7 @@ package io.kaiku.lab.bench;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.app.perf.LoopbackPeers;
+import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
@@ -55,7 +55,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
       List<Peer> ends =
           Stream.of(edge.split("-")).map(end -> peers.get(Integer.parseInt(end))).toList();
       CommandFutures.await(
-          ends.getFirst().connect(LoopbackPeers.address(ends.getLast())), "connecting", TIMEOUT_S);
+          ends.getFirst().connect(PerfPeers.address(ends.getLast())), "connecting", TIMEOUT_S);
     }
     topics.forEach(
         topic ->

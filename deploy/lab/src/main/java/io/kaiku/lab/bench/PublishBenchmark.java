@@ -5,7 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandFutures;
-import io.kaiku.app.perf.LoopbackPeers;
+import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Topic;
@@ -81,7 +81,7 @@ final class PublishBenchmark implements Callable<Integer> {
     OptionChecks.check(spec, "--rate", rate, 1, MAX_RATE);
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);
     var cores = CpuAffinity.find();
-    try (Peer publisher = LoopbackPeers.listening();
+    try (Peer publisher = PerfPeers.listening();
         WorkerProcess one = Contender.kaiku().start(cores, 0);
         WorkerProcess other = Contender.kaiku().start(cores, 1)) {
       for (WorkerProcess subscriber : List.of(one, other)) {

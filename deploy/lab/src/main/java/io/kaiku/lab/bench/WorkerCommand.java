@@ -8,7 +8,7 @@ import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.perf.EchoRequests;
 import io.kaiku.app.perf.EventCounter;
-import io.kaiku.app.perf.LoopbackPeers;
+import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.app.perf.PerfProtocol;
 import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.id.PeerId;
@@ -63,12 +63,12 @@ public final class WorkerCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     Logging.initialize();
     var output = outputOptions.output();
-    try (var peer = LoopbackPeers.listening(listen);
+    try (var peer = PerfPeers.listening(listen);
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       PerfProtocol.serve(peer, received -> {});
       EchoRequests.serve(peer);
       output.event(
-          JsonFields.event("ready").put("address", LoopbackPeers.address(peer)), () -> "ready");
+          JsonFields.event("ready").put("address", PerfPeers.address(peer)), () -> "ready");
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         var words = List.of(line.split(" "));
         output.event(execute(peer, words), words::getFirst);
@@ -89,9 +89,9 @@ public final class WorkerCommand implements Callable<Integer> {
         yield JsonFields.event("prepared");
       }
       case "handshakes" -> {
-        var took =
+        var durations =
             dialers().runHandshakes(words.getLast(), EchoRequests.PROTOCOL, EchoRequests::send);
-        yield took(took.connectingNanos()).put("answeredNanos", took.respondedNanos());
+        yield took(durations.connectingNanos()).put("answeredNanos", durations.respondedNanos());
       }
       case "requests" -> {
         var remote = connect(peer, words.get(1));
@@ -129,11 +129,11 @@ public final class WorkerCommand implements Callable<Integer> {
         yield JsonFields.event("joined").put("address", servers.address());
       }
       case "lookups" -> {
-        long questions = servers().requests();
+        long requestsBefore = servers().requests();
         long startNanos = System.nanoTime();
         servers().runLookups(Integer.parseInt(words.getLast()));
         yield took(System.nanoTime() - startNanos)
-            .put("questions", servers().requests() - questions);
+            .put("questions", servers().requests() - requestsBefore);
       }
       case "settle" -> JsonFields.event("settled").put("heapBytes", heapAfterGc());
       default ->

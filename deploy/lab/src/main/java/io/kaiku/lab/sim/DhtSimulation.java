@@ -28,46 +28,48 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lookups in a DHT of many peers, whose tables hold what they would after a while: random peers of
- * each distance, as many as there is room for.
+ * Simulates Kademlia lookups in a large network. Routing tables start in their steady state, with
+ * each bucket filled with random peers of its distance.
  */
 final class DhtSimulation {
   private static final int K = 20;
   private static final int ALPHA = 10;
 
-  /** One way, as between continents and within one. */
+  /** One-way latencies, from those within a continent to those between continents. */
   private static final Latency LATENCY = Latency.uniform(5, 100);
 
-  private static final long MOST_MS = 60_000;
+  private static final long TIMEOUT_MS = 60_000;
   private static final long HOUR_MS = 3_600_000;
-  private static final Validators OPEN = new Validators(Map.of(), List.of("sim"));
-  private static final Bytes VALUE = Bytes.utf8("what is sought");
+  private static final Validators VALIDATORS = new Validators(Map.of(), List.of("sim"));
+  private static final Bytes VALUE = Bytes.utf8("a stored value");
 
-  /** How long peers come and go before anything is sought. */
-  private static final int HOURS = 1;
-
-  /** So many peers come and go at most: they all look after their tables for an hour. */
-  private static final int MOST_RESTLESS = 10_000;
+  /** The duration of the churn before the lookups start. */
+  private static final int CHURN_HOURS = 1;
 
   /**
-   * What is wrong with the network.
-   *
-   * @param gone percent of peers that cannot be connected to any more
-   * @param silent percent of peers that can, and say nothing
-   * @param churn percent of peers that leave within an hour, while as many others come
-   * @param sybils peers around each key that hide what is stored there
-   * @param hostile percent of peers that name only one another
-   * @param paths on which each lookup searches
+   * The maximum network size under churn, where every peer maintains its routing table for an hour.
    */
-  record Trouble(
-      String name, int gone, int silent, int churn, int sybils, int hostile, int paths) {}
+  private static final int MAX_PEERS_WITH_CHURN = 10_000;
 
-  /** Over all lookups; half of them, and 95 of 100, had no more. */
-  record Figure(double mean, long p50, long p95) {
-    static Figure of(List<Long> values) {
+  /**
+   * The faults and attacks of a scenario.
+   *
+   * @param unreachable the percentage of peers that refuse connections
+   * @param silent the percentage of peers that accept connections but never respond
+   * @param churn the percentage of peers that are replaced by new ones within an hour
+   * @param sybils the number of peers next to each key that hide its records
+   * @param hostile the percentage of peers that return only each other as closer peers
+   * @param paths the number of disjoint paths per lookup
+   */
+  record Faults(
+      String name, int unreachable, int silent, int churn, int sybils, int hostile, int paths) {}
+
+  /** The distribution of a quantity over all lookups. */
+  record Distribution(double mean, long p50, long p95) {
+    static Distribution of(List<Long> values) {
       var sorted = new ArrayList<>(values);
       Collections.sort(sorted);
-      return new Figure(
+      return new Distribution(
           sorted.stream().mapToLong(Long::longValue).average().orElse(0),
           at(sorted, 50),
           at(sorted, 95));
@@ -79,82 +81,85 @@ final class DhtSimulation {
   }
 
   /**
-   * What came of it.
+   * The results of a run.
    *
-   * @param peers that were there in the beginning
-   * @param hops how many peers, one after the other, led to the one that was sought
-   * @param greedyHops how many would, if each one named the nearest that it knows; 0 where that is
-   *     no measure
-   * @param questions asked in one lookup
-   * @param millis of virtual time that a lookup took
+   * @param peers the initial number of peers
+   * @param hops the mean length of the chain of peers that led to the target
+   * @param greedyHops the same for greedy routing, in which each peer returns the closest one that
+   *     it knows; 0 in a network with faults
+   * @param requests the requests per lookup
+   * @param millis the virtual time per lookup
    */
-  record Report(
+  record LookupReport(
       int peers,
       double foundPercent,
       double hops,
       double greedyHops,
-      Figure questions,
-      Figure millis) {}
+      Distribution requests,
+      Distribution millis) {}
 
   private final int lookups;
-  private final Trouble trouble;
+  private final Faults faults;
   private final SplittableRandom random;
   private final SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network;
 
-  /** All that were there in the beginning, by their place in the key space. */
+  /** The initial peers, sorted by key. */
   private final List<Contact> sorted = new ArrayList<>();
 
   private final Set<PeerId> silent = new HashSet<>();
   private final Set<PeerId> hostile = new HashSet<>();
-  private final List<Contact> conspiracy = new ArrayList<>();
+  private final List<Contact> hostileContacts = new ArrayList<>();
 
-  /** Those that can seek and be sought. */
+  /** The live, well-behaved peers, from which the origins and targets of lookups are chosen. */
   private final List<SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event>> honest =
       new ArrayList<>();
 
-  /** Those that had something to do; of a million peers most never have. */
-  private final Map<PeerId, Kademlia> awake = new HashMap<>();
+  /**
+   * The peers' machines, created on first use. In a network of a million peers, most are never
+   * used.
+   */
+  private final Map<PeerId, Kademlia> machines = new HashMap<>();
 
-  /** Those that came later, and know nobody. */
+  /** The peers that joined during churn, and therefore start with an empty routing table. */
   private final Set<PeerId> newcomers = new HashSet<>();
 
-  /** Each has a value and a provider. */
+  /** The keys for which a value and a provider record are stored. */
   private final List<Bytes> keys = new ArrayList<>();
 
   /** The listeners of the measured lookups. A lookup's request ID is its index plus one. */
   private final List<Predicate<Lookup.Event>> listeners = new ArrayList<>();
 
-  private DhtSimulation(int peers, long seed, int lookups, Trouble trouble) {
+  private DhtSimulation(int peers, long seed, int lookups, Faults faults) {
     this.lookups = lookups;
-    this.trouble = trouble;
+    this.faults = faults;
     this.random = new SplittableRandom(seed);
     this.network =
         SimNetwork.<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event>seeded(
                 seed, (peer, own) -> machine(peer))
             .latency(LATENCY)
             .roundTripsToConnect(3);
-    network.told(this::happened);
+    network.told(this::onEvent);
     populate(peers, seed);
   }
 
-  /** Runs so many lookups in a network of so many peers; the same seed gives the same report. */
-  static Report run(int peers, long seed, int lookups, Trouble trouble) {
-    int those = trouble.churn > 0 ? Math.min(peers, MOST_RESTLESS) : peers;
-    return new DhtSimulation(those, seed, lookups, trouble).report();
+  /** Runs lookups in a new network. The same seed gives the same report. */
+  static LookupReport run(int peers, long seed, int lookups, Faults faults) {
+    int size = faults.churn > 0 ? Math.min(peers, MAX_PEERS_WITH_CHURN) : peers;
+    return new DhtSimulation(size, seed, lookups, faults).report();
   }
 
   private void populate(int peers, long seed) {
     for (int number = 0; number < peers; number++) {
       sorted.add(new Contact(SimPeer.numbered(number), List.of()));
     }
-    if (trouble.sybils > 0 || trouble.churn > 0) {
-      // So few that their sybils are a tenth of all peers.
+    if (faults.sybils > 0 || faults.churn > 0) {
+      // // Few enough keys that their sybils are a tenth of all peers.
       for (int number = 0; number < Math.clamp(peers / 600, 1, 100); number++) {
         keys.add(Bytes.utf8("/sim/" + seed + "/" + number));
       }
     }
     for (var key : keys) {
-      for (int number = 0; number < trouble.sybils; number++) {
+      for (int number = 0; number < faults.sybils; number++) {
         var sybil = new Contact(SimPeer.numbered(sorted.size()), near(Key.of(key)), List.of());
         sorted.add(sybil);
         hostile.add(sybil.peer());
@@ -162,24 +167,29 @@ final class DhtSimulation {
     }
     for (int number = 0; number < sorted.size(); number++) {
       var id = sorted.get(number).peer();
-      int luck = random.nextInt(100);
-      if (number < peers && luck < trouble.hostile) {
+      int percentile = random.nextInt(100);
+      if (number < peers && percentile < faults.hostile) {
         hostile.add(id);
-      } else if (number < peers && luck >= 100 - trouble.silent) {
+      } else if (number < peers && percentile >= 100 - faults.silent) {
         silent.add(id);
       }
       var peer = network.add(id);
-      if (luck < trouble.gone) {
+      if (percentile < faults.unreachable) {
         network.kill(peer);
       } else if (!hostile.contains(id) && !silent.contains(id)) {
         honest.add(peer);
       }
     }
     sorted.sort(Comparator.comparing(Contact::key));
-    sorted.stream().filter(contact -> hostile.contains(contact.peer())).forEach(conspiracy::add);
+    sorted.stream()
+        .filter(contact -> hostile.contains(contact.peer()))
+        .forEach(hostileContacts::add);
   }
 
-  /** Nearer than any honest peer. Somebody has to try for minutes until an id has such a key. */
+  /**
+   * Returns a key that is closer to the target than any honest peer's. A real attacker would need
+   * minutes to find a PeerId with such a key.
+   */
   private Key near(Key target) {
     byte[] point = new byte[32];
     random.nextBytes(point);
@@ -192,22 +202,22 @@ final class DhtSimulation {
       return (in, nowMs, out) -> {};
     }
     return hostile.contains(peer)
-        ? this::conspire
-        : (in, nowMs, out) -> awake(peer).handle(in, nowMs, out);
+        ? this::respondAsHostile
+        : (in, nowMs, out) -> kademlia(peer).handle(in, nowMs, out);
   }
 
-  private Kademlia awake(PeerId peer) {
-    return awake.computeIfAbsent(
+  private Kademlia kademlia(PeerId peer) {
+    return machines.computeIfAbsent(
         peer,
         first -> {
           var table =
               newcomers.contains(peer) ? List.<Contact>of() : table(new Contact(peer, List.of()));
-          return new Kademlia(peer, K, 1_000, OPEN, id -> false, table, random.split());
+          return new Kademlia(peer, K, 1_000, VALIDATORS, id -> false, table, random.split());
         });
   }
 
-  /** Names others of its kind, those near what is sought, and keeps nothing. */
-  private void conspire(
+  /** Responds as a hostile peer: it returns the hostile peers near the key, and stores nothing. */
+  private void respondAsHostile(
       In<Kademlia.Command, Message, Kademlia.Timer> in,
       long nowMs,
       Outbox<Message, Kademlia.Timer, Kademlia.Event> out) {
@@ -216,16 +226,17 @@ final class DhtSimulation {
         In.Asked<Kademlia.Command, Message, Kademlia.Timer>(
             var from,
             long exchange,
-            Message question)) {
-      var target = new Contact(from, Key.of(question.key()), List.of());
-      int place = Collections.binarySearch(conspiracy, target, Comparator.comparing(Contact::key));
-      int first = Math.clamp(Math.abs(place) - K / 2, 0, Math.max(0, conspiracy.size() - K));
-      var named = conspiracy.subList(first, Math.min(first + K, conspiracy.size()));
-      out.reply(exchange, new Message(question.type(), question.key(), null, List.of(), named));
+            Message request)) {
+      var target = new Contact(from, Key.of(request.key()), List.of());
+      int index =
+          Collections.binarySearch(hostileContacts, target, Comparator.comparing(Contact::key));
+      int first = Math.clamp(Math.abs(index) - K / 2, 0, Math.max(0, hostileContacts.size() - K));
+      var closerPeers = hostileContacts.subList(first, Math.min(first + K, hostileContacts.size()));
+      out.reply(exchange, new Message(request.type(), request.key(), null, List.of(), closerPeers));
     }
   }
 
-  private void happened(
+  private void onEvent(
       SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> peer,
       Kademlia.Event event) {
     if (event
@@ -236,20 +247,23 @@ final class DhtSimulation {
             var seeds,
             long peers,
             var localResults)) {
-      Predicate<Lookup.Event> told =
+      Predicate<Lookup.Event> listener =
           requestId == Kademlia.BACKGROUND ? ignored -> true : listeners.get((int) requestId - 1);
-      boolean unused = localResults.stream().allMatch(told);
-      var config = new Lookup.Config(K, ALPHA, trouble.paths);
+      boolean unused = localResults.stream().allMatch(listener);
+      var config = new Lookup.Config(K, ALPHA, faults.paths);
       network
           .child(
               peer,
-              new Lookup(peer.id(), goal, config, OPEN, seeds, peers, peer::connectedTo),
-              told)
+              new Lookup(peer.id(), goal, config, VALIDATORS, seeds, peers, peer::connectedTo),
+              listener)
           .accept(new Lookup.Start());
     }
   }
 
-  /** Random peers of each distance from one: those that share so many bits stand side by side. */
+  /**
+   * Builds a peer's routing table. Peers with a common prefix are adjacent in {@link #sorted}, so
+   * each bucket is sampled from one range.
+   */
   private List<Contact> table(Contact self) {
     var table = new ArrayList<Contact>();
     int from = 0;
@@ -257,7 +271,7 @@ final class DhtSimulation {
     for (int shared = 0; to - from > 1; shared++) {
       int middle = from;
       int end = to;
-      while (middle < end) { // the first that has a one at this place
+      while (middle < end) { // // binary search for the first key with this bit set
         int half = (middle + end) >>> 1;
         if (bit(sorted.get(half), shared)) {
           end = half;
@@ -276,8 +290,8 @@ final class DhtSimulation {
     return table;
   }
 
-  private static boolean bit(Contact contact, int place) {
-    return (contact.key().bytes().at(place / 8) >> (7 - place % 8) & 1) == 1;
+  private static boolean bit(Contact contact, int index) {
+    return (contact.key().bytes().at(index / 8) >> (7 - index % 8) & 1) == 1;
   }
 
   private void choose(int from, int to, List<Contact> table) {
@@ -288,145 +302,146 @@ final class DhtSimulation {
     }
   }
 
-  private Report report() {
-    store();
-    comeAndGo();
-    var seeking = new ArrayList<Seeking>();
+  private LookupReport report() {
+    storeRecords();
+    runChurn();
+    var measured = new ArrayList<MeasuredLookup>();
     for (int number = 0; number < lookups; number++) {
       var lookup = lookup(number);
-      seeking.add(lookup);
-      network.after(number, lookup::begin);
+      measured.add(lookup);
+      network.after(number, lookup::start);
     }
-    network.runUntil(() -> seeking.stream().allMatch(lookup -> lookup.over), lookups + MOST_MS);
-    var found = seeking.stream().filter(lookup -> lookup.found).toList();
-    return new Report(
+    network.runUntil(
+        () -> measured.stream().allMatch(lookup -> lookup.finished), lookups + TIMEOUT_MS);
+    var found = measured.stream().filter(lookup -> lookup.found).toList();
+    return new LookupReport(
         sorted.size(),
         100.0 * found.size() / lookups,
         found.stream().mapToLong(lookup -> lookup.hops).average().orElse(0),
         honest.size() == network.peers().size()
             ? found.stream().mapToLong(this::greedyHops).average().orElse(0)
             : 0,
-        Figure.of(seeking.stream().map(lookup -> lookup.questions).toList()),
-        Figure.of(seeking.stream().map(lookup -> lookup.endMs - lookup.startMs).toList()));
+        Distribution.of(measured.stream().map(lookup -> lookup.requests).toList()),
+        Distribution.of(measured.stream().map(lookup -> lookup.endMs - lookup.startMs).toList()));
   }
 
-  private void store() {
+  private void storeRecords() {
     for (var key : keys) {
       var value = Lookup.Goal.store(Message.put(key, VALUE));
-      network.command(any(honest), new Kademlia.Command.Find(Kademlia.BACKGROUND, value));
-      network.command(any(honest), new Kademlia.Command.Provide(Kademlia.BACKGROUND, key));
+      network.command(pick(honest), new Kademlia.Command.Find(Kademlia.BACKGROUND, value));
+      network.command(pick(honest), new Kademlia.Command.Provide(Kademlia.BACKGROUND, key));
     }
-    network.runForMs(keys.isEmpty() ? 0 : MOST_MS);
+    network.runForMs(keys.isEmpty() ? 0 : TIMEOUT_MS);
   }
 
-  private void comeAndGo() {
-    int events = HOURS * honest.size() * trouble.churn / 100;
+  private void runChurn() {
+    int events = CHURN_HOURS * honest.size() * faults.churn / 100;
     if (events > 0) {
-      for (var peer : honest) { // wakes them all
+      for (var peer : honest) { // // creates every peer's machine
         network.command(
             peer, new Kademlia.Command.SetSelf(new Contact(peer.id(), List.of()), Bytes.EMPTY));
       }
     }
     for (int event = 0; event < events; event++) {
-      network.runForMs(HOURS * HOUR_MS / events);
-      var gone = honest.remove(random.nextInt(honest.size()));
-      network.kill(gone);
-      awake.remove(gone.id());
+      network.runForMs(CHURN_HOURS * HOUR_MS / events);
+      var leaving = honest.remove(random.nextInt(honest.size()));
+      network.kill(leaving);
+      machines.remove(leaving.id());
       newcomers.add(SimPeer.numbered(network.peers().size()));
       var newcomer = network.add();
       for (int seed = 0; seed < 3; seed++) {
-        network.connect(newcomer, any(honest));
+        network.connect(newcomer, pick(honest));
       }
       honest.add(newcomer);
     }
-    network.runForMs(events == 0 ? 0 : MOST_MS);
+    network.runForMs(events == 0 ? 0 : TIMEOUT_MS);
   }
 
-  private <X> X any(List<X> of) {
-    return of.get(random.nextInt(of.size()));
+  private <X> X pick(List<X> candidates) {
+    return candidates.get(random.nextInt(candidates.size()));
   }
 
-  /** Seeks a value, a provider, or a peer. */
-  private Seeking lookup(int number) {
-    var seeker = any(honest);
-    if (keys.isEmpty() || (trouble.churn > 0 && number % 3 == 2)) {
-      var sought = any(honest);
-      while (sought == seeker) {
-        sought = any(honest);
+  /** Creates a lookup of a value, a provider or a peer. */
+  private MeasuredLookup lookup(int number) {
+    var origin = pick(honest);
+    if (keys.isEmpty() || (faults.churn > 0 && number % 3 == 2)) {
+      var target = pick(honest);
+      while (target == origin) {
+        target = pick(honest);
       }
-      return new Seeking(seeker, Lookup.Goal.closestPeers(sought.id().bytes()), sought.id());
+      return new MeasuredLookup(origin, Lookup.Goal.closestPeers(target.id().bytes()), target.id());
     }
-    var key = any(keys);
-    return new Seeking(
-        seeker, number % 3 == 0 ? Lookup.Goal.value(key, 1) : Lookup.Goal.providers(key, 1), null);
+    var key = pick(keys);
+    return new MeasuredLookup(
+        origin, number % 3 == 0 ? Lookup.Goal.value(key, 1) : Lookup.Goal.providers(key, 1), null);
   }
 
-  /** How many peers lead to the sought one if each names the nearest that it knows. */
-  private long greedyHops(Seeking lookup) {
+  /** Counts the hops to the target if each peer returns the closest peer that it knows. */
+  private long greedyHops(MeasuredLookup lookup) {
     var out = new Outbox<Message, Kademlia.Timer, Kademlia.Event>();
-    var nearest = new ArrayList<>(List.of(lookup.seeker.id()));
-    while (!nearest.getLast().equals(lookup.sought)) {
+    var nearest = new ArrayList<>(List.of(lookup.origin.id()));
+    while (!nearest.getLast().equals(lookup.target)) {
       var at = nearest.getLast();
-      awake(at).handle(new In.Asked<>(at, 0, lookup.goal.request()), network.nowMs(), out);
+      kademlia(at).handle(new In.Asked<>(at, 0, lookup.goal.request()), network.nowMs(), out);
       out.drain(
           effect -> {
             if (effect
                 instanceof
-                Out.Reply<Message, Kademlia.Timer, Kademlia.Event>(long exchange, var answer)) {
-              nearest.add(answer.closerPeers().getFirst().peer());
+                Out.Reply<Message, Kademlia.Timer, Kademlia.Event>(long exchange, var response)) {
+              nearest.add(response.closerPeers().getFirst().peer());
             }
           });
     }
     return nearest.size() - 1L;
   }
 
-  /** Follows a lookup: who was named by whom. */
-  private final class Seeking {
-    private final SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> seeker;
+  /** One measured lookup. It tracks the depth at which each peer was discovered. */
+  private final class MeasuredLookup {
+    private final SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> origin;
     private final Lookup.Goal goal;
-    private final @Nullable PeerId sought;
+    private final @Nullable PeerId target;
     private final Map<PeerId, Long> depths = new HashMap<>();
     private long depth;
-    private long questions;
+    private long requests;
     private long hops;
     private boolean found;
-    private boolean over;
+    private boolean finished;
     private long startMs;
     private long endMs;
 
-    Seeking(
-        SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> seeker,
+    MeasuredLookup(
+        SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> origin,
         Lookup.Goal goal,
-        @Nullable PeerId sought) {
-      this.seeker = seeker;
+        @Nullable PeerId target) {
+      this.origin = origin;
       this.goal = goal;
-      this.sought = sought;
+      this.target = target;
     }
 
-    void begin() {
+    void start() {
       startMs = network.nowMs();
-      listeners.add(this::hear);
-      network.command(seeker, new Kademlia.Command.Find(listeners.size(), goal));
+      listeners.add(this::onLookupEvent);
+      network.command(origin, new Kademlia.Command.Find(listeners.size(), goal));
     }
 
-    boolean hear(Lookup.Event event) {
+    boolean onLookupEvent(Lookup.Event event) {
       switch (event) {
-        case Lookup.Event.Queried(PeerId peer) -> questions++;
-        case Lookup.Event.Responded(PeerId peer, var answer) -> {
+        case Lookup.Event.Queried(PeerId peer) -> requests++;
+        case Lookup.Event.Responded(PeerId peer, var response) -> {
           depth = depths.getOrDefault(peer, 1L);
-          if (peer.equals(sought)) {
+          if (peer.equals(target)) {
             found();
           }
         }
         case Lookup.Event.Discovered(Contact contact) -> depths.put(contact.peer(), depth + 1);
         case Lookup.Event.Value value -> found();
         case Lookup.Event.Provider provider -> found();
-        case Lookup.Event.Finished ended -> {
-          over = true;
+        case Lookup.Event.Finished done -> {
+          finished = true;
           endMs = network.nowMs();
         }
         default -> {
-          // nothing else is sought
+          // // Other events do not affect the measurement.
         }
       }
       return true;

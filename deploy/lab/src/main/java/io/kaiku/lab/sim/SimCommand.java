@@ -5,8 +5,8 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.lab.sim.DhtSimulation.Report;
-import io.kaiku.lab.sim.DhtSimulation.Trouble;
+import io.kaiku.lab.sim.DhtSimulation.Faults;
+import io.kaiku.lab.sim.DhtSimulation.LookupReport;
 import io.kaiku.lab.sim.gossip.ScenarioOptions;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -43,23 +43,23 @@ public final class SimCommand implements Callable<Integer> {
   /** Each million peers need about 1 GiB of heap. */
   private static final int MAX_PEERS = 10_000_000;
 
-  private static final Map<String, List<Trouble>> SCENARIOS = new LinkedHashMap<>();
+  private static final Map<String, List<Faults>> SCENARIOS = new LinkedHashMap<>();
 
   static {
-    SCENARIOS.put("healthy", List.of(new Trouble("all is well", 0, 0, 0, 0, 0, 1)));
+    SCENARIOS.put("healthy", List.of(new Faults("all is well", 0, 0, 0, 0, 0, 1)));
     SCENARIOS.put(
         "dead",
         List.of(
-            new Trouble("30 % are gone", 30, 0, 0, 0, 0, 1),
-            new Trouble("30 % say nothing", 0, 30, 0, 0, 0, 1)));
-    SCENARIOS.put("sybils", List.of(new Trouble("60 sybils at each key", 0, 0, 0, 60, 0, 1)));
+            new Faults("30 % are gone", 30, 0, 0, 0, 0, 1),
+            new Faults("30 % say nothing", 0, 30, 0, 0, 0, 1)));
+    SCENARIOS.put("sybils", List.of(new Faults("60 sybils at each key", 0, 0, 0, 60, 0, 1)));
     SCENARIOS.put(
         "hostile",
         IntStream.rangeClosed(1, 5)
             .boxed()
             .flatMap(tens -> Stream.of(hostile(10 * tens, 1), hostile(10 * tens, 3)))
             .toList());
-    SCENARIOS.put("churn", List.of(new Trouble("10 % an hour come and go", 0, 0, 10, 0, 0, 1)));
+    SCENARIOS.put("churn", List.of(new Faults("10 % an hour come and go", 0, 0, 10, 0, 0, 1)));
   }
 
   private static final String HEADER =
@@ -68,9 +68,9 @@ public final class SimCommand implements Callable<Integer> {
 
   @Mixin private final ScenarioOptions gossip = new ScenarioOptions();
 
-  private static Trouble hostile(int percent, int paths) {
+  private static Faults hostile(int percent, int paths) {
     var name = percent + " % hostile, " + paths + (paths == 1 ? " path" : " paths");
-    return new Trouble(name, 0, 0, 0, 0, percent, paths);
+    return new Faults(name, 0, 0, 0, 0, percent, paths);
   }
 
   @Override
@@ -132,7 +132,7 @@ public final class SimCommand implements Callable<Integer> {
     if (!output.isJson()) {
       output.stream().println(HEADER);
     }
-    var healthy = new ArrayList<Report>();
+    var healthy = new ArrayList<LookupReport>();
     for (var name : chosen) {
       for (int size : peers) {
         for (var faults : SCENARIOS.getOrDefault(name, List.of())) {
@@ -158,7 +158,7 @@ public final class SimCommand implements Callable<Integer> {
   }
 
   private static JsonFields fields(
-      String scenario, Trouble faults, long seed, int lookups, Report report) {
+      String scenario, Faults faults, long seed, int lookups, LookupReport report) {
     return JsonFields.event("sim")
         .put("scenario", scenario)
         .put("trouble", faults.name())
@@ -168,13 +168,13 @@ public final class SimCommand implements Callable<Integer> {
         .put("foundPercent", report.foundPercent())
         .put("hops", report.hops())
         .put("greedyHops", report.greedyHops() > 0 ? report.greedyHops() : null)
-        .put("questions", report.questions().mean())
-        .put("questionsP95", report.questions().p95())
+        .put("questions", report.requests().mean())
+        .put("questionsP95", report.requests().p95())
         .put("millis", report.millis().mean())
         .put("millisP95", report.millis().p95());
   }
 
-  private static String row(Trouble faults, Report report) {
+  private static String row(Faults faults, LookupReport report) {
     return String.format(
         Locale.ROOT,
         "%,10d  %-26s %6.1f %%  %4.1f  %4.0f  %4d  %8.0f  %6d",
@@ -182,8 +182,8 @@ public final class SimCommand implements Callable<Integer> {
         faults.name(),
         report.foundPercent(),
         report.hops(),
-        report.questions().mean(),
-        report.questions().p95(),
+        report.requests().mean(),
+        report.requests().p95(),
         report.millis().mean(),
         report.millis().p95());
   }
@@ -192,7 +192,7 @@ public final class SimCommand implements Callable<Integer> {
    * Compares the hop counts with those of greedy routing, and prints how the cost of a lookup
    * scales.
    */
-  private static void printScaling(List<Report> healthy, Output output) {
+  private static void printScaling(List<LookupReport> healthy, Output output) {
     if (healthy.isEmpty()) {
       return;
     }
@@ -223,8 +223,8 @@ public final class SimCommand implements Callable<Integer> {
   /** The linear regression of requests per lookup on the logarithm of the network size. */
   private record Growth(double perTenfold, double rSquared) {
     /** Returns null for fewer than three sizes, because a line always fits two points. */
-    static @Nullable Growth of(List<Report> reports) {
-      if (reports.stream().mapToInt(Report::peers).distinct().count() < 3) {
+    static @Nullable Growth of(List<LookupReport> reports) {
+      if (reports.stream().mapToInt(LookupReport::peers).distinct().count() < 3) {
         return null;
       }
       double meanX = reports.stream().mapToDouble(Growth::x).average().orElse(0);
@@ -242,12 +242,12 @@ public final class SimCommand implements Callable<Integer> {
       return new Growth(xy / xx, xy * xy / (xx * yy));
     }
 
-    private static double x(Report report) {
+    private static double x(LookupReport report) {
       return Math.log10(report.peers());
     }
 
-    private static double y(Report report) {
-      return report.questions().mean();
+    private static double y(LookupReport report) {
+      return report.requests().mean();
     }
   }
 }

@@ -2,8 +2,8 @@ package io.kaiku.lab.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.lab.sim.DhtSimulation.Report;
-import io.kaiku.lab.sim.DhtSimulation.Trouble;
+import io.kaiku.lab.sim.DhtSimulation.Faults;
+import io.kaiku.lab.sim.DhtSimulation.LookupReport;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -12,9 +12,9 @@ import org.junit.jupiter.api.Test;
  * peers.
  */
 class DhtSimulationTest {
-  private static final Trouble NONE = new Trouble("", 0, 0, 0, 0, 0, 1);
+  private static final Faults NONE = new Faults("", 0, 0, 0, 0, 0, 1);
 
-  private static Report run(int peers, Trouble faults) {
+  private static LookupReport run(int peers, Faults faults) {
     return DhtSimulation.run(peers, 1, 300, faults);
   }
 
@@ -29,8 +29,8 @@ class DhtSimulationTest {
 
   @Test
   void takesLessThanTwiceAsLongWithAThirdOfPeersDead() {
-    var gone = run(2_000, new Trouble("", 30, 0, 0, 0, 0, 1));
-    var silent = run(2_000, new Trouble("", 0, 30, 0, 0, 0, 1));
+    var gone = run(2_000, new Faults("", 30, 0, 0, 0, 0, 1));
+    var silent = run(2_000, new Faults("", 0, 30, 0, 0, 0, 1));
 
     assertThat(List.of(gone, silent))
         .allSatisfy(
@@ -42,19 +42,19 @@ class DhtSimulationTest {
 
   @Test
   void findsRecordsBehindSixtySybils() {
-    assertThat(run(5_000, new Trouble("", 0, 0, 0, 60, 0, 1)).foundPercent())
+    assertThat(run(5_000, new Faults("", 0, 0, 0, 60, 0, 1)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }
 
   @Test
   void findsPeersWhenHalfAreHostile() {
-    assertThat(run(2_000, new Trouble("", 0, 0, 0, 0, 50, 3)).foundPercent())
+    assertThat(run(2_000, new Faults("", 0, 0, 0, 0, 50, 3)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }
 
   @Test
   void findsRecordsUnderChurn() {
-    assertThat(run(100, new Trouble("", 0, 0, 10, 0, 0, 1)).foundPercent())
+    assertThat(run(100, new Faults("", 0, 0, 10, 0, 0, 1)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }
 }

@@ -5,11 +5,11 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.streams.Peer;
 
 /** Starts peers with default settings that listen only on loopback. */
-public final class LoopbackPeers {
+public final class PerfPeers {
 
   private static final long START_TIMEOUT_S = 60;
 
-  private LoopbackPeers() {}
+  private PerfPeers() {}
 
   public static Peer listening() {
     return listening(CommandPeer.LOOPBACK);
