@@ -252,7 +252,7 @@ final class ScenarioPeer implements LinkStatus {
         author
             .create(Scenario.TOPIC, data, scenario.router.topicDefaults().policy(), false)
             .detached();
-    afterSignature(message, new GossipsubCommand.Publish(number, message, false));
+    afterSignature(message, new GossipsubCommand.Publish(number, message));
   }
 
   private void received(int from, Frame frame) {
