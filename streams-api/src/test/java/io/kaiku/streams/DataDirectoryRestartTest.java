@@ -26,13 +26,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a peer still knows after it was started again with its data folder. */
+/** The state that a peer restores from its data directory after a restart. */
 class DataDirectoryRestartTest {
   private static final int SEEDS = 3;
 
   private static ActorSystem<Void> system;
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @BeforeAll
   static void start() {
@@ -62,8 +62,10 @@ class DataDirectoryRestartTest {
         PeerBuilder builder = peer(i).listen("127.0.0.1:" + FixedPorts.reserved());
         peers.add(i == 0 ? builder.startBlocking() : builder.seeds(seeds(peers)).startBlocking());
       }
-      Poll.until("all are one network", () -> reached(peers) == size);
-      Poll.until("nobody knows the seeds only", () -> peers.stream().allMatch(this::hasFriends));
+      Poll.until("all peers form one network", () -> reachableCount(peers) == size);
+      Poll.until(
+          "every peer is connected to more than the seeds",
+          () -> peers.stream().allMatch(this::hasNonSeedPeers));
 
       List<Peer> seeds = peers.subList(0, SEEDS);
       seeds.forEach(Peer::close);
@@ -77,14 +79,16 @@ class DataDirectoryRestartTest {
         peers.set(i, after);
       }
 
-      Poll.until("all others are one network again", () -> reached(peers) == peers.size());
+      Poll.until(
+          "the remaining peers form one network again",
+          () -> reachableCount(peers) == peers.size());
     } finally {
       peers.forEach(Peer::close);
     }
   }
 
   private PeerBuilder peer(int number) {
-    return Peer.builder().system(system).dataFolder(folder.resolve("peer-" + number));
+    return Peer.builder().system(system).dataFolder(directory.resolve("peer-" + number));
   }
 
   private static String[] seeds(List<Peer> peers) {
@@ -94,23 +98,23 @@ class DataDirectoryRestartTest {
         .toArray(String[]::new);
   }
 
-  private boolean hasFriends(Peer peer) {
+  private boolean hasNonSeedPeers(Peer peer) {
     return connected(peer).size() > SEEDS;
   }
 
-  /** How many of them the first one reaches by their connections. */
-  private static int reached(List<Peer> peers) {
+  /** Returns the size of the connected component that contains the first peer. */
+  private static int reachableCount(List<Peer> peers) {
     Map<PeerId, Peer> byId = new HashMap<>();
     peers.forEach(peer -> byId.put(peer.id(), peer));
-    Set<PeerId> reached = new HashSet<>();
+    Set<PeerId> reachableCount = new HashSet<>();
     Deque<Peer> next = new ArrayDeque<>(List.of(peers.getFirst()));
     while (!next.isEmpty()) {
       Peer peer = next.remove();
-      if (reached.add(peer.id())) {
+      if (reachableCount.add(peer.id())) {
         connected(peer).stream().map(byId::get).filter(byId::containsValue).forEach(next::add);
       }
     }
-    return reached.size();
+    return reachableCount.size();
   }
 
   private static List<PeerId> connected(Peer peer) {
@@ -121,7 +125,7 @@ class DataDirectoryRestartTest {
   }
 
   @Test
-  void aServerOfTheDhtStillHasItsValuesAndKnowsTheOthers() {
+  void dhtServerKeepsItsValuesAndPeers() {
     Bytes key = Bytes.utf8("/text/greeting");
     Bytes song = Dht.keyOf("a song");
     try (Peer other = server("other").startBlocking()) {
@@ -132,8 +136,8 @@ class DataDirectoryRestartTest {
         Poll.until("the server knows the other", () -> knows(first, other));
       }
       try (Peer again = server("server").startBlocking()) {
-        Poll.until("it still knows the other", () -> connected(other).contains(again.id()));
-        Poll.until("it still has the value", () -> has(other, key, "good morning"));
+        Poll.until("the restarted server reconnects", () -> connected(other).contains(again.id()));
+        Poll.until("the restarted server has the value", () -> has(other, key, "good morning"));
       }
     }
   }
@@ -144,7 +148,7 @@ class DataDirectoryRestartTest {
         .listen("127.0.0.1:0")
         .dhtServer()
         .openNamespaces(List.of("text"))
-        .dataFolder(folder.resolve(name));
+        .dataFolder(directory.resolve(name));
   }
 
   private static boolean has(Peer peer, Bytes key, String value) {
@@ -161,14 +165,14 @@ class DataDirectoryRestartTest {
   }
 
   @Test
-  void aFolderIsForOnePeer() throws IOException {
+  void dataDirectoryCannotBeShared() throws IOException {
     try (Peer peer = peer(0).listen().startBlocking()) {
       assertThatThrownBy(() -> peer(0).listen().startBlocking())
           .isInstanceOf(KaikuException.Misconfigured.class)
           .hasMessageContaining("another peer uses it; give each peer a folder of its own");
       assertThat(peer.id()).isNotNull();
     }
-    Path file = folder.resolve("file");
+    Path file = directory.resolve("file");
     Files.writeString(file, "text");
     assertThatThrownBy(() -> Peer.builder().dataFolder(file).startBlocking())
         .isInstanceOf(KaikuException.class)
@@ -176,14 +180,14 @@ class DataDirectoryRestartTest {
   }
 
   @Test
-  void whatCannotBeReadIsPutAside() throws IOException {
-    Path own = folder.resolve("peer-0");
+  void corruptDatastoreIsMovedAside() throws IOException {
+    Path dataDirectory = directory.resolve("peer-0");
     peer(0).listen().startBlocking().close();
-    Files.write(own.resolve("known.db"), new byte[64 << 10]);
+    Files.write(dataDirectory.resolve("known.db"), new byte[64 << 10]);
 
     peer(0).listen().startBlocking().close();
 
-    try (var files = Files.list(own)) {
+    try (var files = Files.list(dataDirectory)) {
       assertThat(files).anyMatch(file -> file.getFileName().toString().contains(".broken-"));
     }
   }

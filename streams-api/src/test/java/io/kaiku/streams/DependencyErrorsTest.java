@@ -19,7 +19,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** What those see who embed Kaiku and have not every library, or another version of one. */
+/** The errors that an application gets if a library is missing or has an incompatible version. */
 class DependencyErrorsTest {
   /**
    * Keeps the loaders from being collected. When a copy of Netty's native library is unloaded, it
@@ -28,40 +28,40 @@ class DependencyErrorsTest {
   private static final List<ClassLoader> LOADERS = new ArrayList<>();
 
   @Test
-  void startsWithoutWhatIsOptional() throws Exception {
-    assertThat(call(Starts.class, "kamon.", "com.esotericsoftware.", "org.h2."))
+  void startsWithoutOptionalDependencies() throws Exception {
+    assertThat(call(StartsBus.class, "kamon.", "com.esotericsoftware.", "org.h2."))
         .isEqualTo("started");
   }
 
   @Test
-  void saysWhichDependencyKryoIs() {
+  void namesTheMissingKryoDependency() {
     assertThatThrownBy(() -> call(UsesKryo.class, "com.esotericsoftware."))
         .hasMessageContaining("add the dependency com.esotericsoftware:kryo:" + version("kryo"));
   }
 
   @Test
-  void saysWhichDependencyADataFolderNeeds() {
-    assertThatThrownBy(() -> call(HasDataFolder.class, "org.h2."))
+  void namesTheMissingDependencyOfTheDataDirectory() {
+    assertThatThrownBy(() -> call(UsesDataDirectory.class, "org.h2."))
         .hasMessageContaining(
             "add the dependency com.h2database:h2-mvstore:" + version("h2-mvstore"));
   }
 
   @Test
-  void saysWhatToDoWithAnOlderNetty() {
-    assertThatThrownBy(() -> call(Starts.class, "io.netty.channel.IoHandlerFactory"))
+  void namesTheRemedyForAnOldNetty() {
+    assertThatThrownBy(() -> call(StartsBus.class, "io.netty.channel.IoHandlerFactory"))
         .hasMessageContaining("<netty.version>" + version("netty-common") + "</netty.version>");
   }
 
   @Test
   void namesTheBomWhenPekkoIsTooOld() {
     assertThatThrownBy(
-            () -> call(Starts.class, "org.apache.pekko.actor.typed.javadsl.AbstractMatching"))
+            () -> call(StartsBus.class, "org.apache.pekko.actor.typed.javadsl.AbstractMatching"))
         .hasMessageContaining(
             "pekko-bom_2.13</artifactId><version>" + version("pekko-actor_2.13") + "</version>");
   }
 
-  /** Starts a bus that uses what every bus uses. */
-  public static final class Starts implements Callable<String> {
+  /** Starts a bus that uses only the required dependencies. */
+  public static final class StartsBus implements Callable<String> {
     @Override
     public String call() {
       try (EventBus bus = EventBus.builder().listen("127.0.0.1:0").startBlocking()) {
@@ -71,7 +71,7 @@ class DependencyErrorsTest {
     }
   }
 
-  /** Asks for the codec that needs a library. */
+  /** Creates the Kryo codec. */
   public static final class UsesKryo implements Callable<String> {
     @Override
     public String call() {
@@ -79,22 +79,25 @@ class DependencyErrorsTest {
     }
   }
 
-  /** Keeps what it knows. */
-  public static final class HasDataFolder implements Callable<String> {
+  /** Starts a bus with a data directory. */
+  public static final class UsesDataDirectory implements Callable<String> {
     @Override
     public String call() throws IOException {
-      Path folder = Files.createTempDirectory("kaiku");
-      EventBus.builder().dataFolder(folder).startBlocking().close();
+      Path directory = Files.createTempDirectory("kaiku");
+      EventBus.builder().dataFolder(directory).startBlocking().close();
       return "started";
     }
   }
 
-  /** Calls a class that sees the class path of this test, but no class whose name begins so. */
+  /**
+   * Calls a class in a loader that has this test's class path, except for classes with the given
+   * name prefixes.
+   */
   private static Object call(Class<? extends Callable<String>> type, String... hidden)
       throws Exception {
     Thread thread = Thread.currentThread();
     ClassLoader before = thread.getContextClassLoader();
-    try (var classes = new Partial(hidden)) {
+    try (var classes = new HidingClassLoader(hidden)) {
       LOADERS.add(classes);
       thread.setContextClassLoader(classes);
       var callable = classes.loadClass(type.getName()).getConstructor().newInstance();
@@ -109,7 +112,7 @@ class DependencyErrorsTest {
         .map(Path::of);
   }
 
-  /** The version of a library that the build has chosen. */
+  /** Returns the version of a library on the class path. */
   private static String version(String artifact) {
     return classPath()
         .map(entry -> entry.getFileName().toString())
@@ -119,12 +122,13 @@ class DependencyErrorsTest {
         .orElseThrow();
   }
 
-  private static final class Partial extends URLClassLoader {
+  private static final class HidingClassLoader extends URLClassLoader {
     private final String[] hidden;
 
-    Partial(String... hidden) {
+    HidingClassLoader(String... hidden) {
       super(
-          classPath().map(Partial::url).toArray(URL[]::new), ClassLoader.getPlatformClassLoader());
+          classPath().map(HidingClassLoader::url).toArray(URL[]::new),
+          ClassLoader.getPlatformClassLoader());
       this.hidden = hidden;
     }
 

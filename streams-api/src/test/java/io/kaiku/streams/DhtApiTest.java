@@ -25,15 +25,15 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** A DHT of a few whole peers, which exchange no addresses but by it. */
+/** A DHT of several complete peers, which learn addresses only through the DHT. */
 class DhtApiTest {
-  private static final String STRANGERS =
+  private static final String NO_PEER_EXCHANGE =
       "kaiku { peers { target-degree = 1, max-known = 1 }, dht.open-namespaces = [text] }";
 
   private static final List<Peer> SERVERS = new ArrayList<>();
   private static ActorSystem<Void> system;
-  private static Peer one;
-  private static Peer other;
+  private static Peer publisher;
+  private static Peer reader;
 
   @BeforeAll
   static void start() {
@@ -41,13 +41,14 @@ class DhtApiTest {
     for (int i = 0; i < 8; i++) {
       SERVERS.add(peer(true, i == 0 ? "" : SERVERS.get(i / 2).addresses().getFirst().toString()));
     }
-    one = peer(false, SERVERS.getFirst().addresses().getFirst().toString());
-    other = peer(false, SERVERS.getLast().addresses().getFirst().toString());
-    Poll.until("the servers know one another", () -> servers(SERVERS.getFirst()) == 7);
+    publisher = peer(false, SERVERS.getFirst().addresses().getFirst().toString());
+    reader = peer(false, SERVERS.getLast().addresses().getFirst().toString());
+    Poll.until("the routing table contains all servers", () -> servers(SERVERS.getFirst()) == 7);
   }
 
-  private static Peer peer(boolean serves, String seed) {
-    var builder = Peer.builder().system(system).listen("127.0.0.1:0").config(STRANGERS).dht(serves);
+  private static Peer peer(boolean server, String seed) {
+    var builder = Peer.builder().system(system).listen("127.0.0.1:0").config(NO_PEER_EXCHANGE);
+    var unused = server ? builder.dhtServer() : builder.dhtClient();
     return (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
   }
 
@@ -55,27 +56,28 @@ class DhtApiTest {
     return Poll.done(peer.dht().table()).stream().mapToInt(List::size).sum();
   }
 
-  /** A server that is slow to answer is not told. */
-  private static void allTake(Supplier<CompletionStage<Integer>> telling) {
-    Poll.until("all servers take it", () -> Poll.done(telling.get()) == SERVERS.size());
+  /** Retries, because a lookup skips a server that responds slowly. */
+  private static void awaitStoredOnAllServers(Supplier<CompletionStage<Integer>> store) {
+    Poll.until("all servers store the record", () -> Poll.done(store.get()) == SERVERS.size());
   }
 
   @AfterAll
   static void stop() {
-    Stream.concat(SERVERS.stream(), Stream.of(one, other)).forEach(Peer::close);
+    Stream.concat(SERVERS.stream(), Stream.of(publisher, reader)).forEach(Peer::close);
     system.terminate();
   }
 
   @Test
-  void aValueIsFoundByWhoKnowsItsKey() {
+  void storedValueIsFoundByItsKey() {
     Bytes key = Bytes.utf8("/text/greeting");
-    assertThat(Poll.done(other.dht().get(key))).isEmpty();
+    assertThat(Poll.done(reader.dht().get(key))).isEmpty();
 
-    allTake(() -> one.dht().put(key, Bytes.utf8("good morning")));
+    awaitStoredOnAllServers(() -> publisher.dht().put(key, Bytes.utf8("good morning")));
 
-    assertThat(Poll.done(other.dht().get(key))).contains(Bytes.utf8("good morning"));
+    assertThat(Poll.done(reader.dht().get(key))).contains(Bytes.utf8("good morning"));
     assertThatThrownBy(
-            () -> Poll.done(one.dht().put(Bytes.utf8("/other/greeting"), Bytes.utf8("hello"))))
+            () ->
+                Poll.done(publisher.dht().put(Bytes.utf8("/other/greeting"), Bytes.utf8("hello"))))
         .hasRootCauseMessage(
             "values are stored under keys such as /pk/…, in one of the namespaces text, pk,"
                 + " peer, ipns");
@@ -86,107 +88,115 @@ class DhtApiTest {
     var key = Identity.generate(KeyType.ECDSA, new SecureRandom());
     Bytes name = Bytes.utf8("/pk/").concat(key.peerId().bytes());
 
-    allTake(() -> one.dht().put(name, key.publicKey().encoded()));
+    awaitStoredOnAllServers(() -> publisher.dht().put(name, key.publicKey().encoded()));
 
-    assertThat(Poll.done(other.dht().get(name))).isEqualTo(Optional.of(key.publicKey().encoded()));
+    assertThat(Poll.done(reader.dht().get(name))).isEqualTo(Optional.of(key.publicKey().encoded()));
   }
 
   @Test
-  void providersAreFoundAsTheyCome() {
+  void providersAreStreamedAsTheyAreFound() {
     Bytes song = Dht.keyOf("a song");
-    allTake(() -> one.dht().provide(song));
+    awaitStoredOnAllServers(() -> publisher.dht().provide(song));
     assertThat(Poll.done(SERVERS.get(3).dht().provide(song))).isPositive();
 
-    assertThat(Poll.done(other.dht().findProviders(song, 5).runWith(Sink.seq(), system)))
+    assertThat(Poll.done(reader.dht().findProviders(song, 5).runWith(Sink.seq(), system)))
         .extracting(Located::peer)
-        .containsExactlyInAnyOrder(one.id(), SERVERS.get(3).id());
-    assertThat(Poll.done(other.dht().findProviders(song, 5).runWith(Sink.head(), system)).peer())
+        .containsExactlyInAnyOrder(publisher.id(), SERVERS.get(3).id());
+    assertThat(Poll.done(reader.dht().findProviders(song, 5).runWith(Sink.head(), system)).peer())
         .as("the search ends with the stream")
-        .isIn(one.id(), SERVERS.get(3).id());
+        .isIn(publisher.id(), SERVERS.get(3).id());
   }
 
   @Test
   void providersOfACidAreFoundByItsMultihashAndByItsText() {
     String cid = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku";
-    allTake(() -> one.dht().provide(Dht.contentKey(cid)));
+    awaitStoredOnAllServers(() -> publisher.dht().provide(Dht.contentKey(cid)));
     assertThat(Poll.done(SERVERS.get(3).dht().provide(Dht.keyOf(cid)))).isPositive();
 
-    assertThat(Poll.done(other.find(cid).runWith(Sink.seq(), system)))
+    assertThat(Poll.done(reader.find(cid).runWith(Sink.seq(), system)))
         .extracting(Located::peer)
-        .containsExactlyInAnyOrder(one.id(), SERVERS.get(3).id());
+        .containsExactlyInAnyOrder(publisher.id(), SERVERS.get(3).id());
   }
 
   @Test
-  void aPeerIsDialedWhoseAddressNobodyGaveUs() {
+  void connectFindsAnUnknownAddressInTheDht() {
     Queue<Dht.Step> steps = new ConcurrentLinkedQueue<>();
-    var found = one.dht().watchedBy(steps::add).findPeer(other.id());
+    var found = publisher.dht().watchedBy(steps::add).findPeer(reader.id());
     assertThat(Poll.done(found.runWith(Sink.head(), system)).addresses())
         .as("a client, which is connected to some server")
-        .containsExactly(other.addresses().getFirst().withoutPeerId());
+        .containsExactly(reader.addresses().getFirst().withoutPeerId());
     assertThat(steps).anyMatch(step -> step.what() == Dht.Step.What.ANSWERED);
 
-    assertThat(Poll.done(one.connect(other.id()))).isEqualTo(other.id());
+    assertThat(Poll.done(publisher.connect(reader.id()))).isEqualTo(reader.id());
   }
 
   @Test
-  void whatAPeerSaysOfItselfIsFoundThoughNobodyIsConnectedToIt() {
+  void signedRecordOfADisconnectedPeerIsFound() {
     Bytes address;
-    PeerId gone;
+    PeerId departed;
     try (Peer client = peer(false, SERVERS.getFirst().addresses().getFirst().toString())) {
-      gone = client.id();
+      departed = client.id();
       address = client.addresses().getFirst().withoutPeerId().bytes();
-      Bytes record = Bytes.utf8("/peer/").concat(gone.bytes());
-      Poll.until("it has said where it is", () -> Poll.done(other.dht().get(record)).isPresent());
+      Bytes record = Bytes.utf8("/peer/").concat(departed.bytes());
+      Poll.until(
+          "the client has published its peer record",
+          () -> Poll.done(reader.dht().get(record)).isPresent());
     }
     Poll.until(
-        "nobody is connected to it",
+        "no server is connected to the client",
         () ->
             SERVERS.stream()
                 .flatMap(server -> Poll.done(server.peers()).stream())
-                .noneMatch(peer -> peer.id().equals(gone) && peer.connected()));
+                .noneMatch(peer -> peer.id().equals(departed) && peer.connected()));
 
-    Located found = Poll.done(one.dht().findPeer(gone).runWith(Sink.head(), system));
+    Located found = Poll.done(publisher.dht().findPeer(departed).runWith(Sink.head(), system));
     assertThat(found.addresses()).extracting(Multiaddr::bytes).containsExactly(address);
   }
 
   @Test
-  void whoeverAsksForManyThingsGetsThemAll() {
+  void thousandsOfConcurrentLookupsAllSucceed() {
     Bytes key = Bytes.utf8("/text/often");
-    allTake(() -> one.dht().put(key, Bytes.utf8("value")));
+    awaitStoredOnAllServers(() -> publisher.dht().put(key, Bytes.utf8("value")));
 
-    var many = Stream.generate(() -> one.dht().get(key)).limit(3_000).toList();
+    var many = Stream.generate(() -> publisher.dht().get(key)).limit(3_000).toList();
 
     assertThat(many).allSatisfy(answer -> assertThat(Poll.done(answer)).isPresent());
   }
 
   @Test
-  void whoeverIsContentWithTheFirstFindMakesRoomForTheNextSearch() {
+  void cancelledLookupReleasesItsSlot() {
     var many =
-        Stream.generate(() -> one.dht().findPeer(other.id()).runWith(Sink.head(), system))
+        Stream.generate(() -> publisher.dht().findPeer(reader.id()).runWith(Sink.head(), system))
             .limit(200)
             .toList();
 
-    assertThat(many).allSatisfy(first -> assertThat(Poll.done(first).peer()).isEqualTo(other.id()));
+    assertThat(many)
+        .allSatisfy(first -> assertThat(Poll.done(first).peer()).isEqualTo(reader.id()));
   }
 
   @Test
-  void severalDhtsLiveBesideEachOther() {
-    String more =
+  void severalDhtsAreIndependent() {
+    String extraDht =
         "kaiku.dht.more.lan { protocol = \"/kaiku/lan/kad/1.0.0\", mode = server, open-namespaces ="
             + " [text] }";
     String first = SERVERS.getFirst().addresses().getFirst().toString();
     try (Peer inBoth =
-            Peer.builder().system(system).config(more).dhtServer().seeds(first).startBlocking();
+            Peer.builder()
+                .system(system)
+                .config(extraDht)
+                .dhtServer()
+                .seeds(first)
+                .startBlocking();
         Peer inOne =
-            Peer.builder().system(system).config(more).listen("127.0.0.1:0").startBlocking()) {
+            Peer.builder().system(system).config(extraDht).listen("127.0.0.1:0").startBlocking()) {
       Bytes key = Bytes.utf8("/text/lan");
       assertThat(Poll.done(inBoth.connect(inOne.addresses().getFirst()))).isEqualTo(inOne.id());
       Poll.until(
-          "it is stored in one of them",
+          "the value is stored in the lan DHT",
           () -> Poll.done(inBoth.dht("lan").put(key, Bytes.utf8("value"))) == 1);
 
       assertThat(Poll.done(inOne.dht("lan").get(key))).contains(Bytes.utf8("value"));
-      assertThat(Poll.done(other.dht().get(key))).as("in the other one").isEmpty();
+      assertThat(Poll.done(reader.dht().get(key))).as("in the default DHT").isEmpty();
       assertThatThrownBy(inOne::dht).hasMessageContaining("takes part in no DHT");
     }
     assertThatThrownBy(
@@ -207,7 +217,7 @@ class DhtApiTest {
   }
 
   @Test
-  void saysThatThereIsNoDht() {
+  void disabledDhtIsReportedWithTheRemedy() {
     try (Peer without = Peer.builder().system(system).startBlocking()) {
       assertThatThrownBy(without::dht)
           .hasMessageContaining("takes part in no DHT")

@@ -21,11 +21,13 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Whoever ends something says why, and the user at the other side hears it, over each muxer. */
+/**
+ * The error code of a reset or disconnect reaches the remote application, over both Yamux and QUIC.
+ */
 class ErrorCodePropagationTest {
   private static final String YAMUX = "/ip4/127.0.0.1/tcp/0";
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
-  private static final ErrorCode OURS = new ErrorCode(0x1_0007);
+  private static final ErrorCode APPLICATION_CODE = new ErrorCode(0x1_0007);
 
   private static ActorSystem<Void> system;
 
@@ -45,19 +47,19 @@ class ErrorCodePropagationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {YAMUX, QUIC})
-  void whoResetsASubstreamSaysWhy(String address) {
+  void resetCodeReachesTheRemotePeer(String address) {
     CompletableFuture<PeerSubstream> accepted = new CompletableFuture<>();
     try (Peer server = peer(address);
         Peer client = peer(address)) {
       server.accept(accepted::complete, "/test");
       Poll.done(client.connect(server.addresses().getFirst()));
-      PeerSubstream ours = Poll.done(client.open(server.id(), "/test"));
-      PeerSubstream theirs = Poll.done(accepted);
-      var read = Source.<ByteString>maybe().via(theirs.flow()).runWith(Sink.ignore(), system);
+      PeerSubstream local = Poll.done(client.open(server.id(), "/test"));
+      PeerSubstream remote = Poll.done(accepted);
+      var read = Source.<ByteString>maybe().via(remote.flow()).runWith(Sink.ignore(), system);
 
-      ours.reset(OURS);
+      local.reset(APPLICATION_CODE);
 
-      assertThat(Poll.done(theirs.closed())).isEqualTo(new End(End.By.PEER, OURS, ""));
+      assertThat(Poll.done(remote.closed())).isEqualTo(new End(End.By.PEER, APPLICATION_CODE, ""));
       assertThatThrownBy(() -> Poll.done(read))
           .hasCauseInstanceOf(SubstreamResetException.class)
           .hasMessageContaining("cut off by the other peer with 0x10007");
@@ -66,21 +68,22 @@ class ErrorCodePropagationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {YAMUX, QUIC})
-  void aFlowThatFailsSaysWhyOnEitherSide(String address) {
+  void failedFlowResetsWithItsCodeWhetherReadingOrWriting(String address) {
     try (Peer server = peer(address);
         Peer client = peer(address)) {
       server.handle(
           "/writes",
           peer ->
               Flow.fromSinkAndSource(
-                  Sink.ignore(), Source.failed(new SubstreamResetException(OURS, "on purpose"))));
+                  Sink.ignore(),
+                  Source.failed(new SubstreamResetException(APPLICATION_CODE, "on purpose"))));
       server.handle(
           "/reads",
           peer ->
               Flow.of(ByteString.class)
                   .<ByteString>map(
                       chunk -> {
-                        throw new SubstreamResetException(OURS, "on purpose");
+                        throw new SubstreamResetException(APPLICATION_CODE, "on purpose");
                       })
                   .concat(Source.maybe()));
       Poll.done(client.connect(server.addresses().getFirst()));
@@ -95,41 +98,44 @@ class ErrorCodePropagationTest {
         End end = Poll.done(Poll.done(opened).closed());
 
         assertThat(end.by()).isEqualTo(End.By.PEER);
-        assertThat(end.code()).isEqualTo(OURS);
+        assertThat(end.code()).isEqualTo(APPLICATION_CODE);
       }
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {YAMUX, QUIC})
-  void whoDisconnectsOrStopsSaysWhy(String address) {
+  void disconnectAndStopSendTheirCodes(String address) {
     try (Peer server = peer(address);
         Peer client = peer(address)) {
-      Heard atClient = Heard.by(client);
-      Heard atServer = Heard.by(server);
+      FirstChanges atClient = FirstChanges.of(client);
+      FirstChanges atServer = FirstChanges.of(server);
       Poll.done(client.connect(server.addresses().getFirst()));
-      Poll.done(atClient.came);
-      Poll.done(atServer.came);
-      server.disconnect(client.id(), OURS);
+      Poll.done(atClient.onConnected);
+      Poll.done(atServer.onConnected);
+      server.disconnect(client.id(), APPLICATION_CODE);
 
-      assertThat(Poll.done(atServer.went).by()).isEqualTo(End.By.US);
-      assertThat(Poll.done(atClient.went)).isEqualTo(new End(End.By.PEER, OURS, ""));
+      assertThat(Poll.done(atServer.onDisconnected).by()).isEqualTo(End.By.US);
+      assertThat(Poll.done(atClient.onDisconnected))
+          .isEqualTo(new End(End.By.PEER, APPLICATION_CODE, ""));
 
-      Heard again = Heard.by(client);
-      Heard there = Heard.by(server);
+      FirstChanges clientAgain = FirstChanges.of(client);
+      FirstChanges serverAgain = FirstChanges.of(server);
       Poll.done(client.connect(server.addresses().getFirst()));
-      Poll.done(again.came);
-      Poll.done(there.came); // until then the server refuses when it stops
+      Poll.done(clientAgain.onConnected);
+      Poll.done(
+          serverAgain
+              .onConnected); // Before this, a stopping server would reject the connection instead.
       Poll.done(server.stop());
 
-      assertThat(Poll.done(again.went).sentence())
+      assertThat(Poll.done(clientAgain.onDisconnected).sentence())
           .isEqualTo("cut off by the other peer with SHUTDOWN");
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {YAMUX, QUIC})
-  void whoIsNotLetInHearsWhatToLookFor(String address) {
+  void gatedPeerGetsARemedy(String address) {
     try (Peer client = peer(address);
         Peer server =
             Peer.builder()
@@ -140,22 +146,23 @@ class ErrorCodePropagationTest {
       assertThatThrownBy(() -> Poll.done(client.connect(server.addresses().getFirst())))
           .hasCauseInstanceOf(KaikuException.Unreachable.class)
           .hasMessageContaining("cut off by the other peer with GATED")
-          .hasMessageContaining("its log says which rule that is");
+          .hasMessageContaining("its log names the rule");
     }
   }
 
-  /** The first peer that comes, and how it goes. */
-  private record Heard(CompletableFuture<PeerChange> came, CompletableFuture<End> went) {
-    static Heard by(Peer peer) {
-      Heard heard = new Heard(new CompletableFuture<>(), new CompletableFuture<>());
+  /** The first connect and the first disconnect that a peer reports. */
+  private record FirstChanges(
+      CompletableFuture<PeerChange> onConnected, CompletableFuture<End> onDisconnected) {
+    static FirstChanges of(Peer peer) {
+      FirstChanges changes = new FirstChanges(new CompletableFuture<>(), new CompletableFuture<>());
       peer.onPeers(
           change -> {
             switch (change) {
-              case PeerChange.Connected connected -> heard.came.complete(connected);
-              case PeerChange.Disconnected(var who, End how) -> heard.went.complete(how);
+              case PeerChange.Connected connected -> changes.onConnected.complete(connected);
+              case PeerChange.Disconnected(var id, End how) -> changes.onDisconnected.complete(how);
             }
           });
-      return heard;
+      return changes;
     }
   }
 }

@@ -11,12 +11,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Several peers behind one name, as a headless service of Kubernetes has them. */
+/** Several peers behind one DNS name, as in a Kubernetes headless service. */
 class HeadlessServiceTest {
 
-  /** Those that start at the same time may find each other in pairs. */
+  /** Peers that start at the same time may at first form separate pairs. */
   @Test
-  void pairsThatKnowNothingButTheNameBecomeOneNetwork() throws IOException {
+  void separatePairsMergeThroughTheDnsName() throws IOException {
     List<Peer> peers = new ArrayList<>();
     try (var dns = new Dns()) {
       String port = "0";
@@ -30,17 +30,18 @@ class HeadlessServiceTest {
         peers.add(peer);
       }
       for (int first : List.of(0, 2)) {
-        dns.say("127.0.7." + (first + 1), "127.0.7." + (first + 2));
+        dns.resolveTo("127.0.7." + (first + 1), "127.0.7." + (first + 2));
         Peer one = peers.get(first);
         Peer other = peers.get(first + 1);
         one.seeds("shop.test:" + port);
         other.seeds("shop.test:" + port);
-        Poll.until("two are a pair", () -> connected(one) == 1 && connected(other) == 1);
+        Poll.until("the pair is connected", () -> connected(one) == 1 && connected(other) == 1);
       }
 
-      dns.say("127.0.7.1", "127.0.7.2", "127.0.7.3", "127.0.7.4");
+      dns.resolveTo("127.0.7.1", "127.0.7.2", "127.0.7.3", "127.0.7.4");
 
-      Poll.until("all know all", () -> peers.stream().allMatch(peer -> connected(peer) == 3));
+      Poll.until(
+          "all peers are connected", () -> peers.stream().allMatch(peer -> connected(peer) == 3));
     } finally {
       peers.forEach(Peer::close);
     }
@@ -50,7 +51,7 @@ class HeadlessServiceTest {
     return Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count();
   }
 
-  /** Has the same IPv4 addresses for every name. */
+  /** A DNS server that resolves every name to the same IPv4 addresses. */
   private static final class Dns implements AutoCloseable {
     private static final int HEADER = 12;
     private static final int IP4 = 1;
@@ -60,7 +61,7 @@ class HeadlessServiceTest {
     private volatile List<String> addresses = List.of();
 
     Dns() throws IOException {
-      var unused = Thread.ofVirtual().start(this::answerAll);
+      var unused = Thread.ofVirtual().start(this::serve);
     }
 
     String settings() {
@@ -69,38 +70,38 @@ class HeadlessServiceTest {
           + "\"], streams.seed.check = 1s }";
     }
 
-    void say(String... hosts) {
+    void resolveTo(String... hosts) {
       addresses = List.of(hosts);
     }
 
-    private void answerAll() {
-      var question = new DatagramPacket(new byte[512], 512);
+    private void serve() {
+      var query = new DatagramPacket(new byte[512], 512);
       try {
         while (true) {
-          socket.receive(question);
-          byte[] answer = answer(question.getData());
-          socket.send(new DatagramPacket(answer, answer.length, question.getSocketAddress()));
+          socket.receive(query);
+          byte[] response = response(query.getData());
+          socket.send(new DatagramPacket(response, response.length, query.getSocketAddress()));
         }
       } catch (IOException closed) {
         // The test is over.
       }
     }
 
-    private byte[] answer(byte[] question) throws IOException {
+    private byte[] response(byte[] query) throws IOException {
       int end = HEADER;
-      while (question[end] != 0) {
-        end += 1 + question[end];
+      while (query[end] != 0) {
+        end += 1 + query[end];
       }
       end += 5;
-      List<String> found = question[end - 3] == IP4 ? addresses : List.of();
-      ByteBuffer answer = ByteBuffer.allocate(end + 16 * found.size());
-      answer.put(question, 0, end);
-      answer.putShort(2, (short) 0x8180).putShort(6, (short) found.size()).putInt(8, 0);
+      List<String> found = query[end - 3] == IP4 ? addresses : List.of();
+      ByteBuffer response = ByteBuffer.allocate(end + 16 * found.size());
+      response.put(query, 0, end);
+      response.putShort(2, (short) 0x8180).putShort(6, (short) found.size()).putInt(8, 0);
       for (String address : found) {
-        answer.putShort((short) (0xc000 + HEADER)).putShort((short) IP4).putShort((short) 1);
-        answer.putInt(0).putShort((short) 4).put(InetAddress.getByName(address).getAddress());
+        response.putShort((short) (0xc000 + HEADER)).putShort((short) IP4).putShort((short) 1);
+        response.putInt(0).putShort((short) 4).put(InetAddress.getByName(address).getAddress());
       }
-      return answer.array();
+      return response.array();
     }
 
     @Override

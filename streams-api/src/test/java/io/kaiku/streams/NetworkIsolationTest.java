@@ -14,7 +14,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Networks keep apart, whoever dials whom, and both sides say so. */
+/** Peers with different network names reject each other in either direction, and both report it. */
 @ResourceLock(CapturedLog.LOCK)
 class NetworkIsolationTest {
 
@@ -32,24 +32,24 @@ class NetworkIsolationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"127.0.0.1:0", "/memory/0"})
-  void anotherNetworkIsRefusedByBothSides(String listen) {
+  void peersOfDifferentNetworksRejectEachOther(String listen) {
     try (CapturedLog logged = new CapturedLog();
         Peer production = peer(listen).network("production").startBlocking();
         Peer staging = peer(listen).network("staging").startBlocking()) {
-      var there = production.addresses().getFirst().withoutPeerId();
+      var address = production.addresses().getFirst().withoutPeerId();
 
-      assertThatThrownBy(() -> Poll.done(staging.connect(there)))
+      assertThatThrownBy(() -> Poll.done(staging.connect(address)))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class)
           .hasMessageContaining("the peer there is of network production, this one of staging")
           .hasMessageContaining("; check the seeds and the network name");
-      logged.has(staging.id().toString(), "of network staging, this one of production");
+      logged.awaitLine(staging.id().toString(), "of network staging, this one of production");
       assertThat(Poll.done(production.peers())).noneMatch(RemotePeer::connected);
     }
   }
 
   @Test
-  void aSeedOfAnotherNetworkIsWarnedOf() {
+  void seedOfAnotherNetworkIsLogged() {
     try (CapturedLog logged = new CapturedLog();
         Peer production = peer("127.0.0.1:0").network("production").startBlocking();
         Peer staging =
@@ -57,7 +57,7 @@ class NetworkIsolationTest {
                 .network("staging")
                 .seeds(production.addresses().getFirst().toString())
                 .startBlocking()) {
-      logged.has("seed " + production.addresses().getFirst(), "of network production");
+      logged.awaitLine("seed " + production.addresses().getFirst(), "of network production");
       assertThatThrownBy(() -> Poll.done(staging.seeded()))
           .cause()
           .hasMessageContaining("of network production, this one of staging");
@@ -65,13 +65,13 @@ class NetworkIsolationTest {
   }
 
   @Test
-  void whoNamesNoNetworkIsOfEveryOne() {
+  void peerWithoutANetworkNameIsAlwaysAccepted() {
     try (Peer production = peer("127.0.0.1:0").network("production").startBlocking();
         Peer member = peer("127.0.0.1:0").network("production").startBlocking();
         Peer nameless = peer("127.0.0.1:0").startBlocking()) {
-      var there = production.addresses().getFirst();
-      assertThat(Poll.done(member.connect(there))).isNotNull();
-      assertThat(Poll.done(nameless.connect(there))).isNotNull();
+      var address = production.addresses().getFirst();
+      assertThat(Poll.done(member.connect(address))).isNotNull();
+      assertThat(Poll.done(nameless.connect(address))).isNotNull();
       assertThat(Poll.done(production.connect(nameless.addresses().getFirst()))).isNotNull();
     }
   }

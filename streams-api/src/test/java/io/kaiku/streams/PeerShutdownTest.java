@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A peer that stops finishes what others have asked of it, and takes nothing new. */
+/** A stopping peer finishes inbound substreams that are in progress, and accepts no new ones. */
 class PeerShutdownTest {
   private static final String YAMUX = "/ip4/127.0.0.1/tcp/0";
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
@@ -41,9 +41,9 @@ class PeerShutdownTest {
 
   @ParameterizedTest
   @ValueSource(strings = {YAMUX, QUIC})
-  void whatIsUnderWayMayFinishAndNothingNewBegins(String address) {
-    CompletableFuture<ByteString> asked = new CompletableFuture<>();
-    CompletableFuture<ByteString> answer = new CompletableFuture<>();
+  void openRequestFinishesAndNewSubstreamsAreRejected(String address) {
+    CompletableFuture<ByteString> requested = new CompletableFuture<>();
+    CompletableFuture<ByteString> response = new CompletableFuture<>();
     try (Peer client = peer(address, "");
         Peer server = peer(address, "kaiku.node.shutdown { flush = 50s, deadline = 60s }")) {
       server.handle(
@@ -52,33 +52,34 @@ class PeerShutdownTest {
               Flow.of(ByteString.class)
                   .mapAsync(
                       1,
-                      question -> {
-                        asked.complete(question);
-                        return answer;
+                      request -> {
+                        requested.complete(request);
+                        return response;
                       }));
       server.handle("/new", peer -> Flow.fromSinkAndSource(Sink.cancelled(), Source.empty()));
       Poll.done(client.connect(server.addresses().getFirst()));
-      CompletionStage<ByteString> answered =
+      CompletionStage<ByteString> responded =
           Source.single(ByteString.fromString("?"))
               .via(client.flow(server.id(), "/ask"))
               .runFold(ByteString.emptyByteString(), ByteString::concat, system);
-      Poll.done(asked);
+      Poll.done(requested);
 
       CompletionStage<Done> stopped = server.stop();
       Poll.until(
-          "new ones are refused", () -> endOf(client, server, "/new").equals(ErrorCode.SHUTDOWN));
+          "new substreams are rejected",
+          () -> closeCodeOf(client, server, "/new").equals(ErrorCode.SHUTDOWN));
       assertThat(stopped.toCompletableFuture()).isNotDone();
       byte[] large = new byte[8 << 20];
-      answer.complete(ByteString.fromArray(large));
+      response.complete(ByteString.fromArray(large));
 
-      assertThat(Poll.done(answered).size()).isEqualTo(large.length);
+      assertThat(Poll.done(responded).size()).isEqualTo(large.length);
       Poll.done(stopped);
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {YAMUX, QUIC})
-  void whatNeverEndsIsCutOff(String address) {
+  void substreamIsResetAfterTheFlushTimeout(String address) {
     try (Peer client = peer(address, "");
         Peer server = peer(address, "kaiku.node.shutdown.flush = 100ms")) {
       CompletableFuture<PeerSubstream> accepted = new CompletableFuture<>();
@@ -93,8 +94,8 @@ class PeerShutdownTest {
     }
   }
 
-  /** Ends its own side at once, and tells how the whole ended. */
-  private static ErrorCode endOf(Peer client, Peer server, String protocol) {
+  /** Opens a substream, closes its write side, and returns the code with which it ends. */
+  private static ErrorCode closeCodeOf(Peer client, Peer server, String protocol) {
     PeerSubstream opened = Poll.done(client.open(server.id(), protocol));
     Source.<ByteString>empty().via(opened.flow()).runWith(Sink.ignore(), system);
     return Poll.done(opened.closed()).code();

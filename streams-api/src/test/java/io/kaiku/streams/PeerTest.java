@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** Whole peers on TCP, in one ActorSystem. */
+/** Complete peers over TCP, in one ActorSystem. */
 @ResourceLock(CapturedLog.LOCK)
 class PeerTest {
 
@@ -76,25 +76,25 @@ class PeerTest {
   }
 
   @Test
-  void aProtocolIsAFlow() {
+  void flowEchoesSeveralMegabytes() {
     bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
     byte[] sent = new byte[3 << 20];
     new SplittableRandom(7).nextBytes(sent);
 
-    ByteString back =
+    ByteString echoed =
         await(
             Source.single(ByteString.fromArray(sent))
                 .via(alice.flow(bob.id(), "/test/echo"))
                 .runFold(ByteString.emptyByteString(), ByteString::concat, system));
 
-    assertThat(back.toArray()).isEqualTo(sent);
+    assertThat(echoed.toArray()).isEqualTo(sent);
   }
 
-  /** More than there are threads of anything else. */
+  /** Blocks more streams than any thread pool has threads. */
   @Test
   void streamsMayBlock() {
     try (Peer server = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
-      CountDownLatch free = new CountDownLatch(1);
+      CountDownLatch released = new CountDownLatch(1);
       server.handle("/test/echo", peer -> Flow.of(ByteString.class));
       server.handle(
           "/test/blocks",
@@ -102,19 +102,19 @@ class PeerTest {
               Flow.of(ByteString.class)
                   .map(
                       chunk -> {
-                        free.await();
+                        released.await();
                         return chunk;
                       }));
       await(alice.connect(server.addresses().getFirst()));
       List<CompletionStage<ByteString>> blocked =
           IntStream.range(0, 100).mapToObj(i -> call(server, "/test/blocks")).toList();
       assertThat(await(call(server, "/test/echo")).utf8String()).isEqualTo("hello");
-      free.countDown();
+      released.countDown();
       blocked.forEach(answer -> assertThat(await(answer).utf8String()).isEqualTo("hello"));
     }
   }
 
-  /** It cannot wait for its own end. */
+  /** A stream that waited for the peer to stop would deadlock. */
   @Test
   void aStreamMayCloseItsPeer() {
     Peer server = Peer.builder().listen("127.0.0.1:0").startBlocking();
@@ -138,7 +138,7 @@ class PeerTest {
         .runFold(ByteString.emptyByteString(), ByteString::concat, system);
   }
 
-  /** Whoever wrote it would look for the mistake at the caller. */
+  /** Without the log line, the handler's author would look for the bug in the client. */
   @Test
   void aFlowThatFailsIsLogged() {
     bob.handle(
@@ -162,22 +162,22 @@ class PeerTest {
                 .via(alice.flow(bob.id(), protocol))
                 .runWith(Sink.ignore(), system);
         assertThatThrownBy(() -> await(called)).hasCauseInstanceOf(SubstreamResetException.class);
-        log.has("a flow of " + protocol + " failed");
+        log.awaitLine("a flow of " + protocol + " failed");
       }
     }
   }
 
   @Test
-  void whoIsGoneIsNotSaidToLackTheProtocol() {
-    Peer gone = peer();
-    await(alice.connect(gone.addresses().getFirst()));
-    gone.close();
-    assertThatThrownBy(() -> await(alice.open(gone.id(), "/test/any")))
+  void stoppedPeerIsNotReportedAsLackingTheProtocol() {
+    Peer closed = peer();
+    await(alice.connect(closed.addresses().getFirst()));
+    closed.close();
+    assertThatThrownBy(() -> await(alice.open(closed.id(), "/test/any")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageContaining("cannot reach")
         .hasMessageNotContaining("serves");
-    assertThatThrownBy(() -> await(gone.open(alice.id(), "/test/any")))
+    assertThatThrownBy(() -> await(closed.open(alice.id(), "/test/any")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageContaining("the peer is stopping")
@@ -185,7 +185,7 @@ class PeerTest {
   }
 
   @Test
-  void aHandlerLearnsWhoCalls() throws InterruptedException {
+  void handlerReceivesTheRemotePeerId() throws InterruptedException {
     BlockingQueue<PeerId> callers = new LinkedBlockingQueue<>();
     bob.handle(
         "/test/who",
@@ -199,7 +199,7 @@ class PeerTest {
   }
 
   @Test
-  void theFirstProtocolThatBothSpeakIsNegotiated() {
+  void firstCommonProtocolIsNegotiated() {
     bob.accept(substream -> {}, "/test/v1");
     PeerSubstream substream = await(alice.open(bob.id(), "/test/v2", "/test/v1"));
 
@@ -207,7 +207,7 @@ class PeerTest {
     assertThat(substream.peer()).isEqualTo(bob.id());
   }
 
-  /** Our end of input is not the end of the answer. */
+  /** The response arrives after the request direction is closed. */
   @Test
   void halfCloseEndsOneDirection() {
     bob.handle(
@@ -233,19 +233,19 @@ class PeerTest {
   void substreamsAreAlsoPublishersAndSubscribers() throws InterruptedException {
     BlockingQueue<PeerSubstream> accepted = new LinkedBlockingQueue<>();
     bob.accept(accepted::add, "/test/reactive");
-    PeerSubstream ours = await(alice.open(bob.id(), "/test/reactive"));
-    PeerSubstream theirs = accepted.poll(30, TimeUnit.SECONDS);
-    Sent sent = new Sent(List.of(Bytes.utf8("a"), Bytes.utf8("b")));
-    Received received = new Received();
+    PeerSubstream local = await(alice.open(bob.id(), "/test/reactive"));
+    PeerSubstream remote = accepted.poll(30, TimeUnit.SECONDS);
+    ListPublisher sent = new ListPublisher(List.of(Bytes.utf8("a"), Bytes.utf8("b")));
+    ConcatenatingSubscriber received = new ConcatenatingSubscriber();
 
-    theirs.publisher().subscribe(received);
-    theirs.subscriber().onSubscribe(NOTHING);
-    theirs.subscriber().onComplete();
-    ours.publisher().subscribe(new Received());
-    sent.subscribe(ours.subscriber());
+    remote.publisher().subscribe(received);
+    remote.subscriber().onSubscribe(NO_OP_SUBSCRIPTION);
+    remote.subscriber().onComplete();
+    local.publisher().subscribe(new ConcatenatingSubscriber());
+    sent.subscribe(local.subscriber());
 
     assertThat(await(received.all).utf8()).isEqualTo("ab");
-    assertThat(await(ours.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(await(local.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
   @Test
@@ -277,14 +277,14 @@ class PeerTest {
             .map(chunk -> ByteString.fromString(List.of(chunk).get(1).utf8String()))
             .to(Sink.ignore())
             .run(system);
-    PeerSubstream ours = await(opened);
-    PeerSubstream theirs = accepted.poll(30, TimeUnit.SECONDS);
-    new Sent(List.of(Bytes.utf8("x"))).subscribe(theirs.subscriber());
+    PeerSubstream local = await(opened);
+    PeerSubstream remote = accepted.poll(30, TimeUnit.SECONDS);
+    new ListPublisher(List.of(Bytes.utf8("x"))).subscribe(remote.subscriber());
 
-    assertThat(await(ours.closed()).byRemote()).isFalse();
+    assertThat(await(local.closed()).byRemote()).isFalse();
   }
 
-  /** Whoever gives up before the substream is open leaves none behind. */
+  /** The stream is cancelled before the substream has opened. */
   @Test
   void aStreamThatEndsEarlyLeavesNoSubstream() throws InterruptedException {
     BlockingQueue<PeerSubstream> accepted = new LinkedBlockingQueue<>();
@@ -292,18 +292,18 @@ class PeerTest {
     Source.<ByteString>empty()
         .via(alice.flow(bob.id(), "/test/early"))
         .runWith(Sink.cancelled(), system);
-    PeerSubstream theirs = accepted.poll(30, TimeUnit.SECONDS);
-    Received received = new Received();
-    theirs.publisher().subscribe(received);
-    theirs.subscriber().onSubscribe(NOTHING);
-    theirs.subscriber().onComplete();
+    PeerSubstream remote = accepted.poll(30, TimeUnit.SECONDS);
+    ConcatenatingSubscriber received = new ConcatenatingSubscriber();
+    remote.publisher().subscribe(received);
+    remote.subscriber().onSubscribe(NO_OP_SUBSCRIPTION);
+    remote.subscriber().onComplete();
 
     assertThat(await(received.all).isEmpty()).isTrue();
-    assertThat(await(theirs.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(await(remote.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
   @Test
-  void aProtocolThatNobodyServesIsRefused() {
+  void unsupportedProtocolIsRejected() {
     assertThatThrownBy(() -> await(alice.open(bob.id(), "/test/nobody")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
@@ -311,7 +311,7 @@ class PeerTest {
   }
 
   @Test
-  void aProtocolIsServedOnce() {
+  void protocolCanHaveOnlyOneHandler() {
     Registration served = bob.accept(substream -> {}, "/test/once");
     assertThatThrownBy(() -> bob.accept(substream -> {}, "/test/once"))
         .isInstanceOf(KaikuException.AlreadyServed.class);
@@ -324,30 +324,30 @@ class PeerTest {
   void pingsAndIdentifies() {
     var results = new LinkedBlockingQueue<PingResult>();
     var statistics = await(alice.ping(bob.id(), 3, Duration.ZERO, results::add));
-    Identification said = await(alice.identify(bob.id()));
+    Identification identification = await(alice.identify(bob.id()));
 
     assertThat(statistics.answered()).isEqualTo(3);
     assertThat(results).hasSize(3).allMatch(PingResult.Pong.class::isInstance);
-    assertThat(said.peer()).isEqualTo(bob.id());
-    assertThat(said.protocols()).contains("/ipfs/ping/1.0.0");
-    assertThat(said.observed().signedRecord()).isTrue();
+    assertThat(identification.peer()).isEqualTo(bob.id());
+    assertThat(identification.protocols()).contains("/ipfs/ping/1.0.0");
+    assertThat(identification.observed().signedRecord()).isTrue();
     assertThat(await(alice.peers())).extracting(RemotePeer::id).contains(bob.id());
   }
 
   @Test
-  void whoCannotBeReachedIsNamed() {
-    Peer nobody = peer();
-    Multiaddr address = nobody.addresses().getFirst();
-    nobody.close();
+  void unreachablePeerIsNamedInTheFailure() {
+    Peer stopped = peer();
+    Multiaddr address = stopped.addresses().getFirst();
+    stopped.close();
 
     assertThatThrownBy(() -> await(alice.connect(address)))
         .cause()
         .isInstanceOf(KaikuException.Unreachable.class)
-        .hasMessageContaining(nobody.id().toString());
+        .hasMessageContaining(stopped.id().toString());
   }
 
   @Test
-  void tellsOfPeersThatComeAndGo() throws InterruptedException {
+  void listenerIsNotifiedOfConnectsAndDisconnects() throws InterruptedException {
     BlockingQueue<PeerChange> changes = new LinkedBlockingQueue<>();
     Peer carol = peer();
     carol.onPeers(changes::add);
@@ -367,8 +367,8 @@ class PeerTest {
   }
 
   @Test
-  void aPeerMayHaveItsOwnSystemAndKeepItsKey(@TempDir Path folder) {
-    Path key = folder.resolve("peer.key");
+  void aPeerMayHaveItsOwnSystemAndKeepItsKey(@TempDir Path directory) {
+    Path key = directory.resolve("peer.key");
     PeerId first;
     try (Peer own = Peer.builder().keyFile(key).listen("127.0.0.1:0").startBlocking()) {
       first = own.id();
@@ -380,7 +380,7 @@ class PeerTest {
   }
 
   @Test
-  void aSeedIsHostAndPortAndProvesWhoItIs() {
+  void seedWithoutAPeerIdIsIdentifiedByTheHandshake() {
     int port = bob.addresses().getFirst().port(io.kaiku.kernel.addr.Protocol.TCP).orElseThrow();
     try (Peer carol = Peer.builder().system(system).seeds("127.0.0.1:" + port).startBlocking()) {
       assertThat(await(carol.seeded())).isEqualTo(bob.id());
@@ -388,8 +388,8 @@ class PeerTest {
   }
 
   @Test
-  void aSeedThatComesBackIsJoinedAgainWithoutWaitingForTheNextCheck(@TempDir Path folder) {
-    Path key = folder.resolve("seed.key");
+  void restartedSeedIsRedialedBeforeTheNextCheck(@TempDir Path directory) {
+    Path key = directory.resolve("seed.key");
     Peer seed = Peer.builder().system(system).keyFile(key).listen("127.0.0.1:0").startBlocking();
     String address = seed.addresses().getFirst().withoutPeerId().toString();
     PeerBuilder joining =
@@ -398,52 +398,54 @@ class PeerTest {
       assertThat(await(carol.seeded())).isEqualTo(seed.id());
       seed.close();
 
-      try (Peer back = Peer.builder().system(system).keyFile(key).listen(address).startBlocking()) {
-        CompletionStage<PeerId> joined = whoJoins(back);
+      try (Peer restarted =
+          Peer.builder().system(system).keyFile(key).listen(address).startBlocking()) {
+        CompletionStage<PeerId> joined = firstConnectedPeer(restarted);
         assertThat(await(joined)).isEqualTo(carol.id());
       }
     }
   }
 
   @Test
-  void whoLosesASeedTriesTheOthersAtOnce(@TempDir Path folder) {
-    Path key = folder.resolve("seed.key");
+  void losingASeedRedialsTheOthersAtOnce(@TempDir Path directory) {
+    Path key = directory.resolve("seed.key");
     Peer first = Peer.builder().system(system).keyFile(key).listen("127.0.0.1:0").startBlocking();
     Peer second = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
     String address = first.addresses().getFirst().withoutPeerId().toString();
     String other = second.addresses().getFirst().withoutPeerId().toString();
-    String once = "kaiku.streams.seed { first-pause = 1h, longest-pause = 1h, check = 1h }";
+    String noRetries = "kaiku.streams.seed { first-pause = 1h, longest-pause = 1h, check = 1h }";
     first.close();
     try (Peer carol =
-        Peer.builder().system(system).config(once).seeds(address, other).startBlocking()) {
+        Peer.builder().system(system).config(noRetries).seeds(address, other).startBlocking()) {
       assertThat(await(carol.seeded())).isEqualTo(second.id());
-      try (Peer back = Peer.builder().system(system).keyFile(key).listen(address).startBlocking()) {
-        CompletionStage<PeerId> joined = whoJoins(back);
+      try (Peer restarted =
+          Peer.builder().system(system).keyFile(key).listen(address).startBlocking()) {
+        CompletionStage<PeerId> joined = firstConnectedPeer(restarted);
         second.close();
         assertThat(await(joined)).isEqualTo(carol.id());
       }
     }
   }
 
-  /** Neither by metrics nor by alarms, transports or actors. */
+  /** No metric, timer, transport or actor may retain it. */
   @Test
-  void aClosedPeerIsForgotten() {
-    WeakReference<Peer> gone = closedPeer();
+  void closedPeerIsGarbageCollected() {
+    WeakReference<Peer> closed = closedPeer();
     Poll.until(
-        "nobody knows it",
+        "the peer is garbage collected",
         () -> {
           System.gc();
-          return gone.get() == null;
+          return closed.get() == null;
         });
   }
 
   private WeakReference<Peer> closedPeer() {
-    String here = bob.addresses().getFirst().toString();
+    String seedAddress = bob.addresses().getFirst().toString();
     try (Peer carol =
         Peer.builder()
             .system(system)
             .listen("127.0.0.1:0", "/ip4/127.0.0.1/udp/0/quic-v1")
-            .seeds(here)
+            .seeds(seedAddress)
             .startBlocking()) {
       assertThat(await(carol.seeded())).isEqualTo(bob.id());
       await(carol.topic("news").publish(Bytes.utf8("hello")));
@@ -451,7 +453,7 @@ class PeerTest {
     }
   }
 
-  private static CompletionStage<PeerId> whoJoins(Peer peer) {
+  private static CompletionStage<PeerId> firstConnectedPeer(Peer peer) {
     var joined = new CompletableFuture<PeerId>();
     peer.onPeers(
         change -> {
@@ -463,14 +465,14 @@ class PeerTest {
   }
 
   @Test
-  void whoHasNoOtherPeerAsASeedIsTold() {
+  void seededFailsWithoutSeeds() {
     assertThatThrownBy(() -> await(alice.seeded()))
         .hasCauseInstanceOf(KaikuException.Unreachable.class)
         .hasMessageContaining("no other peer");
   }
 
   @Test
-  void settingsThatCannotWorkAreNamed(@TempDir Path folder) throws Exception {
+  void invalidSettingsAreNamed(@TempDir Path directory) throws Exception {
     assertThatThrownBy(() -> Peer.builder().listen("nonsense"))
         .isInstanceOf(KaikuException.Misconfigured.class)
         .hasMessageContaining("[listen]");
@@ -483,7 +485,7 @@ class PeerTest {
           .isInstanceOf(KaikuException.Misconfigured.class)
           .hasMessageContaining("kaiku.streams.publish.max-block");
     }
-    Path noKey = Files.writeString(folder.resolve("no.key"), "no key");
+    Path noKey = Files.writeString(directory.resolve("no.key"), "no key");
     assertThatThrownBy(() -> Peer.builder().keyFile(noKey).startBlocking())
         .isInstanceOf(KaikuException.KeyUnusable.class)
         .hasMessageContaining("no.key");
@@ -500,7 +502,7 @@ class PeerTest {
   }
 
   @Test
-  void onlyAnAddressThatIsNotFreeIsSaidToBe() {
+  void terminatedActorSystemIsNotReportedAsAListenFailure() {
     ActorSystem<Void> ended = ActorSystem.create(Behaviors.empty(), "ended");
     ended.terminate();
     await(ended.getWhenTerminated());
@@ -511,7 +513,7 @@ class PeerTest {
   }
 
   @Test
-  void whatTheCallerHasCausedTellsWhereHeIs() {
+  void callerMistakesHaveTheCallersStackTrace() {
     Multiaddr taken = bob.addresses().getFirst().withoutPeerId();
     List<ThrowingCallable> mistakes =
         List.of(
@@ -529,7 +531,7 @@ class PeerTest {
                     .contains(PeerTest.class.getName()));
   }
 
-  private static final java.util.concurrent.Flow.Subscription NOTHING =
+  private static final java.util.concurrent.Flow.Subscription NO_OP_SUBSCRIPTION =
       new java.util.concurrent.Flow.Subscription() {
         @Override
         public void request(long n) {}
@@ -538,8 +540,8 @@ class PeerTest {
         public void cancel() {}
       };
 
-  /** Gives elements as they are asked for. */
-  private record Sent(List<Bytes> elements) {
+  /** Emits the elements of a list on demand. */
+  private record ListPublisher(List<Bytes> elements) {
     void subscribe(java.util.concurrent.Flow.Subscriber<Bytes> to) {
       Iterator<Bytes> left = elements.iterator();
       to.onSubscribe(
@@ -560,16 +562,17 @@ class PeerTest {
     }
   }
 
-  /** Takes everything, one element at a time. */
-  private static final class Received implements java.util.concurrent.Flow.Subscriber<Bytes> {
+  /** Requests one chunk at a time, and concatenates them. */
+  private static final class ConcatenatingSubscriber
+      implements java.util.concurrent.Flow.Subscriber<Bytes> {
     final CompletableFuture<Bytes> all = new CompletableFuture<>();
     private final List<Bytes> chunks = new ArrayList<>();
     private java.util.concurrent.Flow.Subscription subscription;
 
     @Override
-    public void onSubscribe(java.util.concurrent.Flow.Subscription given) {
-      subscription = given;
-      given.request(1);
+    public void onSubscribe(java.util.concurrent.Flow.Subscription offered) {
+      subscription = offered;
+      offered.request(1);
     }
 
     @Override

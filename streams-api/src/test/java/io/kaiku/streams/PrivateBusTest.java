@@ -23,12 +23,12 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Members exchange events; who is none learns no protocol, no topic and no other peer. */
+/** Members exchange events, while an outsider learns no protocol, topic or other peer. */
 @ResourceLock(CapturedLog.LOCK)
 class PrivateBusTest {
   private static ActorSystem<Void> system;
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @BeforeAll
   static void start() {
@@ -42,26 +42,26 @@ class PrivateBusTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void whoHasNotTheNetworkKeyLearnsNothing(boolean hasAnother) throws IOException {
-    Path ours = folder.resolve("ours");
-    Path another = folder.resolve("another");
+  void peerWithoutTheNetworkKeyLearnsNothing(boolean hasAnotherKey) throws IOException {
+    Path ours = directory.resolve("ours");
+    Path another = directory.resolve("another");
     Keys.createNetworkKey(ours);
     Keys.createNetworkKey(another);
     try (Peer one = peer().networkKeyFile(ours).startBlocking();
         Peer two = peer().networkKeyFile(ours).startBlocking();
-        Peer outsider = (hasAnother ? peer().networkKeyFile(another) : peer()).startBlocking()) {
-      exchange(one, two);
+        Peer outsider = (hasAnotherKey ? peer().networkKeyFile(another) : peer()).startBlocking()) {
+      assertDelivers(one, two);
       assertThatThrownBy(() -> Poll.done(outsider.connect(one.addresses().getFirst())))
           .cause()
           .hasMessageContaining("network key");
       assertThatThrownBy(() -> Poll.done(one.connect(outsider.addresses().getFirst()))).isNotNull();
-      learnsNothing(outsider);
+      assertLearnedNothing(outsider);
     }
   }
 
   @Test
-  void whoIsNotOnTheListLearnsNothing() throws IOException {
-    Path members = folder.resolve("members");
+  void peerOutsideTheMembersFileLearnsNothing() throws IOException {
+    Path members = directory.resolve("members");
     Keys one = key("one");
     Keys two = key("two");
     Files.writeString(members, one.load().peerId() + "\n" + two.load().peerId() + "\n");
@@ -69,21 +69,21 @@ class PrivateBusTest {
         Peer first = peer().identity(one.load()).membersFile(members).startBlocking();
         Peer second = peer().identity(two.load()).membersFile(members).startBlocking();
         Peer outsider = peer().startBlocking()) {
-      exchange(first, second);
+      assertDelivers(first, second);
       var unused = outsider.connect(first.addresses().getFirst());
-      logged.has(outsider.id().toString(), "is not in the file of kaiku.node.members-file");
+      logged.awaitLine(outsider.id().toString(), "is not in the file of kaiku.node.members-file");
       assertThatThrownBy(() -> Poll.done(first.connect(outsider.addresses().getFirst())))
           .cause()
           .hasMessageContaining("kaiku.node.members-file");
       Poll.until(
-          "the outsider is alone",
+          "the outsider is disconnected",
           () -> Poll.done(outsider.peers()).stream().noneMatch(RemotePeer::connected));
-      learnsNothing(outsider);
+      assertLearnedNothing(outsider);
 
       Files.writeString(members, one.load().peerId().toString());
       first.reloadMembers();
       Poll.until(
-          "who left the list is gone",
+          "the removed member is disconnected",
           () -> Poll.done(first.peers()).stream().noneMatch(RemotePeer::connected));
 
       Files.writeString(members, "nonsense");
@@ -94,7 +94,7 @@ class PrivateBusTest {
   }
 
   @Test
-  void aTopicIsClosedToOthersByItsName() {
+  void configuredAccessListsHideATopicFromOtherPeers() {
     Keys one = key("one");
     Keys two = key("two");
     String both = "[\"" + one.load().peerId() + "\", \"" + two.load().peerId() + "\"]";
@@ -109,24 +109,24 @@ class PrivateBusTest {
       var unusedBySecond = second.topic("orders").join();
       var unusedByFirst = first.topic("open").join();
       Poll.done(other.topic("open").ready(1, Duration.ofSeconds(20)));
-      exchange(first, second);
+      assertDelivers(first, second);
       assertThat(first.topic("orders").peers().peers()).containsExactly(second.id());
       assertThat(other.topic("orders").peers().peers()).isEmpty();
     }
   }
 
   @Test
-  void anOpenPeerSaysSoAtItsStart() {
+  void openNetworkIsLoggedAtTheStart() {
     try (CapturedLog logged = new CapturedLog();
         Peer open = Peer.builder().system(system).listen("0.0.0.0:0").startBlocking()) {
-      logged.has("may join", "kaiku.node.network-key-file", "kaiku.node.members-file");
+      logged.awaitLine("may join", "kaiku.node.network-key-file", "kaiku.node.members-file");
       assertThat(open.addresses()).isNotEmpty();
     }
   }
 
   @Test
-  void aMissingFileRefusesTheStart() {
-    PeerBuilder builder = peer().networkKeyFile(folder.resolve("none"));
+  void missingNetworkKeyFileFailsTheStart() {
+    PeerBuilder builder = peer().networkKeyFile(directory.resolve("none"));
     assertThatThrownBy(builder::startBlocking)
         .isInstanceOfSatisfying(
             KaikuException.Misconfigured.class,
@@ -134,17 +134,18 @@ class PrivateBusTest {
         .hasMessageContaining("kaiku key network");
   }
 
-  private static void exchange(Peer from, Peer to) {
-    Topic there = to.topic("orders");
-    var heard = there.source(Buffer.spilling()).map(Object::toString).runWith(Sink.head(), system);
+  private static void assertDelivers(Peer from, Peer to) {
+    Topic topic = to.topic("orders");
+    var received =
+        topic.source(Buffer.spilling()).map(Object::toString).runWith(Sink.head(), system);
     Poll.done(from.connect(to.addresses().getFirst()));
     Poll.done(from.topic("orders").ready(1, Duration.ofSeconds(20)));
     Poll.done(from.topic("orders").publish(Bytes.utf8("sold")));
-    assertThat(Poll.done(heard)).isNotEmpty();
+    assertThat(Poll.done(received)).isNotEmpty();
   }
 
-  /** Its own view is all that it could tell anybody. */
-  private static void learnsNothing(Peer outsider) {
+  /** Checks the outsider's own view, which is all that it could leak. */
+  private static void assertLearnedNothing(Peer outsider) {
     assertThat(Poll.done(outsider.peers()))
         .allSatisfy(
             peer -> {
@@ -155,7 +156,7 @@ class PrivateBusTest {
   }
 
   private Keys key(String name) {
-    Keys keys = Keys.plain(folder.resolve(name));
+    Keys keys = Keys.plain(directory.resolve(name));
     var unused = keys.loadOrCreate();
     return keys;
   }

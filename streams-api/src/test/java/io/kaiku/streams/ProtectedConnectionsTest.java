@@ -1,7 +1,7 @@
 package io.kaiku.streams;
 
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.hostile.bad.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostilePeer;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.util.List;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** A peer with more connections than it wants keeps those that it needs. */
+/** Connection pruning on a peer that is above its high watermark. */
 class ProtectedConnectionsTest {
   private static ActorSystem<Void> system;
 
@@ -28,7 +28,7 @@ class ProtectedConnectionsTest {
   }
 
   @Test
-  void itsSeedAndItsMeshStayWhenOthersMustGo() throws IOException {
+  void pruningSparesSeedsMeshPeersAndProtectedPeers() throws IOException {
     try (Peer seed = peer("").startBlocking();
         Peer crowded =
             peer("kaiku.swarm.connections { low = 2, high = 5, grace = 0s, silence = 100ms }")
@@ -37,22 +37,23 @@ class ProtectedConnectionsTest {
         HostilePeer first = HostilePeer.dial(crowded.addresses().getFirst());
         HostilePeer second = HostilePeer.dial(crowded.addresses().getFirst());
         Peer member = peer("").startBlocking();
-        Peer friend = peer("").startBlocking()) {
+        Peer protectedPeer = peer("").startBlocking()) {
       Poll.done(crowded.seeded());
-      crowded.protect(friend.id());
-      crowded.protect(friend.id()).close();
-      Poll.done(friend.connect(crowded.addresses().getFirst()));
+      crowded.protect(protectedPeer.id());
+      crowded.protect(protectedPeer.id()).close();
+      Poll.done(protectedPeer.connect(crowded.addresses().getFirst()));
       Poll.done(member.connect(crowded.addresses().getFirst()));
       for (Peer peer : new Peer[] {crowded, member}) {
         peer.topic("t").join();
       }
-      Poll.until("they are a mesh", () -> crowded.topic("t").peers().mesh().contains(member.id()));
+      Poll.until(
+          "the mesh has formed", () -> crowded.topic("t").peers().mesh().contains(member.id()));
 
       try (HostilePeer last = HostilePeer.dial(crowded.addresses().getFirst())) {
-        Set<PeerId> needed = Set.of(seed.id(), member.id(), friend.id());
-        Poll.until("the others are gone", () -> connected(crowded).equals(needed));
-        for (HostilePeer stranger : List.of(first, second, last)) {
-          stranger.awaitEnd();
+        Set<PeerId> needed = Set.of(seed.id(), member.id(), protectedPeer.id());
+        Poll.until("the other connections are pruned", () -> connected(crowded).equals(needed));
+        for (HostilePeer unprotected : List.of(first, second, last)) {
+          unprotected.awaitEnd();
         }
       }
     }

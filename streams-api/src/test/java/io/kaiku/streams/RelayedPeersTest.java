@@ -29,11 +29,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Peers that do not listen anywhere are reached through one that does. */
+/** Peers without a listen address are reached through a circuit relay. */
 class RelayedPeersTest {
   private static final String UNLIMITED = "kaiku.relay.serve { max-duration = 0s, max-bytes = 0 }";
 
-  private static final String ALONE = "kaiku.peers.target-degree = 1";
+  private static final String NO_PEER_EXCHANGE = "kaiku.peers.target-degree = 1";
 
   private static ActorSystem<Void> system;
 
@@ -48,27 +48,27 @@ class RelayedPeersTest {
   }
 
   @Test
-  void aLimitedWayIsUsedWhenItIsAskedFor() {
+  void limitedConnectionIsUsedOnlyByOpenLimited() {
     try (Peer relay = peer("127.0.0.1:0").relay(true).startBlocking();
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       Poll.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
-      Multiaddr there = bob.addresses().getFirst();
+      Multiaddr address = bob.addresses().getFirst();
 
-      assertThat(there.toString()).contains("/p2p/" + relay.id() + "/p2p-circuit/p2p/");
-      assertThat(Poll.done(alice.connect(there))).isEqualTo(bob.id());
+      assertThat(address.toString()).contains("/p2p/" + relay.id() + "/p2p-circuit/p2p/");
+      assertThat(Poll.done(alice.connect(address))).isEqualTo(bob.id());
       assertThatThrownBy(() -> Poll.done(alice.open(bob.id(), "/test/echo")))
           .cause()
           .hasMessageContaining("openLimited");
       PeerSubstream echo = Poll.done(alice.openLimited(bob.id(), "/test/echo"));
-      assertThat(hello(echo)).isEqualTo("hello");
+      assertThat(echoHello(echo)).isEqualTo("hello");
     }
   }
 
-  /** As relays of one's own should be. */
+  /** A relay that is run for one's own network should have no limits. */
   @Test
-  void withoutLimitItIsLikeAnyOther() {
+  void unlimitedRelayedConnectionIsUsedByOpen() {
     try (Peer relay = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
@@ -76,24 +76,24 @@ class RelayedPeersTest {
       Poll.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
       Poll.done(alice.connect(bob.addresses().getFirst()));
 
-      assertThat(hello(Poll.done(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
+      assertThat(echoHello(Poll.done(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
     }
   }
 
-  /** Case RE3: twenty times what a circuit carries, or twice what it lasts. */
+  /** Sends twenty times the data limit of a circuit, or for twice its duration limit. */
   @ParameterizedTest
   @ValueSource(strings = {"", "kaiku.relay.serve { max-duration = 1s, max-bytes = 0 }"})
-  void eventsOutlastTheLimitOfCircuits(String limit) {
+  void eventsSurviveTheCircuitLimit(String limit) {
     try (Peer relay = peer("127.0.0.1:0").relay(true).config(limit).startBlocking();
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       connect(alice, bob);
-      allEventsArrive(alice, bob, () -> {});
+      assertAllEventsArrive(alice, bob, () -> {});
     }
   }
 
   @Test
-  void eventsOutlastTheirRelay() {
+  void eventsSurviveTheLossOfARelay() {
     try (Peer one = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
         Peer other = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
         Peer bob =
@@ -102,48 +102,48 @@ class RelayedPeersTest {
                     one.addresses().getFirst().toString(), other.addresses().getFirst().toString())
                 .startBlocking();
         Peer alice = peer().startBlocking()) {
-      Poll.until("both are held", () -> bob.reach().relays().size() == 2);
+      Poll.until("bob has both reservations", () -> bob.reach().relays().size() == 2);
       connect(alice, bob);
-      allEventsArrive(alice, bob, () -> (one.reach().load().circuits() > 0 ? one : other).stop());
+      assertAllEventsArrive(
+          alice, bob, () -> (one.reach().load().circuits() > 0 ? one : other).stop());
     }
   }
 
-  /** Case DC4. */
   @Test
   void eventsMoveToADirectConnectionAndSubstreamsFinishOnTheRelay() {
     try (Peer relay = peer("127.0.0.1:0").relay(true).config(UNLIMITED).startBlocking();
-        Peer bob = behind(relay).listen("127.0.0.1:0").config(ALONE).startBlocking();
-        Peer alice = peer().config(ALONE).startBlocking()) {
+        Peer bob = behind(relay).listen("127.0.0.1:0").config(NO_PEER_EXCHANGE).startBlocking();
+        Peer alice = peer().config(NO_PEER_EXCHANGE).startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       connect(alice, bob);
       PeerSubstream early = Poll.done(alice.open(bob.id(), "/test/echo"));
       assertThat(alice.reach().relayed()).containsExactly(bob.id());
 
-      allEventsArrive(alice, bob, () -> alice.connect(bob.addresses().getFirst()));
+      assertAllEventsArrive(alice, bob, () -> alice.connect(bob.addresses().getFirst()));
 
-      assertThat(hello(early)).isEqualTo("hello");
+      assertThat(echoHello(early)).isEqualTo("hello");
       Poll.until("the circuit is closed", () -> relay.reach().load().circuits() == 0);
     }
   }
 
-  /** Without a NAT between them, so that only the conversation and the wait are tried. */
+  /** There is no NAT between the peers, so this tests only the DCUtR exchange and the wait. */
   @Test
-  void openWaitsForThePunch() {
+  void openWaitsForTheHolePunch() {
     String quic = "/ip4/127.0.0.1/udp/0/quic-v1";
-    String local = ALONE + ", kaiku.autonat.private-addresses = on";
+    String local = NO_PEER_EXCHANGE + ", kaiku.autonat.private-addresses = on";
     try (Peer relay = peer(quic).relay(true).startBlocking();
         Peer bob = behind(relay).listen(quic).config(local).startBlocking();
         Peer alice = peer(quic).config(local).startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       connect(alice, bob);
       assertThat(Poll.done(alice.open(bob.id(), "/test/echo")).limited()).isFalse();
-      Poll.until("it is told", () -> !alice.reach().punches().isEmpty());
+      Poll.until("the hole punch is recorded", () -> !alice.reach().punches().isEmpty());
       assertThat(alice.reach().why(bob.id()).toString()).contains("punch over QUIC4", "(direct)");
     }
   }
 
   @Test
-  void aPolicyResolvesAndMayThrowAndWhatWasLearntOutlivesThePeer(@TempDir Path folder) {
+  void dialPolicyMayThrowAndDialStatisticsSurviveARestart(@TempDir Path directory) {
     try (Peer bob = peer("127.0.0.1:0").startBlocking()) {
       DialPolicy registry =
           new DialPolicy() {
@@ -157,18 +157,18 @@ class RelayedPeersTest {
               throw new IllegalStateException("a bug of the application");
             }
           };
-      for (int life = 0; life < 2; life++) {
-        try (Peer alice = peer().dialPolicy(registry).dataFolder(folder).startBlocking()) {
+      for (int run = 0; run < 2; run++) {
+        try (Peer alice = peer().dialPolicy(registry).dataFolder(directory).startBlocking()) {
           Poll.done(alice.connect(bob.id()));
           assertThat(Math.round(alice.reach().why(bob.id()).getFirst().odds().successes()))
-              .isEqualTo(life);
+              .isEqualTo(run);
         }
       }
     }
   }
 
   @Test
-  void theDhtIsServedOnceOthersReachUs() {
+  void autoDhtBecomesAServerWhenReachable() {
     String local = "kaiku.autonat.private-addresses = on";
     try (Peer bob = peer("127.0.0.1:0").config(local + ", kaiku.dht.mode = auto").startBlocking();
         Peer alice = peer().config("kaiku.autonat.serve.mode = off").startBlocking();
@@ -178,12 +178,14 @@ class RelayedPeersTest {
           () -> Poll.done(alice.identify(bob.id())).protocols().contains("/kaiku/kad/1.0.0");
       assertThat(serves.getAsBoolean()).isFalse();
       Poll.done(tester.connect(bob.addresses().getFirst()));
-      Poll.until("it serves", serves);
+      Poll.until("bob is a DHT server", serves);
     }
   }
 
-  /** Each once and in order, whatever happens when a tenth is there. */
-  private static void allEventsArrive(Peer from, Peer to, Runnable meanwhile) {
+  /**
+   * Checks that each event arrives once and in order. The disruption runs after a tenth of them.
+   */
+  private static void assertAllEventsArrive(Peer from, Peer to, Runnable disruption) {
     int count = 2_000;
     Queue<Integer> handled = new ConcurrentLinkedQueue<>();
     var unused =
@@ -193,7 +195,7 @@ class RelayedPeersTest {
                 event -> {
                   handled.add(Integer.valueOf(event.value().strip()));
                   if (handled.size() == count / 10) {
-                    meanwhile.run();
+                    disruption.run();
                   }
                 });
     EventTopic<String> news = EventBus.of(from).topic("news", Codec.json(String.class));
@@ -203,16 +205,16 @@ class RelayedPeersTest {
             .throttle(1_000, Duration.ofSeconds(1))
             .map(number -> number + " ".repeat(1_200))
             .runWith(news.sink(), system));
-    Poll.until("the last is handled", () -> handled.contains(count));
+    Poll.until("the last event is handled", () -> handled.contains(count));
     assertThat(List.copyOf(handled)).hasSize(count).isSorted().doesNotHaveDuplicates();
   }
 
   private static void connect(Peer from, Peer relayed) {
-    Poll.until("it is reached through a relay", () -> !relayed.reach().relays().isEmpty());
+    Poll.until("the peer has a reservation", () -> !relayed.reach().relays().isEmpty());
     Poll.done(from.connect(relayed.addresses().getLast()));
   }
 
-  private static String hello(PeerSubstream echo) {
+  private static String echoHello(PeerSubstream echo) {
     return Poll.done(
             Source.single(ByteString.fromString("hello"))
                 .via(echo.flow())

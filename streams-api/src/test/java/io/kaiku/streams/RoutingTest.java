@@ -22,12 +22,12 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 class RoutingTest {
-  private static final PeerId SOMEBODY =
+  private static final PeerId PEER =
       Identity.generate(KeyType.ED25519, new SecureRandom()).peerId();
-  private static final Routing<String> NOTHING = sought -> Source.empty();
-  private static final Routing<String> NEVER = sought -> Source.never();
+  private static final Routing<String> NOTHING = key -> Source.empty();
+  private static final Routing<String> NEVER = key -> Source.never();
   private static final Routing<String> BROKEN =
-      sought -> Source.failed(new IllegalStateException("broken"));
+      key -> Source.failed(new IllegalStateException("broken"));
 
   private static ActorSystem<Void> system;
 
@@ -41,9 +41,9 @@ class RoutingTest {
     system.terminate();
   }
 
-  private static Routing<String> says(String by, String... addresses) {
+  private static Routing<String> finds(String by, String... addresses) {
     List<Multiaddr> all = Arrays.stream(addresses).map(Multiaddr::of).toList();
-    return sought -> Source.single(new Located(SOMEBODY, all, by));
+    return key -> Source.single(new Located(PEER, all, by));
   }
 
   private static List<String> found(Routing<String> routing) {
@@ -51,60 +51,59 @@ class RoutingTest {
   }
 
   @Test
-  void allAreAskedAndWhoFailsFindsNothing() {
-    assertThat(found(BROKEN.parallel(says("one")).parallel(NOTHING).parallel(says("two"))))
+  void parallelMergesResultsAndIgnoresFailures() {
+    assertThat(found(BROKEN.parallel(finds("one")).parallel(NOTHING).parallel(finds("two"))))
         .containsExactlyInAnyOrder("one", "two");
-    assertThat(found(NEVER.parallel(says("one")).first(1))).containsExactly("one");
+    assertThat(found(NEVER.parallel(finds("one")).first(1))).containsExactly("one");
   }
 
   @Test
-  void theFastestWinsAndSaysAllThatItHas() {
-    Routing<String> winner = says("one").parallel(says("one"));
+  void raceEmitsAllResultsOfTheFirstToFindAny() {
+    Routing<String> winner = finds("one").parallel(finds("one"));
     assertThat(found(NEVER.race(BROKEN).race(NOTHING).race(winner))).containsExactly("one", "one");
     assertThat(found(NOTHING.race(BROKEN))).isEmpty();
   }
 
   @Test
-  void theNextIsAskedOnlyIfThoseBeforeHaveFoundNothing() {
-    AtomicInteger asked = new AtomicInteger();
+  void fallbackIsQueriedOnlyWithoutEarlierResults() {
+    AtomicInteger lookups = new AtomicInteger();
     Routing<String> last =
-        sought -> {
-          asked.incrementAndGet();
-          return says("last").find(sought);
+        key -> {
+          lookups.incrementAndGet();
+          return finds("last").find(key);
         };
-    assertThat(found(BROKEN.fallback(NOTHING).fallback(says("one")).fallback(last)))
+    assertThat(found(BROKEN.fallback(NOTHING).fallback(finds("one")).fallback(last)))
         .containsExactly("one");
-    assertThat(asked).hasValue(0);
+    assertThat(lookups).hasValue(0);
     assertThat(found(BROKEN.fallback(NOTHING.fallback(last)))).containsExactly("last");
   }
 
   @Test
-  void onlySomeAddressesAreBelieved() {
-    Routing<String> way =
-        says("both", "/ip4/10.0.0.1/tcp/1", "/ip4/8.8.8.8/tcp/1")
-            .parallel(says("private", "/ip4/10.0.0.2/tcp/1"));
+  void scopedFiltersAddresses() {
+    Routing<String> routing =
+        finds("both", "/ip4/10.0.0.1/tcp/1", "/ip4/8.8.8.8/tcp/1")
+            .parallel(finds("private", "/ip4/10.0.0.2/tcp/1"));
     assertThat(
             Poll.done(
-                way.scoped(AddressScope.PUBLIC).find("something").runWith(Sink.seq(), system)))
-        .containsExactly(
-            new Located(SOMEBODY, List.of(Multiaddr.of("/ip4/8.8.8.8/tcp/1")), "both"));
+                routing.scoped(AddressScope.PUBLIC).find("something").runWith(Sink.seq(), system)))
+        .containsExactly(new Located(PEER, List.of(Multiaddr.of("/ip4/8.8.8.8/tcp/1")), "both"));
   }
 
   @Test
-  void whatWasFoundIsSaidAgainForAWhile() {
-    AtomicInteger asked = new AtomicInteger();
-    Routing<String> way =
-        sought -> {
-          int time = asked.incrementAndGet();
-          return time == 1 ? Source.empty() : says("time " + time).find(sought);
+  void cachedReplaysResultsUntilExpiryOrEviction() {
+    AtomicInteger lookups = new AtomicInteger();
+    Routing<String> routing =
+        key -> {
+          int time = lookups.incrementAndGet();
+          return time == 1 ? Source.empty() : finds("time " + time).find(key);
         };
-    Routing<String> cached = way.cached(Duration.ofHours(1), 1);
+    Routing<String> cached = routing.cached(Duration.ofHours(1), 1);
 
     assertThat(found(cached)).isEmpty();
     assertThat(found(cached)).containsExactly("time 2");
     assertThat(found(cached)).containsExactly("time 2");
     assertThat(Poll.done(cached.find("another").runWith(Sink.ignore(), system))).isNotNull();
     assertThat(found(cached)).containsExactly("time 4");
-    assertThat(found(way.cached(Duration.ZERO, 10))).containsExactly("time 5");
+    assertThat(found(routing.cached(Duration.ZERO, 10))).containsExactly("time 5");
   }
 }

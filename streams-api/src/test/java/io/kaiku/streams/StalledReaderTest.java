@@ -25,8 +25,8 @@ class StalledReaderTest {
   private static final int CHUNK = 16 * 1024;
   private static final int CHUNKS = 16;
 
-  /** The largest window that one substream may have, and what its writer holds besides. */
-  private static final long MOST = (16L << 20) + (1 << 20);
+  /** The maximum window of one substream, plus what its writer buffers. */
+  private static final long MAX_BUFFERED_BYTES = (16L << 20) + (1 << 20);
 
   private ActorSystem<Void> system;
   private Peer alice;
@@ -48,35 +48,35 @@ class StalledReaderTest {
   }
 
   @Test
-  void stopsItsWriterAndNobodyElse() throws InterruptedException {
+  void stallsOnlyItsOwnWriter() throws InterruptedException {
     LinkedBlockingQueue<PeerSubstream> unread = new LinkedBlockingQueue<>();
     bob.accept(unread::add, "/test/stalled");
     bob.handle("/test/flowing", peer -> org.apache.pekko.stream.javadsl.Flow.of(ByteString.class));
-    AtomicLong taken = new AtomicLong();
+    AtomicLong written = new AtomicLong();
     Source.repeat(ByteString.fromArray(new byte[CHUNK]))
         .map(
             chunk -> {
-              taken.addAndGet(chunk.size());
+              written.addAndGet(chunk.size());
               return chunk;
             })
         .via(alice.flow(bob.id(), "/test/stalled"))
         .runWith(Sink.ignore(), system);
     PeerSubstream stalled = unread.take();
 
-    othersFlow();
-    long before = taken.get();
-    assertThat(before).isPositive().isLessThan(MOST);
+    assertOtherSubstreamsFlow();
+    long before = written.get();
+    assertThat(before).isPositive().isLessThan(MAX_BUFFERED_BYTES);
 
-    stalled.publisher().subscribe(new Endless());
-    Poll.until("the writer goes on", () -> taken.get() > before + MOST);
+    stalled.publisher().subscribe(new DiscardingSubscriber());
+    Poll.until("the writer resumes", () -> written.get() > before + MAX_BUFFERED_BYTES);
   }
 
   @Test
-  void mayBlockTheThreadThatCallsIt() {
+  void blockingSubscriberDoesNotStallOtherSubstreams() {
     CompletableFuture<Void> called = new CompletableFuture<>();
     CompletableFuture<Void> released = new CompletableFuture<>();
-    Endless blocking =
-        new Endless() {
+    DiscardingSubscriber blocking =
+        new DiscardingSubscriber() {
           @Override
           public void onNext(Bytes chunk) {
             called.complete(null);
@@ -91,11 +91,11 @@ class StalledReaderTest {
     Poll.done(called);
 
     bob.handle("/test/flowing", peer -> org.apache.pekko.stream.javadsl.Flow.of(ByteString.class));
-    othersFlow();
+    assertOtherSubstreamsFlow();
     released.complete(null);
   }
 
-  private void othersFlow() {
+  private void assertOtherSubstreamsFlow() {
     List<CompletionStage<Integer>> others = new ArrayList<>();
     for (int i = 0; i < 99; i++) {
       others.add(
@@ -109,7 +109,7 @@ class StalledReaderTest {
     }
   }
 
-  private static class Endless implements Flow.Subscriber<Bytes> {
+  private static class DiscardingSubscriber implements Flow.Subscriber<Bytes> {
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
       subscription.request(Long.MAX_VALUE);

@@ -15,40 +15,41 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Measures one substream between two peers in this process on loopback, through {@link
- * java.util.concurrent.Flow} and through Pekko Streams: medians of five, in Gbit/s. Not a test.
+ * A benchmark of one substream between two peers on loopback, through {@link
+ * java.util.concurrent.Flow} and through Pekko Streams. It prints the median of five runs in
+ * Gbit/s.
  */
 public final class ThroughputMain {
   private static final int CHUNK = 64 * 1024;
 
   private ThroughputMain() {}
 
-  /** Takes the size of a run in MiB; 512 if it is not given. */
+  /** Runs the benchmark. The optional argument is the size of a run in MiB, 512 by default. */
   public static void main(String[] args) {
     long bytes = (args.length == 0 ? 512 : Long.parseLong(args[0])) << 20;
     ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "throughput");
     try (Peer alice = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
         Peer bob = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking()) {
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      for (String how : List.of("flow", "pekko", "flow", "pekko")) {
+      for (String api : List.of("flow", "pekko", "flow", "pekko")) {
         List<Double> rates = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
-          rates.add(gbps(alice, bob, how, bytes));
+          rates.add(gbps(alice, bob, api, bytes));
         }
         Collections.sort(rates);
-        System.out.printf(Locale.ROOT, "%s %.2f Gbit/s%n", how, rates.get(2));
+        System.out.printf(Locale.ROOT, "%s %.2f Gbit/s%n", api, rates.get(2));
       }
     }
     system.terminate();
   }
 
-  private static double gbps(Peer alice, Peer bob, String how, long bytes) {
+  private static double gbps(Peer alice, Peer bob, String api, long bytes) {
     CompletableFuture<Long> received = new CompletableFuture<>();
-    String protocol = "/throughput/" + how;
-    var served =
+    String protocol = "/throughput/" + api;
+    var registration =
         bob.accept(
             substream -> {
-              if (how.equals("flow")) {
+              if (api.equals("flow")) {
                 substream.publisher().subscribe(new Counting(received));
               } else {
                 var counted =
@@ -61,7 +62,7 @@ public final class ThroughputMain {
             protocol);
     PeerSubstream substream = Poll.done(alice.open(bob.id(), protocol));
     long start = System.nanoTime();
-    if (how.equals("flow")) {
+    if (api.equals("flow")) {
       substream.subscriber().onSubscribe(new Sending(substream.subscriber(), bytes));
     } else {
       Source.repeat(ByteString.fromArrayUnsafe(new byte[CHUNK]))
@@ -69,37 +70,37 @@ public final class ThroughputMain {
           .via(substream.flow())
           .runWith(Sink.ignore(), alice.system());
     }
-    long got = Poll.done(received);
+    long receivedBytes = Poll.done(received);
     double seconds = (System.nanoTime() - start) / 1e9;
-    served.close();
+    registration.close();
     substream.reset(io.kaiku.kernel.error.ErrorCode.NO_ERROR);
-    return got * 8 / 1e9 / seconds;
+    return receivedBytes * 8 / 1e9 / seconds;
   }
 
   private static final class Sending implements Flow.Subscription {
-    private final Flow.Subscriber<Bytes> to;
+    private final Flow.Subscriber<Bytes> subscriber;
     private final Bytes chunk = Bytes.wrap(new byte[CHUNK]);
-    private long left;
+    private long remaining;
 
-    Sending(Flow.Subscriber<Bytes> to, long bytes) {
-      this.to = to;
-      this.left = bytes;
+    Sending(Flow.Subscriber<Bytes> subscriber, long bytes) {
+      this.subscriber = subscriber;
+      this.remaining = bytes;
     }
 
     @Override
     public void request(long n) {
-      for (long i = 0; i < n && left > 0; i++) {
-        left -= CHUNK;
-        to.onNext(chunk);
-        if (left <= 0) {
-          to.onComplete();
+      for (long i = 0; i < n && remaining > 0; i++) {
+        remaining -= CHUNK;
+        subscriber.onNext(chunk);
+        if (remaining <= 0) {
+          subscriber.onComplete();
         }
       }
     }
 
     @Override
     public void cancel() {
-      left = 0;
+      remaining = 0;
     }
   }
 

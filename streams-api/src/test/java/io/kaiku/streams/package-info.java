@@ -1,4 +1,4 @@
-/** Tests of what users compile against. */
+/** Tests of the public API. */
 @NullMarked
 package io.kaiku.streams;
 

@@ -31,8 +31,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Each actor of a peer is killed while its events, those between two other peers, and the bytes of
- * a substream flow.
+ * Kills each actor of a peer while its own events, events between two other peers, and a substream
+ * are in flight.
  */
 class ActorCrashTest {
   private ActorSystem<Void> system;
@@ -58,7 +58,7 @@ class ActorCrashTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"gossipsub", "identify", "ping", "peers", "swarm", "swarm/remote-*", "peerstore"})
-  void theMeshIsBackAndEverythingElseFlowsOn(String victim) throws Exception {
+  void meshRecoversAndOtherTrafficContinues(String victim) throws Exception {
     Set<String> atAlice = ConcurrentHashMap.newKeySet();
     Set<String> atBob = ConcurrentHashMap.newKeySet();
     Set<String> atCarol = ConcurrentHashMap.newKeySet();
@@ -71,28 +71,29 @@ class ActorCrashTest {
     }
     Set<String> echoed = ConcurrentHashMap.newKeySet();
     Pair<BoundedSourceQueue<ByteString>, PeerSubstream> stream = echo(echoed);
-    Flowing flowing = new Flowing(topic(bob));
-    flowing.start();
+    PublishLoop loop = new PublishLoop(topic(bob));
+    loop.start();
 
     for (Object poison : new Object[] {Kill.getInstance(), PoisonPill.getInstance()}) {
-      int before = flowing.published.get();
-      Poll.until("events flow", () -> flowing.published.get() > before);
+      int before = loop.published.get();
+      Poll.until("events flow", () -> loop.published.get() > before);
       kill(alice, victim, poison);
-      int after = flowing.published.get();
+      int after = loop.published.get();
       Poll.until(
-          "alice hears bob again",
-          () -> atAlice.stream().anyMatch(event -> Flowing.number(event) > after));
+          "alice receives bob's events again",
+          () -> atAlice.stream().anyMatch(event -> PublishLoop.number(event) > after));
       String text = "after " + poison;
       Poll.done(topic(alice).publish(text));
       Poll.until("the event " + text, () -> atBob.contains(text) && atCarol.contains(text));
       stream.first().offer(ByteString.fromString(text));
       Poll.until("the bytes " + text, () -> echoed.contains(text));
     }
-    int published = flowing.stop();
+    int published = loop.stop();
 
     Poll.until(
         "every event of bob at carol",
-        () -> atCarol.stream().filter(event -> Flowing.number(event) >= 0).count() == published);
+        () ->
+            atCarol.stream().filter(event -> PublishLoop.number(event) >= 0).count() == published);
     Poll.done(topic(alice).ready(2, Duration.ofSeconds(60)));
     assertThat(stream.second().closed().toCompletableFuture()).isNotDone();
     assertThat(alice.peer().stopped().toCompletableFuture()).isNotDone();
@@ -103,7 +104,7 @@ class ActorCrashTest {
   }
 
   /** Publishes one event after the other until it is stopped. */
-  private static final class Flowing {
+  private static final class PublishLoop {
     private static final String PREFIX = "event ";
 
     final AtomicInteger published = new AtomicInteger();
@@ -111,7 +112,7 @@ class ActorCrashTest {
     private final Thread thread = Thread.ofVirtual().unstarted(this::run);
     private volatile boolean stopped;
 
-    Flowing(EventTopic<String> topic) {
+    PublishLoop(EventTopic<String> topic) {
       this.topic = topic;
     }
 
@@ -126,7 +127,7 @@ class ActorCrashTest {
       return published.get();
     }
 
-    /** The number of an event that flowed, or -1 for another. */
+    /** Returns the number of an event from this loop, or -1 for any other event. */
     static int number(String event) {
       return event.startsWith(PREFIX) ? Integer.parseInt(event.substring(PREFIX.length())) : -1;
     }

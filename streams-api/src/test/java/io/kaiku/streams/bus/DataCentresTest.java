@@ -20,11 +20,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Three data centres of two peers, which know one of them only. */
+/** Three data centres with two peers each, all of which start with the same single seed. */
 class DataCentresTest {
   private static final int EVENTS = 100;
 
-  private final Map<EventBus, Collection<Event<String>>> got = new LinkedHashMap<>();
+  private final Map<EventBus, Collection<Event<String>>> received = new LinkedHashMap<>();
   private ActorSystem<Void> system;
   private List<EventBus> buses;
 
@@ -39,7 +39,7 @@ class DataCentresTest {
     }
     for (EventBus bus : buses) {
       Collection<Event<String>> events = new ConcurrentLinkedQueue<>();
-      got.put(bus, events);
+      received.put(bus, events);
       var unused = bus.topic("news", Codec.utf8()).subscribe(events::add);
     }
   }
@@ -51,10 +51,10 @@ class DataCentresTest {
   }
 
   @Test
-  void oneSeedIsEnoughAndMayDie() {
-    meshCloses(5);
+  void oneSeedIsEnoughAndMayStop() {
+    awaitFullMesh(5);
     publishEverywhere("with seed");
-    everybodyHas(buses, "with seed");
+    assertAllReceived(buses, "with seed");
 
     EventBus seed = buses.removeFirst();
     seed.close();
@@ -64,16 +64,16 @@ class DataCentresTest {
           () -> !bus.topic("news", Codec.utf8()).raw().peers().peers().contains(seed.peer().id()));
     }
     publishEverywhere("without seed");
-    everybodyHas(buses, "without seed");
+    assertAllReceived(buses, "without seed");
   }
 
-  /** Everybody is connected to everybody, and has told its data centre. */
-  private void meshCloses(int others) {
+  /** Waits until all peers are connected to each other and know each other's data centre. */
+  private void awaitFullMesh(int others) {
     for (EventBus bus : buses) {
       Poll.done(bus.topic("news", Codec.utf8()).ready(others, Duration.ofSeconds(60)));
       for (EventBus other : buses) {
         Poll.until(
-            "the data centre of each",
+            "the data centre is known",
             () -> other == bus || !bus.peer().dataCentre(other.peer().id()).isEmpty());
       }
     }
@@ -89,24 +89,26 @@ class DataCentresTest {
             Published probe = Poll.done(topic.publish("probe"));
             return probe.received().size() + probe.sent().size() == firstHop;
           });
-      Set<String> confirming = new HashSet<>();
+      Set<String> acknowledged = new HashSet<>();
       for (int i = 0; i < EVENTS; i++) {
         Published published = Poll.done(topic.publish(text + " " + i));
-        assertThat(published.received().size() + published.sent().size()) // the latter are late
+        assertThat(
+                published.received().size()
+                    + published.sent().size()) // sent() holds the peers that acknowledge late.
             .as("its neighbour, and one in each other data centre")
             .isGreaterThanOrEqualTo(firstHop);
-        confirming.addAll(published.dataCentres());
+        acknowledged.addAll(published.dataCentres());
       }
-      assertThat(confirming).contains("us", "ap");
+      assertThat(acknowledged).contains("us", "ap");
     }
   }
 
-  private void everybodyHas(List<EventBus> alive, String text) {
+  private void assertAllReceived(List<EventBus> alive, String text) {
     for (EventBus reader : alive) {
       for (EventBus writer : alive) {
         if (reader != writer) {
-          Poll.until("all of " + text, () -> of(reader, writer, text).size() >= EVENTS);
-          assertThat(of(reader, writer, text))
+          Poll.until("all of " + text, () -> eventsOf(reader, writer, text).size() >= EVENTS);
+          assertThat(eventsOf(reader, writer, text))
               .containsExactlyInAnyOrderElementsOf(
                   IntStream.range(0, EVENTS).mapToObj(i -> text + " " + i).toList());
         }
@@ -114,9 +116,11 @@ class DataCentresTest {
     }
   }
 
-  /** What a reader has of a writer, each event once; two ways may overtake one another. */
-  private List<String> of(EventBus reader, EventBus writer, String text) {
-    return got.get(reader).stream()
+  /**
+   * Returns the events that a reader has received from a writer. Different paths may reorder them.
+   */
+  private List<String> eventsOf(EventBus reader, EventBus writer, String text) {
+    return received.get(reader).stream()
         .filter(event -> event.from().equals(writer.id()) && event.value().startsWith(text))
         .map(Event::value)
         .toList();

@@ -30,8 +30,8 @@ class DuplicateKeyTest {
       Poll.done(topic(first).ready(1, Duration.ofSeconds(60)));
       try (EventBus second = replica(seed)) {
         Set<String> atSecond = subscribe(second);
-        log.has(SHARED.peerId().toString(), "another process is using the key of this peer");
-        log.has(SHARED.peerId().toString(), "two processes are using the same key");
+        log.awaitLine(SHARED.peerId().toString(), "another process is using the key of this peer");
+        log.awaitLine(SHARED.peerId().toString(), "two processes are using the same key");
 
         (firstExits ? first : second).close();
 

@@ -32,18 +32,18 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** Buses that are closed at every moment and from every thread, each with a system of its own. */
+/** Closes buses at different moments and from different threads. Each has its own ActorSystem. */
 @ResourceLock(CapturedLog.LOCK)
 class EventBusCloseTest {
   private static final List<String> FIVE = IntStream.range(0, 5).mapToObj(i -> "e" + i).toList();
 
-  private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
+  private final BlockingQueue<String> received = new LinkedBlockingQueue<>();
   private EventBus other;
 
   @BeforeEach
   void start() {
     other = builder().startBlocking();
-    other.topic("t", Codec.utf8()).subscribe(event -> heard.add(event.value()));
+    other.topic("t", Codec.utf8()).subscribe(event -> received.add(event.value()));
   }
 
   @AfterEach
@@ -60,20 +60,20 @@ class EventBusCloseTest {
   }
 
   @Test
-  void whatIsPublishedAtOnceAndThenClosedArrives() {
-    try (EventBus brief = member().startBlocking()) {
-      EventTopic<String> topic = brief.topic("t", Codec.utf8());
+  void eventsPublishedJustBeforeCloseArrive() {
+    try (EventBus shortLived = member().startBlocking()) {
+      EventTopic<String> topic = shortLived.topic("t", Codec.utf8());
       FIVE.forEach(
           event -> {
             var ignored = topic.publish(event);
           });
     }
-    Poll.until("all have arrived", () -> heard.size() == FIVE.size());
-    assertThat(heard).containsExactlyElementsOf(FIVE);
+    Poll.until("all have arrived", () -> received.size() == FIVE.size());
+    assertThat(received).containsExactlyElementsOf(FIVE);
   }
 
   @Test
-  void handlersTakeWhatTheyWereGivenBeforeItIsClosed() {
+  void closeWaitsForBufferedEventsToBeHandled() {
     Semaphore allowed = new Semaphore(0);
     BlockingQueue<String> handled = new LinkedBlockingQueue<>();
     EventBus bus = builder().startBlocking();
@@ -85,7 +85,7 @@ class EventBusCloseTest {
               handled.add(event.value());
             });
     FIVE.forEach(event -> Poll.done(topic.publish(event)));
-    Poll.until("they wait", () -> subscription.counts().offered() == FIVE.size());
+    Poll.until("all events are buffered", () -> subscription.counts().offered() == FIVE.size());
 
     CompletableFuture<Void> closed = CompletableFuture.runAsync(bus::close);
     allowed.release(4);
@@ -98,7 +98,7 @@ class EventBusCloseTest {
   }
 
   @Test
-  void aHandlerThatNeverEndsIsGivenUp() {
+  void stuckHandlerIsAbandonedAfterTheTimeout() {
     CountDownLatch never = new CountDownLatch(1);
     EventBus bus = builder().config("kaiku.streams.close.handlers = 100ms").startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
@@ -108,7 +108,7 @@ class EventBusCloseTest {
 
     try (CapturedLog logged = new CapturedLog()) {
       Poll.done(CompletableFuture.runAsync(bus::close));
-      logged.has("closed before a subscriber of t had taken 4 events");
+      logged.awaitLine("dropped 4 buffered events of topic t");
     }
     assertThat(subscription.counts().missed()).isEqualTo(4);
     never.countDown();
@@ -118,7 +118,7 @@ class EventBusCloseTest {
   void logsOwnEventsThatArePublishedWhileClosing() {
     EventBus bus = builder().startBlocking();
     EventTopic<String> replies = bus.topic("replies", Codec.utf8());
-    var repliesEnded = replies.subscribe(event -> heard.add(event.value())).ended();
+    var repliesEnded = replies.subscribe(event -> received.add(event.value())).ended();
     EventTopic<String> requests = bus.topic("requests", Codec.utf8());
     requests.subscribe(
         event -> {
@@ -129,7 +129,7 @@ class EventBusCloseTest {
 
     try (CapturedLog logged = new CapturedLog()) {
       bus.close();
-      logged.has("published to replies while the peer is closing");
+      logged.awaitLine("published to replies while the peer is closing");
     }
   }
 
@@ -151,12 +151,12 @@ class EventBusCloseTest {
   }
 
   @Test
-  void whoIsToldThatItHasStartedMayCloseIt() {
+  void startCallbackMayCloseTheBus() {
     Poll.done(member().start().thenAccept(EventBus::close));
   }
 
   @Test
-  void whoIsToldThatAnEventIsPublishedMayCloseIt() {
+  void publishCallbackMayCloseTheBus() {
     EventBus bus = member().startBlocking();
     Poll.done(bus.topic("t", Codec.utf8()).publish("x").thenAccept(published -> bus.close()));
     assertThat(Poll.done(bus.peer().stopped())).isNotNull();
@@ -215,7 +215,7 @@ class EventBusCloseTest {
   }
 
   @Test
-  void whoIsToldOfAPeerMayCloseIt() {
+  void peerListenerMayCloseTheBus() {
     EventBus bus = member().startBlocking();
     CountDownLatch closed = new CountDownLatch(1);
     bus.peer()
@@ -224,24 +224,24 @@ class EventBusCloseTest {
               bus.close();
               closed.countDown();
             });
-    Poll.until("it is closed", () -> closed.getCount() == 0);
+    Poll.until("the bus is closed", () -> closed.getCount() == 0);
   }
 
-  /** Its streams end with the system that they run in, so they cannot wait for that. */
+  /** The stream ends with the ActorSystem, so it must not wait for the system to terminate. */
   @Test
-  void aStreamOfItsOwnMayCloseIt() {
+  void streamInTheOwnSystemMayCloseTheBus() {
     EventBus bus = builder().startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
     var ended =
         topic.source(Buffer.spilling()).runForeach(event -> bus.close(), bus.peer().system());
-    Poll.until("it subscribes", () -> topic.raw().peers().joined());
+    Poll.until("the topic is joined", () -> topic.raw().peers().joined());
     Poll.done(topic.publish("x"));
     Poll.done(bus.peer().system().getWhenTerminated());
     Poll.done(ended.handle((done, failure) -> true));
   }
 
   @Test
-  void closingTwiceAndAtOnceIsClosingOnce() {
+  void concurrentClosesAreIdempotent() {
     EventBus bus = member().startBlocking();
     List<CompletableFuture<Void>> closing =
         IntStream.range(0, 10).mapToObj(i -> CompletableFuture.runAsync(bus::close)).toList();

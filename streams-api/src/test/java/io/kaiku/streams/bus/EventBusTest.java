@@ -7,12 +7,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
-import io.kaiku.streams.hostile.bad.RawRpc;
-import io.kaiku.streams.hostile.bad.RawSocket;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
+import io.kaiku.streams.hostile.harness.RawRpc;
+import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.topic.Buffer;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Two buses on TCP, in one ActorSystem. */
+/** Two event buses over TCP, in one ActorSystem. */
 class EventBusTest {
 
   record Order(String id, long cents) {}
@@ -71,26 +71,27 @@ class EventBusTest {
     return TestBuses.start(system, dataCentre, hocon);
   }
 
-  /** What everybody tries first. */
   @Test
-  void aSeedOnThisMachineIsCalledLocalhost() {
+  void localhostWorksAsASeed() {
     String port = TestBuses.hostAndPort(eu).split(":", -1)[1];
-    try (EventBus here = TestBuses.start(system, "here", "", "localhost:" + port)) {
-      assertThat(Poll.done(here.peer().seeded())).isEqualTo(eu.peer().id());
+    try (EventBus local = TestBuses.start(system, "here", "", "localhost:" + port)) {
+      assertThat(Poll.done(local.peer().seeded())).isEqualTo(eu.peer().id());
     }
   }
 
   @Test
-  void eventsCarryWhoWhereAndWhat() throws InterruptedException {
-    BlockingQueue<Event<Order>> got = new LinkedBlockingQueue<>();
-    // Buses of its own: the shared ones would wait as long for data centres of other tests.
+  void eventCarriesItsPublisherDataCentreAndValue() throws InterruptedException {
+    BlockingQueue<Event<Order>> received = new LinkedBlockingQueue<>();
+    // Uses separate buses, because the shared ones would wait for acknowledgements from the data
+    // centres of other tests.
     try (EventBus sender = bus("eu", Poll.ACKNOWLEDGEMENTS);
         EventBus receiver = TestBuses.start(system, "us", "", TestBuses.hostAndPort(sender));
-        var subscription = receiver.topic("orders", Codec.json(Order.class)).subscribe(got::add)) {
-      EventTopic<Order> here = sender.topic("orders", Codec.json(Order.class));
-      Poll.done(here.ready());
-      Published published = Poll.done(here.publish(new Order("42", 1_999)));
-      Event<Order> event = got.poll(30, TimeUnit.SECONDS);
+        var subscription =
+            receiver.topic("orders", Codec.json(Order.class)).subscribe(received::add)) {
+      EventTopic<Order> local = sender.topic("orders", Codec.json(Order.class));
+      Poll.done(local.ready());
+      Published published = Poll.done(local.publish(new Order("42", 1_999)));
+      Event<Order> event = received.poll(30, TimeUnit.SECONDS);
 
       assertThat(published.received()).containsExactly(receiver.id());
       assertThat(published).hasToString("received by 1 peer in us");
@@ -105,31 +106,31 @@ class EventBusTest {
   }
 
   @Test
-  void publishingBeforeThereIsAnybodyIsSafe() throws InterruptedException {
-    BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
+  void eventsPublishedBeforeTheFirstSubscriberArrive() throws InterruptedException {
+    BlockingQueue<Event<String>> received = new LinkedBlockingQueue<>();
     EventTopic<String> early = eu.topic("early", Codec.utf8());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < 10; i++) {
       published.add(early.publish("event " + i));
     }
-    us.topic("early", Codec.utf8()).subscribe(got::add);
+    us.topic("early", Codec.utf8()).subscribe(received::add);
     for (int i = 0; i < 10; i++) {
       Poll.done(published.get(i));
-      assertThat(got.poll(30, TimeUnit.SECONDS).value()).isEqualTo("event " + i);
+      assertThat(received.poll(30, TimeUnit.SECONDS).value()).isEqualTo("event " + i);
     }
   }
 
   @Test
-  void aServiceThatIsAloneHearsItselfAndPublishingIsNoError() throws InterruptedException {
-    BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
+  void loneServiceReceivesItsOwnEvents() throws InterruptedException {
+    BlockingQueue<Event<String>> received = new LinkedBlockingQueue<>();
     try (EventBus alone = bus("eu", "")) {
       EventTopic<String> topic = alone.topic("alone", Codec.utf8());
-      topic.subscribe(got::add);
+      topic.subscribe(received::add);
       for (int i = 0; i < 100; i++) {
         Published published = Poll.done(topic.publish("event " + i));
         assertThat(published.received()).isEmpty();
         assertThat(published).hasToString("no other peer subscribes to it");
-        Event<String> event = got.poll(30, TimeUnit.SECONDS);
+        Event<String> event = received.poll(30, TimeUnit.SECONDS);
         assertThat(event.value()).isEqualTo("event " + i);
         assertThat(event.dataCentre()).isEqualTo("eu");
       }
@@ -138,10 +139,10 @@ class EventBusTest {
   }
 
   @Test
-  void aSimpleLoopLosesNothingThoughItIsFasterThanThePeers() {
-    Set<String> got = ConcurrentHashMap.newKeySet();
+  void blockingPublishLoopLosesNothing() {
+    Set<String> received = ConcurrentHashMap.newKeySet();
     try (EventBus small = bus("ap", "kaiku.gossipsub.publish.max-waiting = 10")) {
-      us.topic("loop", Codec.utf8()).subscribe(event -> got.add(event.value()));
+      us.topic("loop", Codec.utf8()).subscribe(event -> received.add(event.value()));
       Poll.done(small.peer().connect(us.peer().addresses().getFirst()));
       EventTopic<String> topic = small.topic("loop", Codec.utf8());
       Poll.done(topic.ready());
@@ -149,11 +150,11 @@ class EventBusTest {
         var ignored = topic.publish("event " + i);
       }
     }
-    Poll.until("all have arrived", () -> got.size() == 5_000);
+    Poll.until("all have arrived", () -> received.size() == 5_000);
   }
 
   @Test
-  void whoMayNotBlockIsToldThatThereIsNoRoom() throws IOException {
+  void publishFailsOnAFullQueueIfItMayNotBlock() throws IOException {
     String small = "kaiku.gossipsub.publish.max-waiting = 2, kaiku.streams.publish.max-block = 0";
     try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         EventBus busy =
@@ -169,15 +170,15 @@ class EventBusTest {
   }
 
   @Test
-  void eventsThatDoNotFitTheCodecAreToldAndDoNotEndTheSubscription() throws InterruptedException {
-    BlockingQueue<Delivery<Order>> got = new LinkedBlockingQueue<>();
+  void undecodableEventIsReportedAndTheSubscriptionContinues() throws InterruptedException {
+    BlockingQueue<Delivery<Order>> received = new LinkedBlockingQueue<>();
     EventTopic<Order> orders = us.topic("codec", Codec.json(Order.class));
-    orders.subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(got));
+    orders.subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(received));
     EventTopic<Bytes> raw = eu.topic("codec", Codec.bytes());
     Poll.done(raw.publish(Bytes.utf8("{no json")));
     Poll.done(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
 
-    assertThat(got.poll(30, TimeUnit.SECONDS))
+    assertThat(received.poll(30, TimeUnit.SECONDS))
         .isInstanceOfSatisfying(
             Delivery.Unreadable.class,
             unreadable -> {
@@ -185,32 +186,32 @@ class EventBusTest {
               assertThat(unreadable.bytes()).isEqualTo(Bytes.utf8("{no json"));
               assertThat(unreadable.why()).hasMessageContaining("codec");
             });
-    assertThat(((Event<Order>) got.poll(30, TimeUnit.SECONDS)).value())
+    assertThat(((Event<Order>) received.poll(30, TimeUnit.SECONDS)).value())
         .isEqualTo(new Order("1", 2));
   }
 
-  /** A codec of a user may not know that it must throw CodecException only. */
+  /** An application's codec may throw other exceptions than CodecException. */
   @Test
-  void aCodecThatThrowsWhatItShouldNotEndsNoSubscription() throws InterruptedException {
-    BlockingQueue<Delivery<Integer>> got = new LinkedBlockingQueue<>();
-    us.topic("careless", new Numbers())
-        .subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(got));
+  void unexpectedCodecExceptionDoesNotEndTheSubscription() throws InterruptedException {
+    BlockingQueue<Delivery<Integer>> received = new LinkedBlockingQueue<>();
+    us.topic("careless", new CarelessCodec())
+        .subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(received));
     EventTopic<String> text = eu.topic("careless", Codec.utf8());
     Poll.done(text.publish("no number"));
     Poll.done(text.publish("7"));
 
-    assertThat(got.poll(30, TimeUnit.SECONDS))
+    assertThat(received.poll(30, TimeUnit.SECONDS))
         .isInstanceOfSatisfying(
             Delivery.Unreadable.class,
             unreadable ->
                 assertThat(unreadable.why()).hasCauseInstanceOf(NumberFormatException.class));
-    assertThat(((Event<Integer>) got.poll(30, TimeUnit.SECONDS)).value()).isEqualTo(7);
-    assertThatThrownBy(() -> Poll.done(eu.topic("careless", new Numbers()).publish(-1)))
+    assertThat(((Event<Integer>) received.poll(30, TimeUnit.SECONDS)).value()).isEqualTo(7);
+    assertThatThrownBy(() -> Poll.done(eu.topic("careless", new CarelessCodec()).publish(-1)))
         .cause()
         .isInstanceOf(KaikuException.CodecFailed.class);
   }
 
-  private static final class Numbers implements Codec<Integer> {
+  private static final class CarelessCodec implements Codec<Integer> {
     @Override
     public String contentType() {
       return "text/plain";
@@ -228,49 +229,49 @@ class EventBusTest {
   }
 
   @Test
-  void aHandlerThatThrowsGoesOn() throws InterruptedException {
-    BlockingQueue<String> got = new LinkedBlockingQueue<>();
-    EventTopic<String> there = us.topic("throws", Codec.utf8());
-    there.subscribe(
+  void handlerThatThrowsReceivesFurtherEvents() throws InterruptedException {
+    BlockingQueue<String> received = new LinkedBlockingQueue<>();
+    EventTopic<String> remote = us.topic("throws", Codec.utf8());
+    remote.subscribe(
         event -> {
-          got.add(event.value());
+          received.add(event.value());
           throw new AssertionError("on purpose");
         });
-    EventTopic<String> here = eu.topic("throws", Codec.utf8());
-    Poll.done(here.publish("a"));
-    Poll.done(here.publish("b"));
+    EventTopic<String> local = eu.topic("throws", Codec.utf8());
+    Poll.done(local.publish("a"));
+    Poll.done(local.publish("b"));
 
-    assertThat(got.poll(30, TimeUnit.SECONDS)).isEqualTo("a");
-    assertThat(got.poll(30, TimeUnit.SECONDS)).isEqualTo("b");
+    assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo("a");
+    assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo("b");
   }
 
   @Test
-  void whatIsBeingPublishedIsHandedOverBeforeTheEnd() {
-    Collection<String> got = new ConcurrentLinkedQueue<>();
-    us.topic("last", Codec.utf8()).subscribe(event -> got.add(event.value()));
-    EventBus brief = TestBuses.start(system, "ap", "", TestBuses.hostAndPort(us));
-    EventTopic<String> last = brief.topic("last", Codec.utf8());
+  void closeFlushesPendingPublishes() {
+    Collection<String> received = new ConcurrentLinkedQueue<>();
+    us.topic("last", Codec.utf8()).subscribe(event -> received.add(event.value()));
+    EventBus shortLived = TestBuses.start(system, "ap", "", TestBuses.hostAndPort(us));
+    EventTopic<String> last = shortLived.topic("last", Codec.utf8());
     Poll.done(last.ready());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < 200; i++) {
       published.add(last.publish("event " + i));
     }
-    brief.close();
+    shortLived.close();
 
     published.forEach(Poll::done);
-    Poll.until("everything arrives", () -> got.size() == 200);
+    Poll.until("everything arrives", () -> received.size() == 200);
     assertThatThrownBy(() -> Poll.done(last.publish("too late")))
         .cause()
         .isInstanceOf(KaikuException.Stopped.class);
   }
 
-  /** Its ActorSystem is gone with it, and with that every alarm. */
+  /** The bus's own ActorSystem terminates, so no timer can fail the stage. */
   @Test
-  void whoWaitsForAMeshIsToldThatTheBusHasStopped() {
-    EventBus brief = EventBus.builder().network("test").listen("127.0.0.1:0").startBlocking();
-    EventTopic<String> topic = brief.topic("never", Codec.utf8());
+  void readyFailsWhenTheBusStops() {
+    EventBus shortLived = EventBus.builder().network("test").listen("127.0.0.1:0").startBlocking();
+    EventTopic<String> topic = shortLived.topic("never", Codec.utf8());
     var ready = topic.ready(1, Duration.ofHours(1));
-    brief.close();
+    shortLived.close();
 
     for (var waiting : List.of(ready, topic.ready(1, Duration.ofHours(1)))) {
       assertThatThrownBy(() -> Poll.done(waiting))
@@ -279,40 +280,40 @@ class EventBusTest {
     }
   }
 
-  /** The subscriber speaks peer exchange, but never says where it is. */
+  /** The subscriber advertises peer exchange, but never sends its metadata. */
   @Test
-  void whoWaitsForDataCentresIsAnsweredWhenTheBusStops() throws Exception {
-    EventBus brief = bus("eu", "kaiku.streams.publish.labels = 1h");
-    CountDownLatch heard = new CountDownLatch(1);
-    String confirming = "/kaiku/meshsub/1.1.0";
-    Map<String, HostilePeer.Answer> answers =
+  void publishThatAwaitsADataCentreCompletesWhenTheBusStops() throws Exception {
+    EventBus shortLived = bus("eu", "kaiku.streams.publish.labels = 1h");
+    CountDownLatch acknowledged = new CountDownLatch(1);
+    String ackProtocol = "/kaiku/meshsub/1.1.0";
+    Map<String, HostilePeer.StreamHandler> handlers =
         new HashMap<>(
             HostilePeer.identify(
-                RawProtobuf.message().text(3, HardeningFixture.PEERS).text(3, confirming)));
-    answers.put(HardeningFixture.PEERS, HostileStream::readToEnd);
-    answers.put(
-        confirming,
+                RawProtobuf.message().text(3, HardeningFixture.PEERS).text(3, ackProtocol)));
+    handlers.put(HardeningFixture.PEERS, HostileStream::readToEnd);
+    handlers.put(
+        ackProtocol,
         stream -> {
           while (!new String(stream.readDelimited(), ISO_8859_1).contains("the event")) {
-            // What comes before it is about other things.
+            // Skips the RPCs before the event.
           }
           while (stream.readDelimited().length > 0) {
             // Control messages may precede the request for an acknowledgement, which is empty.
           }
           stream.write(new byte[1]);
-          heard.countDown();
+          acknowledged.countDown();
         });
-    var there = RawSocket.dial(brief.peer().addresses().getFirst());
-    try (HostilePeer silent = HostilePeer.dial(there, HostilePeer.identity(), answers)) {
+    var remote = RawSocket.dial(shortLived.peer().addresses().getFirst());
+    try (HostilePeer silent = HostilePeer.dial(remote, HostilePeer.identity(), handlers)) {
       RawProtobuf labels = RawProtobuf.message().number(1, 1).text(2, "labels");
       RawProtobuf hello = RawProtobuf.message().message(RawRpc.SUBSCRIPTION, labels);
-      silent.open(confirming).write(RawProtobuf.delimited(hello.toArray()));
-      Poll.done(brief.topic("labels", Codec.utf8()).ready());
+      silent.open(ackProtocol).write(RawProtobuf.delimited(hello.toArray()));
+      Poll.done(shortLived.topic("labels", Codec.utf8()).ready());
       var published =
-          brief.topic("labels", Codec.utf8()).publish("the event").toCompletableFuture();
-      assertThat(heard.await(30, TimeUnit.SECONDS)).isTrue();
+          shortLived.topic("labels", Codec.utf8()).publish("the event").toCompletableFuture();
+      assertThat(acknowledged.await(30, TimeUnit.SECONDS)).isTrue();
       assertThat(published).isNotDone();
-      brief.close();
+      shortLived.close();
 
       assertThat(Poll.done(published).dataCentres()).isEmpty();
     }
@@ -320,41 +321,41 @@ class EventBusTest {
 
   @Test
   void sourcesAndSinksAreStreams() {
-    EventTopic<String> there = us.topic("streams", Codec.utf8());
-    CompletionStage<List<Delivery<String>>> got =
-        there.source(Buffer.spilling()).take(100).runWith(Sink.seq(), system);
-    EventTopic<String> here = eu.topic("streams", Codec.utf8());
+    EventTopic<String> remote = us.topic("streams", Codec.utf8());
+    CompletionStage<List<Delivery<String>>> received =
+        remote.source(Buffer.spilling()).take(100).runWith(Sink.seq(), system);
+    EventTopic<String> local = eu.topic("streams", Codec.utf8());
 
-    Poll.done(Source.range(1, 100).map(String::valueOf).runWith(here.sink(), system));
+    Poll.done(Source.range(1, 100).map(String::valueOf).runWith(local.sink(), system));
 
-    assertThat(Poll.done(got))
+    assertThat(Poll.done(received))
         .hasSize(100)
         .allSatisfy(delivery -> assertThat(delivery).isInstanceOf(Event.class));
   }
 
   @Test
   void readyMeansThatThereIsAMesh() {
-    EventTopic<String> here = eu.topic("ready", Codec.utf8());
-    EventTopic<String> there = us.topic("ready", Codec.utf8());
-    assertThatThrownBy(() -> Poll.done(here.ready(1, Duration.ofMillis(20))))
+    EventTopic<String> local = eu.topic("ready", Codec.utf8());
+    EventTopic<String> remote = us.topic("ready", Codec.utf8());
+    assertThatThrownBy(() -> Poll.done(local.ready(1, Duration.ofMillis(20))))
         .cause()
         .isInstanceOf(KaikuException.NotReady.class)
         .hasMessageContaining("0 connected peers subscribe to ready, of 1 wanted");
-    here.subscribe(event -> {});
-    there.subscribe(event -> {});
-    assertThat(Poll.done(here.ready()).mesh()).containsExactly(us.peer().id());
+    local.subscribe(event -> {});
+    remote.subscribe(event -> {});
+    assertThat(Poll.done(local.ready()).mesh()).containsExactly(us.peer().id());
   }
 
   @Test
-  void ownEventsAreHeardUnlessASubscriberDoesNotWantThem() throws InterruptedException {
+  void ownEventsAreDeliveredUnlessExcluded() throws InterruptedException {
     BlockingQueue<String> own = new LinkedBlockingQueue<>();
     BlockingQueue<String> others = new LinkedBlockingQueue<>();
-    EventTopic<String> here = eu.topic("own", Codec.utf8());
+    EventTopic<String> local = eu.topic("own", Codec.utf8());
     us.topic("own", Codec.utf8()).subscribe(event -> others.add(event.value()));
-    here.subscribe(
+    local.subscribe(
         Buffer.of(Overflow.DROP_OLDEST).withoutOwn(), event -> own.add("not " + event.value()));
-    here.subscribe(event -> own.add(event.value()));
-    Poll.done(here.publish("x"));
+    local.subscribe(event -> own.add(event.value()));
+    Poll.done(local.publish("x"));
 
     assertThat(others.poll(30, TimeUnit.SECONDS)).isEqualTo("x");
     assertThat(own.poll(30, TimeUnit.SECONDS)).isEqualTo("x");
@@ -362,12 +363,12 @@ class EventBusTest {
   }
 
   @Test
-  void unsignedTopicsNameNobody() throws InterruptedException {
-    BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
-    us.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).subscribe(got::add);
+  void unsignedEventHasNoPublisher() throws InterruptedException {
+    BlockingQueue<Event<String>> received = new LinkedBlockingQueue<>();
+    us.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).subscribe(received::add);
     Poll.done(eu.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).publish("x"));
 
-    Event<String> event = got.poll(30, TimeUnit.SECONDS);
+    Event<String> event = received.poll(30, TimeUnit.SECONDS);
     assertThat(event.value()).isEqualTo("x");
     assertThat(event.from()).isEmpty();
     assertThat(event.dataCentre()).isEmpty();
@@ -386,7 +387,7 @@ class EventBusTest {
   }
 
   @Test
-  void eventsThatAreTooLargeAreRefused() {
+  void oversizedEventIsRejected() {
     EventTopic<Bytes> topic =
         eu.topic("large", Codec.bytes(), TopicRules.signed().withMaxBytes(100));
 

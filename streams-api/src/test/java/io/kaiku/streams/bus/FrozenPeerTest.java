@@ -13,14 +13,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A subscriber in another process that stands still, as by SIGSTOP, a debugger or a full disk. */
+/** A subscriber process that is frozen, as by SIGSTOP, a debugger or a full disk. */
 @Tag("system")
 class FrozenPeerTest {
   private static final int EVENTS = 500;
 
-  /** The other process: subscribes until it is killed. */
-  static final class Member {
-    private Member() {}
+  /** The subscriber process, which runs until its input is closed or it is killed. */
+  static final class SubscriberMain {
+    private SubscriberMain() {}
 
     public static void main(String[] seed) throws IOException {
       EventBus bus =
@@ -33,29 +33,33 @@ class FrozenPeerTest {
   }
 
   @Test
-  void costsThePublisherNothingAndIsNotNamedAmongThoseThatHaveAnEvent() throws Exception {
-    Set<String> heard = ConcurrentHashMap.newKeySet();
+  void frozenPeerDoesNotDelayThePublisherAndIsNotListedAsReceived() throws Exception {
+    Set<String> received = ConcurrentHashMap.newKeySet();
     Process frozen = null;
     try (EventBus publisher = bus();
         EventBus healthy = bus(TestBuses.hostAndPort(publisher))) {
-      healthy.topic("t", Codec.utf8()).subscribe(event -> heard.add(event.value()));
-      frozen = member(TestBuses.hostAndPort(publisher));
+      healthy.topic("t", Codec.utf8()).subscribe(event -> received.add(event.value()));
+      frozen = startSubscriber(TestBuses.hostAndPort(publisher));
       EventTopic<String> topic = publisher.topic("t", Codec.utf8());
       Poll.done(topic.ready(2, Duration.ofMinutes(1)));
-      Poll.until("both confirm", () -> Poll.done(topic.publish("hello")).received().size() == 2);
+      Poll.until(
+          "both peers acknowledge", () -> Poll.done(topic.publish("hello")).received().size() == 2);
 
       signal("STOP", frozen);
 
-      Poll.until("it is silent", () -> Poll.done(topic.publish("silence")).received().size() == 1);
+      Poll.until(
+          "the frozen peer stops acknowledging",
+          () -> Poll.done(topic.publish("silence")).received().size() == 1);
       for (int i = 0; i < EVENTS; i++) {
         Published published = Poll.done(topic.publish("event " + i));
         assertThat(published.received()).containsExactly(healthy.id());
         assertThat(published.sent()).hasSize(1).doesNotContain(healthy.id());
       }
-      Poll.until("the healthy one has all", () -> heard.size() == EVENTS + 2);
+      Poll.until("the healthy peer has all events", () -> received.size() == EVENTS + 2);
       signal("CONT", frozen);
       Poll.until(
-          "it confirms again", () -> Poll.done(topic.publish("back")).received().size() == 2);
+          "the thawed peer acknowledges again",
+          () -> Poll.done(topic.publish("back")).received().size() == 2);
     } finally {
       if (frozen != null) {
         frozen.destroyForcibly();
@@ -73,14 +77,14 @@ class FrozenPeerTest {
         .startBlocking();
   }
 
-  private static Process member(String seed) throws IOException {
+  private static Process startSubscriber(String seed) throws IOException {
     return new ProcessBuilder(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx128m",
             "-XX:TieredStopAtLevel=1",
             "-cp",
             System.getProperty("java.class.path"),
-            Member.class.getName(),
+            SubscriberMain.class.getName(),
             seed)
         .redirectError(Redirect.INHERIT)
         .start();

@@ -17,41 +17,43 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A publisher that does not wait, and is faster than signatures can be verified. */
+/** A publisher that does not wait for results, and is faster than signature verification. */
 class PublishBurstTest {
   private static final int EVENTS = 8_000;
 
   private ActorSystem<Void> system;
-  private EventBus from;
-  private EventBus to;
+  private EventBus publisher;
+  private EventBus subscriber;
 
   @BeforeEach
   void start() {
     system = ActorSystem.create(Behaviors.empty(), "burst");
-    from = TestBuses.start(system, "eu", "");
-    to = TestBuses.start(system, "us", "", TestBuses.hostAndPort(from));
+    publisher = TestBuses.start(system, "eu", "");
+    subscriber = TestBuses.start(system, "us", "", TestBuses.hostAndPort(publisher));
   }
 
   @AfterEach
   void stop() {
-    to.close();
-    from.close();
+    subscriber.close();
+    publisher.close();
     system.terminate();
   }
 
   @Test
-  void arrivesWholeAndInOrder() {
-    Collection<String> got = new ConcurrentLinkedQueue<>();
-    to.topic("burst", Codec.utf8()).subscribe(Buffer.spilling(), event -> got.add(event.value()));
-    EventTopic<String> topic = from.topic("burst", Codec.utf8());
+  void allEventsArriveInOrder() {
+    Collection<String> received = new ConcurrentLinkedQueue<>();
+    subscriber
+        .topic("burst", Codec.utf8())
+        .subscribe(Buffer.spilling(), event -> received.add(event.value()));
+    EventTopic<String> topic = publisher.topic("burst", Codec.utf8());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < EVENTS; i++) {
       published.add(topic.publish("event " + i));
     }
 
     published.forEach(Poll::done);
-    Poll.until("all events", () -> got.size() >= EVENTS);
-    assertThat(got)
+    Poll.until("all events", () -> received.size() >= EVENTS);
+    assertThat(received)
         .containsExactlyElementsOf(IntStream.range(0, EVENTS).mapToObj(i -> "event " + i).toList());
   }
 }

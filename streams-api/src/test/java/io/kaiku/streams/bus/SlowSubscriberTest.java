@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A subscriber that stops reading, beside others that do not. */
+/** One subscriber stops reading, while others continue. */
 class SlowSubscriberTest {
   private static final int EVENTS = 500;
   private static final int BUFFER = 50;
@@ -55,49 +55,48 @@ class SlowSubscriberTest {
 
   @ParameterizedTest
   @EnumSource(Overflow.class)
-  void stallsNobodyElseAndLearnsWhatItMissed(Overflow overflow) {
+  void stallsNoOtherSubscriberAndIsNotifiedOfLoss(Overflow overflow) {
     EventTopic<String> read = reader.topic("slow-" + overflow, Codec.utf8());
     EventTopic<String> write = writer.topic("slow-" + overflow, Codec.utf8());
     EventTopic<String> other = reader.topic("other-" + overflow, Codec.utf8());
-    AtomicInteger beside = new AtomicInteger();
-    AtomicInteger elsewhere = new AtomicInteger();
-    OnDemand slow = new OnDemand();
+    AtomicInteger sameTopic = new AtomicInteger();
+    AtomicInteger otherTopic = new AtomicInteger();
+    OnDemandSubscriber slow = new OnDemandSubscriber();
     Subscription stalled = read.subscribe(Buffer.of(overflow).withEvents(BUFFER), slow);
-    read.subscribe(event -> beside.incrementAndGet());
-    other.subscribe(event -> elsewhere.incrementAndGet());
+    read.subscribe(event -> sameTopic.incrementAndGet());
+    other.subscribe(event -> otherTopic.incrementAndGet());
     for (int i = 0; i < EVENTS; i++) {
       Poll.done(write.publish(text(i)));
       Poll.done(writer.topic("other-" + overflow, Codec.utf8()).publish(text(i)));
     }
-    Poll.until("others get everything", () -> beside.get() == EVENTS);
-    Poll.until("other topics get everything", () -> elsewhere.get() == EVENTS);
+    Poll.until("the other subscriber has all events", () -> sameTopic.get() == EVENTS);
+    Poll.until("the other topic has all events", () -> otherTopic.get() == EVENTS);
     assertThat(stalled.counts().delivered()).isZero();
     assertThat(stalled.counts().waitingBytes()).isLessThanOrEqualTo(bound(overflow));
 
     slow.request(Long.MAX_VALUE);
     if (overflow == Overflow.FAIL) {
-      KaikuException.Overflowed why = slow.failure();
-      assertThat(why).hasMessageContaining("overflow policy");
+      KaikuException.Overflowed failure = slow.failure();
+      assertThat(failure).hasMessageContaining("overflow policy");
       assertThat(slow.values()).isEqualTo(texts(0, BUFFER));
       return;
     }
     Poll.until("everything is accounted for", () -> slow.accounted() == EVENTS);
     assertThat(slow.missed()).isEqualTo(stalled.counts().missed()).isPositive();
-    assertThat(slow.shape()).isEqualTo(shape(overflow, (int) slow.missed()));
+    assertThat(slow.sequence()).isEqualTo(sequence(overflow, (int) slow.missed()));
   }
 
-  /** With room in the store, a subscriber that pushes back misses nothing. */
   @Test
-  void whoPushesBackIsHeldFor() {
+  void spillAreaAbsorbsABurst() {
     EventTopic<String> read = reader.topic("held", Codec.utf8());
     EventTopic<String> write = writer.topic("held", Codec.utf8());
-    OnDemand slow = new OnDemand();
+    OnDemandSubscriber slow = new OnDemandSubscriber();
     Buffer small = Buffer.spilling().withEvents(5);
     try (Subscription subscription = read.subscribe(small, slow)) {
       for (int i = 0; i < 60; i++) {
         Poll.done(write.publish(text(i)));
       }
-      Poll.until("all are there", () -> subscription.counts().offered() == 60);
+      Poll.until("all events are buffered", () -> subscription.counts().offered() == 60);
       slow.request(Long.MAX_VALUE);
       Poll.until("all are delivered", () -> slow.accounted() == 60);
 
@@ -105,21 +104,21 @@ class SlowSubscriberTest {
     }
   }
 
-  /** Where among the events the missing ones are: at the beginning, or at the end. */
-  private static List<String> shape(Overflow overflow, int missed) {
-    List<String> shape = new ArrayList<>();
+  /** Returns the expected deliveries, with the gap at the start or at the end. */
+  private static List<String> sequence(Overflow overflow, int missed) {
+    List<String> sequence = new ArrayList<>();
     switch (overflow) {
       case DROP_OLDEST -> {
-        shape.add("missed " + missed);
-        shape.addAll(texts(missed, EVENTS));
+        sequence.add("missed " + missed);
+        sequence.addAll(texts(missed, EVENTS));
       }
       case DROP_NEWEST, BACKPRESSURE -> {
-        shape.addAll(texts(0, EVENTS - missed));
-        shape.add("missed " + missed);
+        sequence.addAll(texts(0, EVENTS - missed));
+        sequence.add("missed " + missed);
       }
       case FAIL -> throw new AssertionError("the subscription ends");
     }
-    return shape;
+    return sequence;
   }
 
   private static long bound(Overflow overflow) {
@@ -135,11 +134,11 @@ class SlowSubscriberTest {
     return IntStream.range(from, to).mapToObj(SlowSubscriberTest::text).toList();
   }
 
-  /** Takes what the test asks for. */
-  private static final class OnDemand implements Flow.Subscriber<Delivery<String>> {
+  /** A subscriber whose demand the test controls. */
+  private static final class OnDemandSubscriber implements Flow.Subscriber<Delivery<String>> {
     private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
     private final CompletableFuture<KaikuException.Overflowed> failure = new CompletableFuture<>();
-    private final List<Delivery<String>> got = new ArrayList<>();
+    private final List<Delivery<String>> deliveries = new ArrayList<>();
 
     void request(long n) {
       Poll.done(subscription).request(n);
@@ -150,19 +149,19 @@ class SlowSubscriberTest {
     }
 
     synchronized List<String> values() {
-      return got.stream().flatMap(OnDemand::value).toList();
+      return deliveries.stream().flatMap(OnDemandSubscriber::value).toList();
     }
 
     synchronized long missed() {
-      return got.stream().mapToLong(OnDemand::missed).sum();
+      return deliveries.stream().mapToLong(OnDemandSubscriber::missed).sum();
     }
 
     synchronized long accounted() {
       return values().size() + missed();
     }
 
-    synchronized List<String> shape() {
-      return got.stream()
+    synchronized List<String> sequence() {
+      return deliveries.stream()
           .map(one -> missed(one) > 0 ? "missed " + missed(one) : value(one).findFirst().get())
           .toList();
     }
@@ -176,13 +175,13 @@ class SlowSubscriberTest {
     }
 
     @Override
-    public void onSubscribe(Flow.Subscription given) {
-      subscription.complete(given);
+    public void onSubscribe(Flow.Subscription offered) {
+      subscription.complete(offered);
     }
 
     @Override
     public synchronized void onNext(Delivery<String> delivery) {
-      got.add(delivery);
+      deliveries.add(delivery);
     }
 
     @Override

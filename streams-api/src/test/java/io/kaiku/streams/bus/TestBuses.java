@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import org.apache.pekko.actor.typed.ActorSystem;
 
-/** Buses of one network on loopback. */
+/** Starts event buses of one network on loopback. */
 final class TestBuses {
   private TestBuses() {}
 
@@ -18,7 +18,7 @@ final class TestBuses {
     return builder.startBlocking();
   }
 
-  /** Where a bus listens, as host:port. */
+  /** Returns the listen address of a bus as {@code host:port}. */
   static String hostAndPort(EventBus bus) {
     var address = bus.peer().addresses().getFirst();
     return "127.0.0.1:" + address.port(io.kaiku.kernel.addr.Protocol.TCP).orElseThrow();

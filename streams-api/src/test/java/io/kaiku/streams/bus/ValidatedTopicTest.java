@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.hostile.bad.KamonCounters;
+import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
@@ -68,11 +68,11 @@ class ValidatedTopicTest {
   }
 
   private void acceptInReverseOrder() {
-    KamonCounters counted = new KamonCounters(subscriber.peer().id());
+    KamonCounters counters = new KamonCounters(subscriber.peer().id());
     long results = 0;
     for (String event : FITTING.reversed()) {
       validations.get(event).complete(Verdict.ACCEPT);
-      counted.roseBy("in.do.Judge", ++results);
+      counters.awaitIncrements("in.do.Judge", ++results);
     }
   }
 
@@ -86,9 +86,9 @@ class ValidatedTopicTest {
 
   @Test
   void reportsEventsThatOverflowTheValidationQueue() {
-    KamonCounters counted = new KamonCounters(subscriber.peer().id());
+    KamonCounters counters = new KamonCounters(subscriber.peer().id());
     List.of("d", "e").forEach(event -> Poll.done(topic.publish(event)));
-    counted.roseBy("refused.queue_full", 2);
+    counters.awaitIncrements("refused.queue_full", 2);
 
     acceptInReverseOrder();
 
@@ -101,7 +101,7 @@ class ValidatedTopicTest {
     try (CapturedLog logged = new CapturedLog()) {
       subscriber.close();
 
-      logged.has("3 received events of topic t", "closing");
+      logged.awaitLine("3 received events of topic t", "closing");
     }
   }
 }

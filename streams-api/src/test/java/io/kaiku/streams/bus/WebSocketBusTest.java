@@ -17,7 +17,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Buses that meet by WebSocket, by address alone. */
+/** Event buses that connect over WebSocket, selected only by the address. */
 class WebSocketBusTest {
   private static ActorSystem<Void> system;
 
@@ -31,35 +31,35 @@ class WebSocketBusTest {
     system.terminate();
   }
 
-  /** The port is that of host:port, too, and both are told to others. */
+  /** The port also serves {@code host:port}, and both addresses are advertised. */
   @Test
-  void eventsGoOverAWebSocketToAPortThatTcpHas() throws Exception {
+  void webSocketAndTcpShareAPort() throws Exception {
     int port = FixedPorts.reserved();
     String tcp = "/ip4/127.0.0.1/tcp/" + port;
-    BlockingQueue<Event<String>> got = new LinkedBlockingQueue<>();
-    try (EventBus here = bus(tcp, tcp + "/ws").startBlocking();
+    BlockingQueue<Event<String>> received = new LinkedBlockingQueue<>();
+    try (EventBus server = bus(tcp, tcp + "/ws").startBlocking();
         EventBus byWebSocket = bus().seeds(tcp + "/ws").startBlocking();
         EventBus byTcp = bus().seeds("localhost:" + port).startBlocking();
-        var subscription = here.topic("orders", Codec.utf8()).subscribe(got::add)) {
-      assertThat(here.peer().addresses())
+        var subscription = server.topic("orders", Codec.utf8()).subscribe(received::add)) {
+      assertThat(server.peer().addresses())
           .extracting(Multiaddr::withoutPeerId)
           .containsExactly(Multiaddr.of(tcp), Multiaddr.of(tcp + "/ws"));
-      assertThat(Poll.done(byTcp.peer().seeded())).isEqualTo(here.peer().id());
-      EventTopic<String> there = byWebSocket.topic("orders", Codec.utf8());
-      Poll.done(there.ready());
-      assertThat(Poll.done(there.publish("42")).received()).contains(here.id());
-      assertThat(got.poll(30, TimeUnit.SECONDS).value()).isEqualTo("42");
+      assertThat(Poll.done(byTcp.peer().seeded())).isEqualTo(server.peer().id());
+      EventTopic<String> topic = byWebSocket.topic("orders", Codec.utf8());
+      Poll.done(topic.ready());
+      assertThat(Poll.done(topic.publish("42")).received()).contains(server.id());
+      assertThat(received.poll(30, TimeUnit.SECONDS).value()).isEqualTo("42");
       assertThat(subscription.counts().delivered()).isEqualTo(1);
 
       assertThat(Poll.done(byWebSocket.peer().peers()).getFirst().connections())
           .allMatch(link -> link.address().equals(Multiaddr.of(tcp + "/ws")));
-      assertThat(Poll.done(byTcp.peer().identify(here.peer().id())).addresses())
+      assertThat(Poll.done(byTcp.peer().identify(server.peer().id())).addresses())
           .contains(Multiaddr.of(tcp), Multiaddr.of(tcp + "/ws"));
     }
   }
 
   @Test
-  void whoListensWithTlsIsAskedForACertificate() {
+  void tlsListenerRequiresACertificate() {
     assertThatThrownBy(() -> bus("/ip4/127.0.0.1/tcp/0/wss").startBlocking())
         .isInstanceOfSatisfying(
             KaikuException.Misconfigured.class,

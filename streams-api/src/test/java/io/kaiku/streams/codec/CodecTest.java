@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class CodecTest {
   record Order(String id, long cents) {}
 
-  /** A class of each kind whose size stands in the bytes. */
+  /** Has a field of each kind whose length is encoded in the bytes. */
   static final class Basket {
     String name = "basket";
     List<Order> orders = new ArrayList<>();
@@ -77,7 +77,7 @@ class CodecTest {
   }
 
   @Test
-  void jsonKeepsRecordsAndToleratesLaterProperties() {
+  void jsonRoundTripsRecordsAndIgnoresUnknownProperties() {
     var codec = Codec.json(Order.class);
 
     assertThat(codec.decode(codec.encode(new Order("42", 1_999))))
@@ -95,7 +95,7 @@ class CodecTest {
   record Anything(@JsonTypeInfo(use = JsonTypeInfo.Id.CLASS) Object value) {}
 
   @Test
-  void jsonMakesListedSubtypesAndNeverAClassThatTheDataNames() {
+  void jsonInstantiatesDeclaredSubtypesButNoClassNamedInTheData() {
     var shapes = Codec.json(Shape.class);
 
     assertThat(shapes.decode(shapes.encode(new Circle(3)))).isEqualTo(new Circle(3));
@@ -114,7 +114,7 @@ class CodecTest {
       OptionalInt floor) {}
 
   @Test
-  void jsonHasTimesAndOptionalsAsIsoAndValues() {
+  void jsonWritesTimesAsIsoAndOptionalsAsValues() {
     var codec = Codec.json(Delivery.class);
     var delivery =
         new Delivery(
@@ -134,7 +134,7 @@ class CodecTest {
     assertThat(codec.decode(Bytes.utf8("{}")).note()).isEmpty();
   }
 
-  /** What happened to an order; nothing is annotated. */
+  /** A sealed hierarchy without annotations. */
   sealed interface Step {}
 
   record Paid(long cents) implements Step {}
@@ -148,7 +148,7 @@ class CodecTest {
   record History(List<Step> steps, Color color) {}
 
   @Test
-  void jsonTellsSubtypesOfSealedTypesApart() {
+  void jsonDistinguishesSubtypesOfSealedTypes() {
     var steps = Codec.json(Step.class);
     var history =
         new History(List.of(new Paid(3), new Shipped(Instant.EPOCH), new Lost()), Color.GREEN);
@@ -173,13 +173,13 @@ class CodecTest {
   }
 
   @Test
-  void jsonRefusesSubtypesThatItCouldNotTellApart() {
+  void jsonRejectsSubtypesWithTheSameName() {
     assertThatThrownBy(() -> Codec.json(Ambiguous.class))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("@JsonTypeName");
   }
 
-  /** A class as it was written before there were records. */
+  /** An immutable class that is not a record. */
   static final class Price {
     private final String currency;
     private final long cents;
@@ -199,7 +199,7 @@ class CodecTest {
   }
 
   @Test
-  void jsonMakesClassesByTheNamesOfTheirParameters() {
+  void jsonUsesConstructorParameterNames() {
     var codec = Codec.json(Price.class);
 
     assertThat(codec.decode(codec.encode(new Price("EUR", 7))))
@@ -208,7 +208,7 @@ class CodecTest {
   }
 
   @Test
-  void jsonTakesGenericTypes() {
+  void jsonSupportsGenericTypes() {
     var codec = Codec.json(new TypeReference<Map<String, List<Order>>>() {});
     var orders = Map.of("eu", List.of(new Order("42", 1_999)));
 
@@ -216,7 +216,7 @@ class CodecTest {
   }
 
   @Test
-  void jsonIsThatOfTheMapperThatIsGiven() {
+  void jsonUsesTheGivenMapper() {
     var mapper =
         JsonMapper.builder().propertyNamingStrategy(PropertyNamingStrategies.UPPER_CAMEL_CASE);
     var direct = Codec.json(Order.class, mapper.build());
@@ -240,7 +240,7 @@ class CodecTest {
 
   @ParameterizedTest
   @MethodSource("notJson")
-  void jsonRefusesOtherBytes(Bytes bytes) {
+  void jsonRejectsMalformedInput(Bytes bytes) {
     assertThatThrownBy(() -> Codec.json(Order.class).decode(bytes))
         .isInstanceOf(CodecException.class);
   }
@@ -255,7 +255,7 @@ class CodecTest {
   }
 
   @Test
-  void kryoKeepsRegisteredClasses() {
+  void kryoRoundTripsRegisteredClasses() {
     var decoded = baskets().decode(baskets().encode(basket()));
 
     assertThat(decoded).usingRecursiveComparison().isEqualTo(basket());
@@ -275,7 +275,7 @@ class CodecTest {
   }
 
   @Test
-  void kryoTakesNoTimeAndNoConstantForANumberOfElements() {
+  void kryoDoesNotMistakeTimesOrEnumsForElementCounts() {
     var codec =
         Codec.kryo(Meeting.class)
             .register(Meeting.class, Instant.class, Duration.class, LocalDate.class, Color.class)
@@ -304,9 +304,12 @@ class CodecTest {
 
   record Nothing() {}
 
-  /** Kryo keeps types of where it stopped: one that has failed would grow with each failure. */
+  /**
+   * A Kryo instance that has thrown retains its stack of generic types, which would grow with each
+   * failure.
+   */
   @Test
-  void kryoKeepsNothingOfEventsThatFail() {
+  void kryoRetainsNoStateAfterFailures() {
     var codec =
         Codec.kryo(Object[].class)
             .register(Object[].class, Basket.class, Order.class, ArrayList.class)
@@ -322,11 +325,11 @@ class CodecTest {
     assertThat(codec.decode(fresh)).containsExactly(new Stack(0));
   }
 
-  /** How many types Kryo keeps while it reads this. */
+  /** Captures the size of Kryo's stack of generic types while it is deserialised. */
   @DefaultSerializer(StackSerializer.class)
   record Stack(int types) {}
 
-  /** Made by Kryo. */
+  /** Public, because Kryo instantiates it. */
   public static final class StackSerializer extends Serializer<Stack> {
     @Override
     public void write(Kryo kryo, Output output, Stack stack) {}
@@ -352,14 +355,14 @@ class CodecTest {
   }
 
   @Test
-  void kryoNeedsTheClassOfItsEventsRegistered() {
+  void kryoRequiresTheEventClassToBeRegistered() {
     assertThatThrownBy(() -> Codec.kryo(Order.class).build())
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("register");
   }
 
   @Test
-  void kryoRefusesACycleInsteadOfFollowingIt() {
+  void kryoRejectsCycles() {
     var cycle = basket();
     cycle.inner = cycle;
 
@@ -368,13 +371,13 @@ class CodecTest {
 
   @ParameterizedTest
   @MethodSource("hugeLengths")
-  void kryoMakesNoRoomForElementsThatCannotBeThere(Class<?> type) {
+  void kryoRejectsHugeElementCountsBeforeAllocating(Class<?> type) {
     var huge = new Output(16);
     huge.writeVarInt(Integer.MAX_VALUE, true);
 
     assertThatThrownBy(() -> codecOf(type).decode(Bytes.wrap(huge.toBytes())))
         .isInstanceOf(CodecException.class)
-        .hasStackTraceContaining("more elements are declared than there are bytes");
+        .hasStackTraceContaining("declares more elements than it has bytes");
   }
 
   static List<Class<?>> hugeLengths() {
@@ -395,7 +398,7 @@ class CodecTest {
   }
 
   @Test
-  void kryoMakesNoRoomForAStringThatCannotBeThere() {
+  void kryoRejectsAHugeStringLengthBeforeAllocating() {
     var huge = new Output(16);
     huge.writeVarIntFlag(true, Integer.MAX_VALUE, true);
 
@@ -404,7 +407,7 @@ class CodecTest {
   }
 
   @Test
-  void kryoAnswersMutatedBytesWithItsExceptionOnly() {
+  void kryoThrowsOnlyCodecExceptionForMutatedInput() {
     var codec = baskets();
     var valid = codec.encode(basket()).toArray();
     var random = new SplittableRandom(11);
@@ -422,7 +425,7 @@ class CodecTest {
   }
 
   @Test
-  void kryoRefusesAnEventOverItsSize() {
+  void kryoRejectsOversizedEvents() {
     var codec = Codec.kryo(byte[].class).register(byte[].class).maxBytes(100).build();
 
     assertThat(codec.decode(codec.encode(new byte[98]))).hasSize(98);

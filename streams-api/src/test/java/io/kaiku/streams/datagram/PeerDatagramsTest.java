@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Datagrams between two peers, over QUIC and over what has none. */
+/** Datagrams between two peers, natively over QUIC and in a substream over TCP. */
 class PeerDatagramsTest {
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
   private static final String TCP = "/ip4/127.0.0.1/tcp/0";
@@ -44,37 +44,39 @@ class PeerDatagramsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void aFlowAnswersEach(String listen) {
+  void echoRespondsToEachDatagram(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       bob.acceptDatagrams(
-          way -> way.source().map(PeerDatagramsTest::twice).runWith(way.sink(), system), "/echo");
+          datagrams ->
+              datagrams.source().map(PeerDatagramsTest::twice).runWith(datagrams.sink(), system),
+          "/echo");
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/echo"));
-      List<String> answers =
+      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/echo"));
+      List<String> responses =
           Poll.done(
               Source.range(1, 5)
                   .map(i -> ByteString.fromString("ping" + i))
-                  .via(way.flow())
+                  .via(datagrams.flow())
                   .map(ByteString::utf8String)
                   .runWith(Sink.seq(), system));
-      assertThat(answers)
+      assertThat(responses)
           .containsExactly("ping1ping1", "ping2ping2", "ping3ping3", "ping4ping4", "ping5ping5");
-      assertThat(way.counts()).isEqualTo(new PeerDatagrams.Counts(5, 0, 5, 0));
-      assertThat(way.peer()).isEqualTo(bob.id());
+      assertThat(datagrams.counts()).isEqualTo(new PeerDatagrams.Counts(5, 0, 5, 0));
+      assertThat(datagrams.peer()).isEqualTo(bob.id());
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void aSlowReaderGetsTheNewestAndStopsNobody(String listen) {
+  void slowReaderGetsTheNewestWithoutSlowingTheSender(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
-      CompletableFuture<PeerDatagrams> ways = new CompletableFuture<>();
-      bob.acceptDatagrams(ways::complete, "/live");
+      CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
+      bob.acceptDatagrams(accepted::complete, "/live");
       Poll.done(alice.connect(bob.addresses().getFirst()));
       PeerDatagrams sender = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      PeerDatagrams reader = Poll.done(ways);
+      PeerDatagrams reader = Poll.done(accepted);
       int last = 0;
       while (reader.counts().unread() < 10) {
         sender.send(numbered(last++));
@@ -85,22 +87,22 @@ class PeerDatagramsTest {
           Poll.done(reader.source().map(PeerDatagramsTest::numberOf).runWith(Sink.seq(), system));
       assertThat(read).isSorted().hasSizeLessThan(last);
       assertThat(read.getFirst()).isPositive();
-      Poll.until("all are accounted for", () -> isWhole(reader.counts(), read.size()));
+      Poll.until("all are accounted for", () -> addsUp(reader.counts(), read.size()));
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void whatNobodyTakesIsToldSo(String listen) {
+  void unsupportedProtocolResetsTheFlow(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
-      Registration other = bob.acceptDatagrams(way -> {}, "/other");
+      Registration other = bob.acceptDatagrams(datagrams -> {}, "/other");
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      Throwable end = failure(way.source().runWith(Sink.ignore(), system));
+      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      Throwable end = failure(datagrams.source().runWith(Sink.ignore(), system));
       assertThat(((SubstreamResetException) end).code())
           .isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-      assertThatThrownBy(() -> bob.acceptDatagrams(way2 -> {}, "/other"))
+      assertThatThrownBy(() -> bob.acceptDatagrams(duplicate -> {}, "/other"))
           .isInstanceOf(KaikuException.AlreadyServed.class);
       other.close();
       bob.acceptDatagrams(again -> {}, "/other").close();
@@ -109,75 +111,76 @@ class PeerDatagramsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void whoeverReadsNoMoreEndsItForTheSender(String listen) {
+  void cancellingTheSourceEndsTheRemoteSink(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
-      CompletableFuture<Done> told = new CompletableFuture<>();
+      CompletableFuture<Done> sinkDone = new CompletableFuture<>();
       bob.acceptDatagrams(
-          way ->
+          datagrams ->
               Source.repeat(numbered(1))
                   .throttle(1_000, Duration.ofSeconds(1))
-                  .runWith(way.sink(), system)
-                  .thenAccept(told::complete),
+                  .runWith(datagrams.sink(), system)
+                  .thenAccept(sinkDone::complete),
           "/live");
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      Poll.done(way.source().take(3).runWith(Sink.ignore(), system));
-      Poll.done(way.closed());
-      Poll.done(told);
+      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      Poll.done(datagrams.source().take(3).runWith(Sink.ignore(), system));
+      Poll.done(datagrams.closed());
+      Poll.done(sinkDone);
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void whoSendsNothingHearsOfTheEnd(String listen) {
+  void idlePeerIsNotifiedOfTheClose(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       bob.acceptDatagrams(PeerDatagrams::close, "/live");
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      assertThat(Poll.done(way.source().runWith(Sink.seq(), system))).isEmpty();
-      Poll.done(way.closed());
-      way.send(numbered(1));
-      assertThat(way.counts()).isEqualTo(new PeerDatagrams.Counts(0, 1, 0, 0));
+      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      assertThat(Poll.done(datagrams.source().runWith(Sink.seq(), system))).isEmpty();
+      Poll.done(datagrams.closed());
+      datagrams.send(numbered(1));
+      assertThat(datagrams.counts()).isEqualTo(new PeerDatagrams.Counts(0, 1, 0, 0));
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void whatWasSentBeforeClosingArrives(String listen) {
+  void datagramSentBeforeCloseArrives(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
-      CompletableFuture<PeerDatagrams> ways = new CompletableFuture<>();
-      bob.acceptDatagrams(ways::complete, "/live");
+      CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
+      bob.acceptDatagrams(accepted::complete, "/live");
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      try (PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"))) {
-        way.send(numbered(7));
+      try (PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"))) {
+        datagrams.send(numbered(7));
       }
-      assertThat(Poll.done(Poll.done(ways).source().runWith(Sink.seq(), system)))
+      assertThat(Poll.done(Poll.done(accepted).source().runWith(Sink.seq(), system)))
           .containsExactly(numbered(7));
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void theLargestArrivesAndALargerOneIsRefused(String listen) {
+  void maximumSizeArrivesAndALargerDatagramIsRejected(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
-      CompletableFuture<PeerDatagrams> ways = new CompletableFuture<>();
-      bob.acceptDatagrams(ways::complete, "/live");
+      CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
+      bob.acceptDatagrams(accepted::complete, "/live");
       Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams way = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      assertThat(way.largest()).isEqualTo(listen.equals(QUIC) ? 1_148 : 64 * 1_024);
-      way.send(ByteString.fromArray(new byte[way.largest()]));
-      assertThat(Poll.done(Poll.done(ways).source().runWith(Sink.head(), system)).size())
-          .isEqualTo(way.largest());
-      assertThatThrownBy(() -> way.send(ByteString.fromArray(new byte[way.largest() + 1])))
+      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      assertThat(datagrams.largest()).isEqualTo(listen.equals(QUIC) ? 1_148 : 64 * 1_024);
+      datagrams.send(ByteString.fromArray(new byte[datagrams.largest()]));
+      assertThat(Poll.done(Poll.done(accepted).source().runWith(Sink.head(), system)).size())
+          .isEqualTo(datagrams.largest());
+      assertThatThrownBy(
+              () -> datagrams.send(ByteString.fromArray(new byte[datagrams.largest() + 1])))
           .isInstanceOf(KaikuException.DatagramTooLarge.class);
     }
   }
 
-  private static boolean isWhole(PeerDatagrams.Counts counts, int read) {
+  private static boolean addsUp(PeerDatagrams.Counts counts, int read) {
     return counts.received() == read + counts.unread();
   }
 

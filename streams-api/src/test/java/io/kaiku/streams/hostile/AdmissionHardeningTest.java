@@ -3,10 +3,10 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.RawSocket;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
@@ -25,80 +25,82 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who is let in with the limits that everybody has, of which loopback is not free here. */
+/** Connection admission with the default limits, from which loopback is not exempt here. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class AdmissionHardeningTest {
   private static final Executor THREADS = task -> Thread.ofVirtual().start(task);
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene = HardeningFixture.start("kaiku.swarm.limits.prefix.free = []");
+    fixture = HardeningFixture.start("kaiku.swarm.limits.prefix.free = []");
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
   /** Services behind one NAT gateway, which start together and start again together. */
   @Test
-  void hundredsOfServicesJoinFromOneAddressAndAgain() throws IOException {
+  void hundredsOfServicesJoinRepeatedlyFromOneAddress() throws IOException {
     InetAddress gateway = loopback(7);
     for (int start = 0; start < 3; start++) {
-      List<HostilePeer> services = allAtOnce(300, gateway);
-      services.forEach(HostilePeer::settle);
+      List<HostilePeer> services = joinConcurrently(300, gateway);
+      services.forEach(HostilePeer::awaitProcessed);
       services.forEach(HostilePeer::close);
     }
   }
 
-  /** They say nothing; whoever comes meanwhile, even from the same address, gets in at once. */
+  /**
+   * While silent connections are open, new peers are admitted at once, even from the same address.
+   */
   @ParameterizedTest
   @ValueSource(ints = {300, 3_000})
-  void silentConnectionsKeepNobodyOut(int many) throws IOException {
+  void silentConnectionsDoNotBlockOtherPeers(int count) throws IOException {
     List<RawSocket> silent = new ArrayList<>();
     try {
-      for (int i = 0; i < many; i++) {
-        silent.add(RawSocket.dialFrom(loopback(1), scene.address(), 0));
+      for (int i = 0; i < count; i++) {
+        silent.add(RawSocket.dialFrom(loopback(1), fixture.address(), 0));
       }
       for (int from : new int[] {1, 2}) {
-        List<HostilePeer> honest = allAtOnce(50, loopback(from));
-        honest.forEach(HostilePeer::settle);
+        List<HostilePeer> honest = joinConcurrently(50, loopback(from));
+        honest.forEach(HostilePeer::awaitProcessed);
         honest.forEach(HostilePeer::close);
       }
-      scene.during(scene::welcomes);
+      fixture.during(fixture::assertAcceptsNewPeer);
     } finally {
       silent.forEach(RawSocket::close);
     }
   }
 
-  /** One address that has all that it may, and then connects again and again. */
+  /** One address reaches its connection limit, and then keeps reconnecting. */
   @Test
-  void whoComesTooOftenIsRefusedCheaplyAndLoudly() throws IOException {
-    String few = "{ connections = 20, per-second = 0.01, free = [\"127.0.0.0/24\"] }";
+  void addressOverItsLimitsIsRejectedBeforeTheHandshakeAndLogged() throws IOException {
+    String limits = "{ connections = 20, per-second = 0.01, free = [\"127.0.0.0/24\"] }";
     try (CapturedLog logged = new CapturedLog();
-        HardeningFixture small = HardeningFixture.start("kaiku.swarm.limits.prefix " + few)) {
-      KamonCounters counted = small.counting();
+        HardeningFixture small = HardeningFixture.start("kaiku.swarm.limits.prefix " + limits)) {
+      KamonCounters counters = small.newCounters();
       InetAddress one = InetAddress.getByAddress(new byte[] {127, 0, 1, 1});
       for (int start = 0; start < 3; start++) {
-        List<HostilePeer> most = new ArrayList<>();
+        List<HostilePeer> allowed = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
-          most.add(
+          allowed.add(
               HostilePeer.dial(
                   RawSocket.dialFrom(one, small.address(), 0), HostilePeer.identity()));
         }
-        most.forEach(HostilePeer::settle);
+        allowed.forEach(HostilePeer::awaitProcessed);
         assertThat(RawSocket.dialFrom(one, small.address(), 0).readToEnd()).isEmpty();
-        most.forEach(HostilePeer::close);
+        allowed.forEach(HostilePeer::close);
         Poll.until(
-            "they are gone",
+            "the peers have disconnected",
             () ->
                 Poll.done(small.victim.peers()).stream().filter(RemotePeer::connected).count()
                     == 1);
       }
-      logged.has(
+      logged.awaitLine(
           "refused a connection from /ip4/127.0.1.1/",
           "limit of 20 inbound connections",
           "kaiku.swarm.limits.prefix.connections");
@@ -109,14 +111,14 @@ class AdmissionHardeningTest {
               RawSocket.dialFrom(one, small.address(), 0).close();
             }
           });
-      counted.roseBy("gate.refused.kaiku.swarm.limits.prefix.per-second", 1_000);
-      small.welcomes();
+      counters.awaitIncrements("gate.refused.kaiku.swarm.limits.prefix.per-second", 1_000);
+      small.assertAcceptsNewPeer();
     }
   }
 
-  private static List<HostilePeer> allAtOnce(int many, InetAddress from) {
+  private static List<HostilePeer> joinConcurrently(int count, InetAddress from) {
     List<CompletableFuture<HostilePeer>> joining =
-        IntStream.range(0, many)
+        IntStream.range(0, count)
             .mapToObj(i -> CompletableFuture.supplyAsync(() -> join(from), THREADS))
             .toList();
     return joining.stream().map(Poll::done).toList();
@@ -124,7 +126,8 @@ class AdmissionHardeningTest {
 
   private static HostilePeer join(InetAddress from) {
     try {
-      return HostilePeer.dial(RawSocket.dialFrom(from, scene.address(), 0), HostilePeer.identity());
+      return HostilePeer.dial(
+          RawSocket.dialFrom(from, fixture.address(), 0), HostilePeer.identity());
     } catch (IOException refused) {
       throw new UncheckedIOException(refused);
     }

@@ -6,12 +6,12 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.MemoryUsage;
-import io.kaiku.streams.hostile.bad.RawSocket;
-import io.kaiku.streams.hostile.bad.RawYamuxFrame;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.MemoryUsage;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.hostile.harness.RawYamuxFrame;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -23,14 +23,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Connections by the thousand: how many, from where, from whom, and what is left of them. */
+/** Limits on the number of connections, and the resources that closed connections leave behind. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class ConnectionHardeningTest {
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
   private static final String LIMITS = ".kaiku.swarm.limits.";
 
-  /** What a few hundred connections of tests that have just ended may still hold. */
+  /** The memory that a few hundred connections of earlier tests may still hold. */
   private static final long SLACK = 24L << 20;
 
   private static final String SETTINGS =
@@ -42,50 +42,48 @@ class ConnectionHardeningTest {
           }
           """;
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene = HardeningFixture.start(SETTINGS);
+    fixture = HardeningFixture.start(SETTINGS);
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  /** Ten thousand connections from one address that end before they have said a word. */
+  /** The connections come from one address, and are reset before they send a byte. */
   @Test
-  void tenThousandConnectionsFromOneAddressLeaveNothing() throws IOException {
+  void tenThousandAbortedConnectionsLeakNoMemory() throws IOException {
     long before = MemoryUsage.used();
-    scene.during(
+    fixture.during(
         () -> {
           for (int i = 0; i < 10_000; i++) {
-            try (RawSocket wire = RawSocket.dial(scene.address())) {
+            try (RawSocket wire = RawSocket.dial(fixture.address())) {
               wire.socket.setSoLinger(true, 0);
             }
           }
         });
-    MemoryUsage.isBackTo(before, SLACK);
-    scene.welcomes();
+    MemoryUsage.awaitWithin(before, SLACK);
+    fixture.assertAcceptsNewPeer();
   }
 
-  /**
-   * MS3: a thousand that say nothing; most give way to newer ones, the rest end at the deadline.
-   */
+  /** Of a thousand silent connections, most are evicted by newer ones, and the rest time out. */
   @Test
-  void ms3ThousandsOfSilentConnectionsAreFew() throws IOException {
-    try (HardeningFixture timed =
+  void silentConnectionsAreEvictedOrTimeOut() throws IOException {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(SETTINGS + "kaiku.netty.deadlines.upgrade = 3s")) {
-      KamonCounters counted = timed.counting();
+      KamonCounters counters = shortTimeout.newCounters();
       long files = openFiles();
       List<RawSocket> wires = new ArrayList<>();
       try {
         for (int i = 0; i < 1_000; i++) {
-          wires.add(RawSocket.dial(timed.address()));
+          wires.add(RawSocket.dial(shortTimeout.address()));
         }
-        counted.roseBy("gate.gave_way", 900);
-        timed.during(
+        counters.awaitIncrements("gate.gave_way", 900);
+        shortTimeout.during(
             () -> {
               for (RawSocket wire : wires) {
                 wire.readToEnd();
@@ -94,76 +92,76 @@ class ConnectionHardeningTest {
       } finally {
         wires.forEach(RawSocket::close);
       }
-      counted.roseBy("upgrade.timeout", 30);
+      counters.awaitIncrements("upgrade.timeout", 30);
       Poll.until("the files are closed", () -> openFiles() <= files + 20);
-      timed.welcomes();
+      shortTimeout.assertAcceptsNewPeer();
     }
   }
 
-  /** One peer may be connected a few times; each of them works, and one more is told why. */
+  /** A peer may have eight connections. The ninth is closed with an error code. */
   @Test
   void connectionsOfOnePeerAreBounded() throws IOException {
-    KamonCounters counted = scene.counting();
+    KamonCounters counters = fixture.newCounters();
     Identity identity = HostilePeer.identity();
-    List<HostilePeer> ways = new ArrayList<>();
+    List<HostilePeer> connections = new ArrayList<>();
     try {
       for (int i = 0; i < 8; i++) {
-        ways.add(HostilePeer.dial(RawSocket.dial(scene.address()), identity));
+        connections.add(HostilePeer.dial(RawSocket.dial(fixture.address()), identity));
       }
-      for (HostilePeer way : ways) {
-        way.settle();
+      for (HostilePeer connection : connections) {
+        connection.awaitProcessed();
       }
-      HardeningFixture.pings(ways.getFirst());
-      HardeningFixture.pings(ways.getLast());
-      try (HostilePeer ninth = HostilePeer.dial(RawSocket.dial(scene.address()), identity)) {
+      HardeningFixture.assertPingWorks(connections.getFirst());
+      HardeningFixture.assertPingWorks(connections.getLast());
+      try (HostilePeer ninth = HostilePeer.dial(RawSocket.dial(fixture.address()), identity)) {
         assertThat(ninth.awaitEnd().code()).hasValue(LIMIT);
       }
-      counted.rose("connection.refused" + LIMITS + "peer.connections.inbound");
-      HardeningFixture.pings(ways.get(3));
+      counters.awaitIncrement("connection.refused" + LIMITS + "peer.connections.inbound");
+      HardeningFixture.assertPingWorks(connections.get(3));
     } finally {
-      ways.forEach(HostilePeer::close);
+      connections.forEach(HostilePeer::close);
     }
-    Poll.until("it is gone", () -> isGone(scene, identity.peerId()));
-    try (HostilePeer again = HostilePeer.dial(RawSocket.dial(scene.address()), identity)) {
-      HardeningFixture.pings(again);
+    Poll.until("the peer has disconnected", () -> isDisconnected(fixture, identity.peerId()));
+    try (HostilePeer again = HostilePeer.dial(RawSocket.dial(fixture.address()), identity)) {
+      HardeningFixture.assertPingWorks(again);
     }
   }
 
-  /** Churn of one peer, ended in every way there is. */
+  /** One peer reconnects repeatedly, and closes its connections in four different manners. */
   @Test
-  void churnLeavesNothingBehind() throws IOException {
+  void churnLeaksNoMemoryOrFiles() throws IOException {
     long before = MemoryUsage.used();
     long files = openFiles();
     Identity identity = HostilePeer.identity();
-    scene.during(
+    fixture.during(
         () -> {
           for (int i = 0; i < 300; i++) {
-            RawSocket wire = RawSocket.dial(scene.address());
-            HostilePeer bad = HostilePeer.dial(wire, identity);
-            bad.propose(HardeningFixture.ECHO).write(new byte[1_000]);
+            RawSocket wire = RawSocket.dial(fixture.address());
+            HostilePeer attacker = HostilePeer.dial(wire, identity);
+            attacker.propose(HardeningFixture.ECHO).write(new byte[1_000]);
             switch (i % 4) {
               case 0 -> wire.socket.setSoLinger(true, 0);
               case 1 -> wire.socket.shutdownOutput();
-              case 2 -> bad.send(RawYamuxFrame.goAway(i % 3));
-              default -> bad.flood(new byte[5]);
+              case 2 -> attacker.send(RawYamuxFrame.goAway(i % 3));
+              default -> attacker.flood(new byte[5]);
             }
             wire.close();
           }
         });
-    Poll.until("it is gone", () -> isGone(scene, identity.peerId()));
+    Poll.until("the peer has disconnected", () -> isDisconnected(fixture, identity.peerId()));
     Poll.until("the files are closed", () -> openFiles() <= files + 20);
-    MemoryUsage.isBackTo(before, SLACK);
-    scene.welcomes();
+    MemoryUsage.awaitWithin(before, SLACK);
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** Case 35: the other half is closed first, and then torn off. */
+  /** The remote side half-closes each connection, and then resets it. */
   @Test
   void halfClosedConnectionsThatAreResetEnd() throws IOException {
     long files = openFiles();
-    scene.during(
+    fixture.during(
         () -> {
           for (int i = 0; i < 300; i++) {
-            try (RawSocket wire = RawSocket.dial(scene.address())) {
+            try (RawSocket wire = RawSocket.dial(fixture.address())) {
               wire.write(RawSocket.line(RawSocket.MULTISTREAM));
               wire.socket.shutdownOutput();
               wire.socket.setSoLinger(true, 0);
@@ -171,43 +169,43 @@ class ConnectionHardeningTest {
           }
         });
     Poll.until("the files are closed", () -> openFiles() <= files + 20);
-    scene.welcomes();
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** Substreams of a user's protocol, which keeps them all. */
+  /** The application's handler keeps every substream open. */
   @Test
   void substreamsOfOneProtocolAreBoundedPerPeer() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
       for (int i = 0; i < 100; i++) {
-        bad.propose(HardeningFixture.ECHO);
+        attacker.propose(HardeningFixture.ECHO);
       }
-      Poll.until("60 are reset", () -> bad.resets() >= 60);
-      bad.settle();
-      assertThat(bad.resets()).isEqualTo(60);
-      HardeningFixture.pings(bad);
+      Poll.until("60 are reset", () -> attacker.resets() >= 60);
+      attacker.awaitProcessed();
+      assertThat(attacker.resets()).isEqualTo(60);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.roseBy("substream.refused" + LIMITS + "protocol-peer.streams.inbound", 60);
+    counters.awaitIncrements("substream.refused" + LIMITS + "protocol-peer.streams.inbound", 60);
   }
 
-  /** A connection that answers no ping any more. */
+  /** The remote peer stops responding to keep-alive pings. */
   @Test
-  void whoIsSilentForLongIsFoundOut() throws IOException {
-    try (HardeningFixture timed =
+  void unresponsiveConnectionIsClosed() throws IOException {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(SETTINGS + "kaiku.netty.deadlines.keep-alive = 2s")) {
-      KamonCounters counted = timed.counting();
-      try (HostilePeer bad = timed.intruder()) {
-        HardeningFixture.pings(bad);
-        bad.playDead();
-        counted.rose("connection.dead");
-        Poll.until("it is gone", () -> isGone(timed, bad.id));
+      KamonCounters counters = shortTimeout.newCounters();
+      try (HostilePeer attacker = shortTimeout.connectAttacker()) {
+        HardeningFixture.assertPingWorks(attacker);
+        attacker.stopResponding();
+        counters.awaitIncrement("connection.dead");
+        Poll.until("the peer has disconnected", () -> isDisconnected(shortTimeout, attacker.id));
       }
-      timed.during(timed::welcomes);
+      shortTimeout.during(shortTimeout::assertAcceptsNewPeer);
     }
   }
 
-  private static boolean isGone(HardeningFixture scene, PeerId peer) {
-    return Poll.done(scene.victim.peers()).stream()
+  private static boolean isDisconnected(HardeningFixture fixture, PeerId peer) {
+    return Poll.done(fixture.victim.peers()).stream()
         .noneMatch(known -> known.id().equals(peer) && known.connected());
   }
 

@@ -3,11 +3,11 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Cases KA: Kademlia. */
+/** Kademlia against a hostile peer. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class DhtHardeningTest {
@@ -33,78 +33,79 @@ class DhtHardeningTest {
   private static final int GET_PROVIDERS = 3;
   private static final int FIND_NODE = 4;
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene =
+    fixture =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.dht { mode = server, open-namespaces = [text] }");
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  private static RawProtobuf about(int type, String key) {
+  private static RawProtobuf request(int type, String key) {
     return RawProtobuf.message().number(TYPE, type).text(KEY, key);
   }
 
-  private static HostileStream ask(HostilePeer bad, RawProtobuf question) throws IOException {
-    return bad.open(KAD).write(RawProtobuf.delimited(question.toArray()));
+  private static HostileStream send(HostilePeer malformed, RawProtobuf message) throws IOException {
+    return malformed.open(KAD).write(RawProtobuf.delimited(message.toArray()));
   }
 
-  /** KA1: messages that are too long, about nothing, or of no type. */
+  /** The messages are oversized, have no key, or have an unknown type. */
   @Test
-  void ka1MessagesThatNobodySendsAreReset() throws IOException {
-    KamonCounters counted = scene.counting();
-    RawProtobuf[] bad = {
-      about(FIND_NODE, ""),
-      about(FIND_NODE, "x".repeat(4_096)),
-      about(FIND_NODE, "x".repeat(70_000)),
-      about(6, "x"),
-      about(-1, "x"),
-      about(GET_VALUE, "x").message(RECORD, RawProtobuf.message().text(1, "another key"))
+  void malformedMessagesResetTheSubstream() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    RawProtobuf[] malformed = {
+      request(FIND_NODE, ""),
+      request(FIND_NODE, "x".repeat(4_096)),
+      request(FIND_NODE, "x".repeat(70_000)),
+      request(6, "x"),
+      request(-1, "x"),
+      request(GET_VALUE, "x").message(RECORD, RawProtobuf.message().text(1, "another key"))
     };
-    for (RawProtobuf message : bad) {
-      try (HostilePeer peer = scene.intruder()) {
-        assertThat(ask(peer, message).awaitReset()).isEqualTo(VIOLATION);
-        HardeningFixture.pings(peer);
+    for (RawProtobuf message : malformed) {
+      try (HostilePeer peer = fixture.connectAttacker()) {
+        assertThat(send(peer, message).awaitReset()).isEqualTo(VIOLATION);
+        HardeningFixture.assertPingWorks(peer);
       }
     }
-    counted.rose("requests.failed");
-    scene.welcomes();
+    counters.awaitIncrement("requests.failed");
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** KA2: values of unknown namespaces, or that do not belong to their key. */
+  /** The values have an unknown namespace, or do not match their key. */
   @Test
-  void ka2WrongValuesAreNotStored() throws IOException {
-    KamonCounters counted = scene.counting();
+  void invalidValuesAreNotStored() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     for (String key : new String[] {"/other/a", "a", "/pk/a"}) {
-      try (HostilePeer peer = scene.intruder()) {
+      try (HostilePeer peer = fixture.connectAttacker()) {
         RawProtobuf record = RawProtobuf.message().text(1, key).text(2, "value");
-        assertThat(ask(peer, about(PUT_VALUE, key).message(RECORD, record)).readToEnd()).isEmpty();
+        assertThat(send(peer, request(PUT_VALUE, key).message(RECORD, record)).readToEnd())
+            .isEmpty();
 
-        byte[] answer = ask(peer, about(GET_VALUE, key)).readDelimited();
-        assertThat(RawProtobuf.fields(answer, RECORD)).isEmpty();
+        byte[] response = send(peer, request(GET_VALUE, key)).readDelimited();
+        assertThat(RawProtobuf.fields(response, RECORD)).isEmpty();
       }
     }
-    counted.roseBy("dht.refused", 3);
+    counters.awaitIncrements("dht.refused", 3);
   }
 
-  /** KA3: providers that others name. */
   @Test
-  void ka3NobodyIsAProviderUnlessHeSaysSoHimself() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer peer = scene.intruder()) {
-      RawProtobuf friend = RawProtobuf.message().bytes(1, scene.friend.id().bytes().toArray());
-      byte[] next = RawProtobuf.delimited(about(GET_PROVIDERS, "song").toArray());
-      HostileStream asked = ask(peer, about(ADD_PROVIDER, "song").message(PROVIDER, friend));
+  void peerCannotAnnounceAnotherProvider() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer peer = fixture.connectAttacker()) {
+      RawProtobuf bystander =
+          RawProtobuf.message().bytes(1, fixture.bystander.id().bytes().toArray());
+      byte[] next = RawProtobuf.delimited(request(GET_PROVIDERS, "song").toArray());
+      HostileStream stream = send(peer, request(ADD_PROVIDER, "song").message(PROVIDER, bystander));
 
-      byte[] answer = asked.write(next).readDelimited(); // the first has none
-      assertThat(RawProtobuf.fields(answer, PROVIDER)).isEmpty();
+      byte[] response = stream.write(next).readDelimited(); // ADD_PROVIDER has no response.
+      assertThat(RawProtobuf.fields(response, PROVIDER)).isEmpty();
     }
-    counted.roseBy("dht.refused", 1);
+    counters.awaitIncrements("dht.refused", 1);
   }
 }

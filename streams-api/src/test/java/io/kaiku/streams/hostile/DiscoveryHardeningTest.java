@@ -9,14 +9,14 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.record.PeerRecord;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.hostile.bad.CountingListener;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
-import io.kaiku.streams.hostile.bad.RawSocket;
-import io.kaiku.streams.hostile.bad.ScriptedDnsServer;
+import io.kaiku.streams.hostile.harness.CountingListener;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.hostile.harness.ScriptedDnsServer;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -29,43 +29,43 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Cases PS: what others tell of peers, by exchange, by identify and by names. */
+/** Hostile information about other peers, from peer exchange, identify and DNS. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class DiscoveryHardeningTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
-  private static final int MOST = 60;
+  private static final int MAX_PEERS = 60;
 
-  private static final ScriptedDnsServer NAMES = new ScriptedDnsServer();
+  private static final ScriptedDnsServer DNS = new ScriptedDnsServer();
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene =
+    fixture =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS
                 + "kaiku.swarm.peerstore.max-peers = "
-                + MOST
+                + MAX_PEERS
                 + "\nkaiku.node.network = kaiku"
                 + "\nkaiku.peers.max-known = 50"
                 + "\nkaiku.swarm.dial.names.allow-private = false"
                 + "\nkaiku.netty.dns.servers = [\"127.0.0.1:"
-                + NAMES.port()
+                + DNS.port()
                 + "\"]");
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
-    NAMES.close();
+    fixture.close();
+    DNS.close();
   }
 
-  /** PS1 by exchange: thousands of peers that do not exist, all of them signed. */
+  /** Sends more than a thousand correctly signed entries of peers that do not exist. */
   @Test
-  void ps1PeersBeyondTheRateAreNotEvenVerified() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
+  void entriesAboveTheRateLimitAreNotVerified() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
       List<byte[]> exchanges = new ArrayList<>();
       for (int i = 0; i < 40; i++) {
         RawProtobuf exchange = RawProtobuf.message();
@@ -74,53 +74,53 @@ class DiscoveryHardeningTest {
         }
         exchanges.add(exchange.toArray());
       }
-      tell(
-          bad,
+      sendExchange(
+          attacker,
           RawProtobuf.message().message(1, entry(HostilePeer.identity(), "kaiku", 1)).toArray());
-      scene.during(
+      fixture.during(
           () -> {
             for (byte[] exchange : exchanges) {
-              tell(bad, exchange);
+              sendExchange(attacker, exchange);
             }
           });
-      counted.roseBy("peers.ignored.rate", 600);
-      assertThat(Poll.done(scene.victim.peers())).hasSizeLessThanOrEqualTo(MOST);
-      assertThat(peers()).contains(scene.friend.id().toString());
-      HardeningFixture.pings(bad);
+      counters.awaitIncrements("peers.ignored.rate", 600);
+      assertThat(Poll.done(fixture.victim.peers())).hasSizeLessThanOrEqualTo(MAX_PEERS);
+      assertThat(peers()).contains(fixture.bystander.id().toString());
+      HardeningFixture.assertPingWorks(attacker);
     }
-    // Those who do not exist are dialed, but not many at once.
-    assertThat(counted.since("dial.failed.ALL_FAILED")).isLessThan(60);
-    scene.during(scene::welcomes);
+    // The fake peers are dialed, but only a few at a time.
+    assertThat(counters.since("dial.failed.ALL_FAILED")).isLessThan(60);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
   @Test
-  void ps1ForgeriesAndOtherNetworksAreIgnored() throws IOException {
-    KamonCounters counted = scene.counting();
+  void forgedEntriesAndOtherNetworksAreIgnored() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     Identity one = HostilePeer.identity();
     Identity other = HostilePeer.identity();
-    try (HostilePeer bad = scene.intruder()) {
+    try (HostilePeer attacker = fixture.connectAttacker()) {
       byte[] record = record(one, 3);
-      byte[] bent = record.clone();
-      bent[bent.length - 3] ^= 1;
-      byte[] card = card(one, "kaiku");
-      byte[] cardOfOther = card(other, "kaiku");
+      byte[] corrupted = record.clone();
+      corrupted[corrupted.length - 3] ^= 1;
+      byte[] metadata = metadata(one, "kaiku");
+      byte[] metadataOfOther = metadata(other, "kaiku");
       RawProtobuf exchange =
           RawProtobuf.message()
-              .message(1, RawProtobuf.message().bytes(1, bent).bytes(2, card))
-              .message(1, RawProtobuf.message().bytes(1, record).bytes(2, cardOfOther))
-              .message(1, RawProtobuf.message().bytes(1, card).bytes(2, record))
+              .message(1, RawProtobuf.message().bytes(1, corrupted).bytes(2, metadata))
+              .message(1, RawProtobuf.message().bytes(1, record).bytes(2, metadataOfOther))
+              .message(1, RawProtobuf.message().bytes(1, metadata).bytes(2, record))
               .message(1, RawProtobuf.message().bytes(1, new byte[0]).bytes(2, new byte[0]))
               .message(1, entry(other, "another network", 3));
-      tell(bad, exchange.toArray());
-      counted.roseBy("peers.ignored.forged", 4);
-      counted.rose("peers.ignored.other_network");
+      sendExchange(attacker, exchange.toArray());
+      counters.awaitIncrements("peers.ignored.forged", 4);
+      counters.awaitIncrement("peers.ignored.other_network");
       assertThat(peers()).doesNotContain(one.peerId().toString(), other.peerId().toString());
     }
   }
 
   @Test
-  void ps1ExchangesThatAreTooMuchAreReset() throws IOException {
-    KamonCounters counted = scene.counting();
+  void oversizedExchangesAreReset() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     RawProtobuf entries = RawProtobuf.message();
     for (int i = 0; i < 33; i++) {
       entries.message(1, RawProtobuf.message().bytes(1, new byte[3]).bytes(2, new byte[3]));
@@ -133,134 +133,138 @@ class DiscoveryHardeningTest {
         RawProtobuf.message().message(1, RawProtobuf.message().bytes(1, new byte[9_000]));
     byte[][] messages = {entries.toArray(), groups.toArray(), large.toArray()};
     for (byte[] message : messages) {
-      try (HostilePeer bad = scene.intruder()) {
+      try (HostilePeer attacker = fixture.connectAttacker()) {
         HostileStream stream =
-            bad.open(HardeningFixture.PEERS).write(RawProtobuf.delimited(message)).finish();
+            attacker.open(HardeningFixture.PEERS).write(RawProtobuf.delimited(message)).finish();
         assertThat(stream.awaitReset()).isEqualTo(VIOLATION);
-        HardeningFixture.pings(bad);
+        HardeningFixture.assertPingWorks(attacker);
       }
     }
-    counted.roseBy("malformed", 3);
-    try (HostilePeer bad = scene.intruder()) {
+    counters.awaitIncrements("malformed", 3);
+    try (HostilePeer attacker = fixture.connectAttacker()) {
       HostileStream stream =
-          bad.open(HardeningFixture.PEERS).write(RawProtobuf.varint((64 << 10) + 1));
+          attacker.open(HardeningFixture.PEERS).write(RawProtobuf.varint((64 << 10) + 1));
       assertThat(stream.awaitReset()).isEqualTo(VIOLATION);
       HostileStream[] silent = new HostileStream[50];
       for (int i = 0; i < silent.length; i++) {
-        silent[i] = bad.propose(HardeningFixture.PEERS);
+        silent[i] = attacker.propose(HardeningFixture.PEERS);
       }
-      Poll.until("all but two are reset", () -> bad.resets() >= 49);
+      Poll.until("all but two are reset", () -> attacker.resets() >= 49);
     }
-    counted.roseBy("requests.refused", 48);
-    scene.during(scene::welcomes);
+    counters.awaitIncrements("requests.refused", 48);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** PS1 by identify: more peers than are kept, with a hundred addresses each. */
+  /** Connects more peers than the peerstore holds, each with a hundred addresses. */
   @Test
-  void ps1PeersThatComeAndGoAreForgotten() throws IOException {
-    for (int i = 0; i < 3 * MOST; i++) {
+  void disconnectedPeersAreEvictedFromThePeerstore() throws IOException {
+    for (int i = 0; i < 3 * MAX_PEERS; i++) {
       RawProtobuf message = RawProtobuf.message();
       for (int port = 1; port <= 100; port++) {
         message.bytes(2, Multiaddr.of("/ip4/1.2.3.4/tcp/" + port).bytes().toArray());
       }
       Identity identity = HostilePeer.identity();
-      try (HostilePeer bad =
+      try (HostilePeer attacker =
           HostilePeer.dial(
-              RawSocket.dial(scene.address()), identity, HostilePeer.identify(message))) {
-        bad.settle();
+              RawSocket.dial(fixture.address()), identity, HostilePeer.identify(message))) {
+        attacker.awaitProcessed();
       }
     }
-    Poll.until("only so many are kept", () -> peers().size() <= MOST);
-    assertThat(peers()).contains(scene.friend.id().toString());
-    scene.during(scene::welcomes);
+    Poll.until("the peerstore is within its limit", () -> peers().size() <= MAX_PEERS);
+    assertThat(peers()).contains(fixture.bystander.id().toString());
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** PS3: a name that stands for 400 addresses by way of 20 names. */
+  /** One name resolves to 400 addresses through 20 further names. */
   @Test
-  void ps3NamesForManyAddressesAreCut() throws IOException {
-    try (CountingListener doors = new CountingListener()) {
-      NAMES.fan("many.example", 20, 20, doors.port());
-      refused("/dnsaddr/many.example");
-      assertThat(doors.opened()).isLessThanOrEqualTo(100);
+  void dnsaddrFanOutIsBounded() throws IOException {
+    try (CountingListener listener = new CountingListener()) {
+      DNS.addFanOut("many.example", 20, 20, listener.port());
+      assertConnectFails("/dnsaddr/many.example");
+      assertThat(listener.accepted()).isLessThanOrEqualTo(100);
     }
   }
 
-  /** PS3: names for names for names, and a name for itself. */
+  /** Tests a long chain of names, and a name that refers to itself. */
   @Test
-  void ps3NamesForNamesEndSoon() {
-    NAMES.chain("deep.example", 40);
-    NAMES.text("self.example", List.of("dnsaddr=/dnsaddr/self.example"));
-    int before = NAMES.asked();
-    refused("/dnsaddr/deep.example");
-    refused("/dnsaddr/self.example");
-    assertThat(NAMES.asked() - before).isLessThan(20);
+  void dnsaddrRecursionIsBounded() {
+    DNS.addChain("deep.example", 40);
+    DNS.addDnsaddr("self.example", List.of("dnsaddr=/dnsaddr/self.example"));
+    int before = DNS.queries();
+    assertConnectFails("/dnsaddr/deep.example");
+    assertConnectFails("/dnsaddr/self.example");
+    assertThat(DNS.queries() - before).isLessThan(20);
   }
 
   /**
-   * PS3: names that a stranger told and that stand for private addresses; and answers that are
-   * none.
+   * A name that a remote peer advertised must not resolve to a private address. One that the
+   * application dials may.
    */
   @Test
-  void ps3PrivateAddressesAndGarbageAreRefused() throws IOException {
-    try (CountingListener doors = new CountingListener()) {
-      String named = "/dns4/inside.example/tcp/" + doors.port();
-      NAMES.text(
-          "inside.example", List.of("dnsaddr=/ip4/127.0.0.1/tcp/" + doors.port(), "nonsense", ""));
-      NAMES.address("inside.example", new byte[] {127, 0, 0, 1});
-      RawProtobuf told = RawProtobuf.message();
+  void privateAndMalformedDnsResponsesAreRejected() throws IOException {
+    try (CountingListener listener = new CountingListener()) {
+      String named = "/dns4/inside.example/tcp/" + listener.port();
+      DNS.addDnsaddr(
+          "inside.example",
+          List.of("dnsaddr=/ip4/127.0.0.1/tcp/" + listener.port(), "nonsense", ""));
+      DNS.addAddress("inside.example", new byte[] {127, 0, 0, 1});
+      RawProtobuf identifyMessage = RawProtobuf.message();
       for (String address :
-          List.of(named, "/dnsaddr/inside.example", "/dns/localhost/tcp/" + doors.port())) {
-        told.bytes(2, Multiaddr.of(address).bytes().toArray());
+          List.of(named, "/dnsaddr/inside.example", "/dns/localhost/tcp/" + listener.port())) {
+        identifyMessage.bytes(2, Multiaddr.of(address).bytes().toArray());
       }
-      Identity stranger = HostilePeer.identity();
-      try (HostilePeer bad =
-          HostilePeer.dial(RawSocket.dial(scene.address()), stranger, HostilePeer.identify(told))) {
-        bad.settle();
-        Poll.until("what it tells is known", () -> tells(stranger, named));
+      Identity remote = HostilePeer.identity();
+      try (HostilePeer attacker =
+          HostilePeer.dial(
+              RawSocket.dial(fixture.address()), remote, HostilePeer.identify(identifyMessage))) {
+        attacker.awaitProcessed();
+        Poll.until("the advertised address is stored", () -> hasAddress(remote, named));
       }
-      Poll.until("it is gone", () -> !isConnected(stranger));
-      assertThatThrownBy(() -> Poll.done(scene.victim.connect(stranger.peerId())))
+      Poll.until("the peer has disconnected", () -> !isConnected(remote));
+      assertThatThrownBy(() -> Poll.done(fixture.victim.connect(remote.peerId())))
           .hasMessageContaining("kaiku.swarm.dial.names.allow-private");
-      assertThat(doors.opened()).isZero();
-      refused(named);
-      Poll.until("what the user says is done", () -> doors.opened() > 0);
+      assertThat(listener.accepted()).isZero();
+      assertConnectFails(named);
+      Poll.until("the application's own dial connects", () -> listener.accepted() > 0);
     }
-    NAMES.garbage("garbage.example");
-    refused("/dns4/garbage.example/tcp/1");
-    scene.during(scene::welcomes);
+    DNS.addMalformed("garbage.example");
+    assertConnectFails("/dns4/garbage.example/tcp/1");
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  private static void refused(String address) {
-    assertThatThrownBy(() -> Poll.done(scene.victim.connect(address)))
+  private static void assertConnectFails(String address) {
+    assertThatThrownBy(() -> Poll.done(fixture.victim.connect(address)))
         .cause()
         .isInstanceOf(KaikuException.class);
   }
 
-  private static boolean tells(Identity who, String address) {
-    return Poll.done(scene.victim.peers()).stream()
-        .filter(peer -> peer.id().equals(who.peerId()))
+  private static boolean hasAddress(Identity identityOfPeer, String address) {
+    return Poll.done(fixture.victim.peers()).stream()
+        .filter(peer -> peer.id().equals(identityOfPeer.peerId()))
         .anyMatch(peer -> peer.addresses().contains(Multiaddr.of(address)));
   }
 
-  private static boolean isConnected(Identity who) {
-    return Poll.done(scene.victim.peers()).stream()
-        .anyMatch(peer -> peer.id().equals(who.peerId()) && peer.connected());
+  private static boolean isConnected(Identity identityOfPeer) {
+    return Poll.done(fixture.victim.peers()).stream()
+        .anyMatch(peer -> peer.id().equals(identityOfPeer.peerId()) && peer.connected());
   }
 
-  private static void tell(HostilePeer bad, byte[] exchange) throws IOException {
+  private static void sendExchange(HostilePeer attacker, byte[] exchange) throws IOException {
     HostileStream stream =
-        bad.open(HardeningFixture.PEERS).write(RawProtobuf.delimited(exchange)).finish();
-    Poll.until("the exchange is taken", stream::isFinished);
+        attacker.open(HardeningFixture.PEERS).write(RawProtobuf.delimited(exchange)).finish();
+    Poll.until("the exchange is processed", stream::isFinished);
   }
 
   private static Set<String> peers() {
     Set<String> ids = new TreeSet<>();
-    Poll.done(scene.victim.peers()).forEach(peer -> ids.add(peer.id().toString()));
+    Poll.done(fixture.victim.peers()).forEach(peer -> ids.add(peer.id().toString()));
     return ids;
   }
 
   private static RawProtobuf entry(Identity identity, String network, long seq) {
-    return RawProtobuf.message().bytes(1, record(identity, seq)).bytes(2, card(identity, network));
+    return RawProtobuf.message()
+        .bytes(1, record(identity, seq))
+        .bytes(2, metadata(identity, network));
   }
 
   private static byte[] record(Identity identity, long seq) {
@@ -270,7 +274,7 @@ class DiscoveryHardeningTest {
         .toArray();
   }
 
-  private static byte[] card(Identity identity, String network) {
+  private static byte[] metadata(Identity identity, String network) {
     return new PeerMetadata(identity.peerId(), 1, network, "nowhere").seal(identity).toArray();
   }
 }

@@ -7,17 +7,17 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.record.PeerRecord;
-import io.kaiku.streams.hostile.bad.CountingListener;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.MemoryUsage;
-import io.kaiku.streams.hostile.bad.RawNoiseHandshake;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
-import io.kaiku.streams.hostile.bad.RawRpc;
-import io.kaiku.streams.hostile.bad.RawSocket;
-import io.kaiku.streams.hostile.bad.RawYamuxFrame;
+import io.kaiku.streams.hostile.harness.CountingListener;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.MemoryUsage;
+import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
+import io.kaiku.streams.hostile.harness.RawRpc;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.hostile.harness.RawYamuxFrame;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
@@ -40,7 +40,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Cases GS that are about bytes and memory; those about routing are simulated elsewhere. */
+/**
+ * Gossipsub's parsing and memory limits against a hostile peer. Attacks on routing are covered by
+ * the router's simulations.
+ */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class GossipsubHardeningTest {
@@ -48,20 +51,20 @@ class GossipsubHardeningTest {
   private static final long SLACK = 24L << 20;
   private static final byte[] DATA = {1, 2, 3};
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
+    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  /** GS1 and DS2: frames that are refused before anything is made of them. */
-  static Stream<Arguments> framesThatAreTooMuch() {
+  /** Returns frames that must be rejected before they are decoded. */
+  static Stream<Arguments> malformedFrames() {
     RawProtobuf groups = RawProtobuf.message();
     RawProtobuf unknown = RawProtobuf.message();
     for (int i = 0; i < 100_000; i++) {
@@ -88,56 +91,58 @@ class GossipsubHardeningTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("framesThatAreTooMuch")
-  void gs1FramesThatAreTooMuchAreRefused(String name, byte[] frame) throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
+  void malformedFrameResetsTheSubstream(String name, byte[] frame) throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
       try {
         stream.write(frame);
-      } catch (HostilePeer.GoneException refused) {
-        // In the middle of it.
+      } catch (HostilePeer.ClosedException closed) {
+        // The reset arrived during the write.
       }
       assertThat(stream.awaitReset()).as(name).isEqualTo(VIOLATION);
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.rose("link.malformed");
+    counters.awaitIncrement("link.malformed");
   }
 
-  /** Whoever goes on with it is disconnected. */
   @Test
-  void gs1WhoSendsNothingElseIsDisconnected() throws IOException {
-    KamonCounters counted = scene.counting();
+  void repeatedMalformedFramesCloseTheConnection() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     long before = MemoryUsage.used();
     byte[] bomb = framed(many(RawRpc.SUBSCRIPTION, 349_525, new byte[1]));
-    try (HostilePeer bad = scene.intruder()) {
-      scene.during(
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      fixture.during(
           () -> {
-            for (int i = 0; i < 20 && !bad.isEnded(); i++) {
+            for (int i = 0; i < 20 && !attacker.isEnded(); i++) {
               try {
-                HostileStream stream = bad.open(HardeningFixture.MESHSUB).write(bomb);
-                Poll.until("it is judged", stream::isFinished);
-              } catch (HostilePeer.GoneException | IOException refused) {
-                // In the middle of it, at first the substream and at last the connection.
+                HostileStream stream = attacker.open(HardeningFixture.MESHSUB).write(bomb);
+                Poll.until("the substream is reset", stream::isFinished);
+              } catch (HostilePeer.ClosedException | IOException closed) {
+                // The substream, or finally the connection, was closed during the write.
               }
             }
           });
-      assertThat(bad.awaitEnd().code()).hasValue(VIOLATION);
+      assertThat(attacker.awaitEnd().code()).hasValue(VIOLATION);
     }
-    counted.roseBy("link.malformed", 3);
-    counted.rose("disconnect.PROTOCOL_VIOLATION");
-    MemoryUsage.isBackTo(before, SLACK);
-    scene.welcomes();
+    counters.awaitIncrements("link.malformed", 3);
+    counters.awaitIncrement("disconnect.PROTOCOL_VIOLATION");
+    MemoryUsage.awaitWithin(before, SLACK);
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** GS2: what is kept of the topics of one peer is bounded, goes with it, and hides no other. */
+  /**
+   * The subscriptions of one peer are bounded, are released when it disconnects, and do not
+   * displace other topics.
+   */
   @Test
-  void gs2TopicsOfOnePeerAreBounded() throws IOException {
-    KamonCounters counted = scene.counting();
+  void topicsOfOnePeerAreBounded() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     long before = MemoryUsage.used();
-    scene.friend.topic("early").join();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
-      scene.during(
+    fixture.bystander.topic("early").join();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
+      fixture.during(
           () -> {
             int topic = 0;
             for (int rpc = 0; rpc < 100; rpc++) {
@@ -148,25 +153,27 @@ class GossipsubHardeningTest {
               stream.write(framed(message.toArray()));
             }
           });
-      bad.settle();
-      counted.roseBy("refused.topic_limit", 90_000);
-      MemoryUsage.isBackTo(before, SLACK);
+      attacker.awaitProcessed();
+      counters.awaitIncrements("refused.topic_limit", 90_000);
+      MemoryUsage.awaitWithin(before, SLACK);
       for (String name : List.of("early", "late")) {
-        Topic topic = scene.victim.topic(name);
-        scene.friend.topic(name).join();
+        Topic topic = fixture.victim.topic(name);
+        fixture.bystander.topic(name).join();
         topic.join();
         Poll.done(topic.ready(1, Duration.ofSeconds(60)));
       }
-      Topic theirs = scene.victim.topic("topic 9999");
-      theirs.join();
-      Poll.until("it was remembered", () -> theirs.peers().peers().contains(bad.id));
+      Topic attackersTopic = fixture.victim.topic("topic 9999");
+      attackersTopic.join();
+      Poll.until(
+          "the earlier subscription is known",
+          () -> attackersTopic.peers().peers().contains(attacker.id));
     }
-    MemoryUsage.isBackTo(before, SLACK);
+    MemoryUsage.awaitWithin(before, SLACK);
   }
 
   @Test
-  void gs6WhoGraftsAgainAndAgainIsGraylisted() throws IOException {
-    KamonCounters counted = scene.counting();
+  void graftFloodGraylistsThePeer() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     RawProtobuf topic = RawProtobuf.message().text(1, HardeningFixture.TOPIC);
     byte[] rpc =
         framed(
@@ -175,26 +182,27 @@ class GossipsubHardeningTest {
                     .message(RawRpc.GRAFT, topic)
                     .message(RawRpc.PRUNE, topic)
                     .toArray()));
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
-      scene.during(() -> stream.write(repeated(rpc, 1_000)));
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
+      fixture.during(() -> stream.write(repeated(rpc, 1_000)));
 
-      counted.rose("refused.graylisted");
+      counters.awaitIncrement("refused.graylisted");
       Poll.until(
-          "its score shows why",
+          "the score has a behaviour penalty",
           () ->
-              scene.victim.router().scores().entrySet().stream()
+              fixture.victim.router().scores().entrySet().stream()
                   .anyMatch(
-                      one -> one.getKey().equals(bad.id) && one.getValue().behaviour() < -2_000));
+                      one ->
+                          one.getKey().equals(attacker.id) && one.getValue().behaviour() < -2_000));
     }
   }
 
   @Test
-  void gs2ChurnIsIgnored() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
-      scene.during(
+  void subscriptionChurnIsIgnored() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
+      fixture.during(
           () -> {
             for (int rpc = 0; rpc < 50; rpc++) {
               RawProtobuf message = RawProtobuf.message();
@@ -204,21 +212,21 @@ class GossipsubHardeningTest {
               stream.write(framed(message.toArray()));
             }
           });
-      counted.rose("refused.churn");
+      counters.awaitIncrement("refused.churn");
     }
   }
 
-  /** GS3, GS4, GS6, GS7, GS8 with every number that overflows something. */
+  /** Floods IHAVE, IWANT, GRAFT and PRUNE, with back-off values that could overflow. */
   @Test
-  void gs3ControlWithoutEndIsBounded() throws IOException {
-    KamonCounters counted = scene.counting();
+  void controlFloodIsBounded() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     long before = MemoryUsage.used();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
       RawProtobuf hello = RawProtobuf.message();
       subscription(hello, true, HardeningFixture.TOPIC);
       stream.write(framed(hello.toArray()));
-      scene.during(
+      fixture.during(
           () -> {
             for (int rpc = 0; rpc < 30; rpc++) {
               RawProtobuf have = RawProtobuf.message().text(1, HardeningFixture.TOPIC);
@@ -239,27 +247,28 @@ class GossipsubHardeningTest {
               stream.write(framed(control(control.toArray())));
             }
           });
-      counted.rose("refused.ihave_flood");
-      counted.rose("refused.iwant_flood");
-      HardeningFixture.pings(bad);
+      counters.awaitIncrement("refused.ihave_flood");
+      counters.awaitIncrement("refused.iwant_flood");
+      HardeningFixture.assertPingWorks(attacker);
     }
-    MemoryUsage.isBackTo(before, SLACK);
+    MemoryUsage.awaitWithin(before, SLACK);
   }
 
   /**
-   * Whoever prunes us may name other peers, but not have us dial addresses of its choice for ever.
+   * A PRUNE may suggest other peers, but must not make the victim dial arbitrary addresses without
+   * limit.
    */
   @Test
-  void gs8WhoNamesPeersCausesFewDials() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (CountingListener doors = new CountingListener();
-        HostilePeer bad = scene.intruder()) {
+  void peerExchangeInPruneCausesFewDials() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (CountingListener listener = new CountingListener();
+        HostilePeer attacker = fixture.connectAttacker()) {
       List<Multiaddr> everywhere =
           IntStream.rangeClosed(1, 100)
-              .mapToObj(host -> Multiaddr.of("/ip4/127.0.2." + host + "/tcp/" + doors.port()))
+              .mapToObj(host -> Multiaddr.of("/ip4/127.0.2." + host + "/tcp/" + listener.port()))
               .toList();
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
-      scene.during(
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
+      fixture.during(
           () -> {
             for (int rpc = 0; rpc < 300; rpc++) {
               Identity one = HostilePeer.identity();
@@ -271,27 +280,30 @@ class GossipsubHardeningTest {
                   RawProtobuf.message().text(1, HardeningFixture.TOPIC).message(2, info);
               stream.write(
                   framed(control(RawProtobuf.message().message(RawRpc.PRUNE, prune).toArray())));
-              bad.settle();
+              attacker.awaitProcessed();
             }
           });
-      counted.roseBy("exchange.too_many", 200);
-      assertThat(doors.opened()).isLessThan(200);
-      HardeningFixture.pings(bad);
+      counters.awaitIncrements("exchange.too_many", 200);
+      assertThat(listener.accepted()).isLessThan(200);
+      HardeningFixture.assertPingWorks(attacker);
     }
   }
 
-  /** Messages of others, of us, of nobody, and the same one a thousand times. */
+  /**
+   * Sends messages with bad signatures, in the victim's name, without an author, and for a topic
+   * that is not joined.
+   */
   @Test
-  void gs1ForgeriesAreRefused() throws IOException {
-    KamonCounters counted = scene.counting();
+  void forgedMessagesAreRejected() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     Identity author = HostilePeer.identity();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
       RawProtobuf rpc = RawProtobuf.message();
       rpc.message(RawRpc.PUBLISH, RawRpc.signed(author, HardeningFixture.TOPIC, 1, DATA, true));
       rpc.message(
           RawRpc.PUBLISH,
-          RawRpc.message(scene.victim.id().bytes().toArray(), HardeningFixture.TOPIC, 2, DATA)
+          RawRpc.message(fixture.victim.id().bytes().toArray(), HardeningFixture.TOPIC, 2, DATA)
               .bytes(5, new byte[64]));
       rpc.message(
           RawRpc.PUBLISH,
@@ -303,90 +315,92 @@ class GossipsubHardeningTest {
         forged.message(
             RawRpc.PUBLISH, RawRpc.signed(author, HardeningFixture.TOPIC, 100 + i, DATA, true));
       }
-      scene.during(() -> stream.write(framed(forged.toArray())));
-      counted.roseBy("refused.forged", 100);
-      counted.rose("refused.our_own");
-      counted.rose("refused.policy");
-      counted.rose("refused.not_joined");
-      HardeningFixture.pings(bad);
+      fixture.during(() -> stream.write(framed(forged.toArray())));
+      counters.awaitIncrements("refused.forged", 100);
+      counters.awaitIncrement("refused.our_own");
+      counters.awaitIncrement("refused.policy");
+      counters.awaitIncrement("refused.not_joined");
+      HardeningFixture.assertPingWorks(attacker);
     }
-    scene.during(scene::welcomes);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** The stream that is opened again and again. */
+  /** The attacker opens its gossipsub substream 10,000 times. */
   @Test
-  void gs1StreamsThatReplaceOneAnotherLeaveNothing() throws IOException {
-    KamonCounters counted = scene.counting();
+  void replacedStreamsLeakNoMemory() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     long before = MemoryUsage.used();
-    try (HostilePeer bad = scene.intruder()) {
+    try (HostilePeer attacker = fixture.connectAttacker()) {
       byte[] nothing =
           RawNoiseHandshake.join(
               RawSocket.line(RawSocket.MULTISTREAM),
               RawSocket.line(HardeningFixture.MESHSUB),
               new byte[64]);
-      scene.during(
+      fixture.during(
           () -> {
             for (int i = 0; i < 10_000; i++) {
-              HostileStream stream = bad.substream();
-              bad.send(RawYamuxFrame.data(RawYamuxFrame.SYN, stream.id, nothing));
+              HostileStream stream = attacker.substream();
+              attacker.send(RawYamuxFrame.data(RawYamuxFrame.SYN, stream.id, nothing));
               if (i % 100 == 99) {
-                bad.settle();
+                attacker.awaitProcessed();
               }
             }
           });
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.roseBy("link.inbound_replaced", 9_000);
-    MemoryUsage.isBackTo(before, SLACK);
+    counters.awaitIncrements("link.inbound_replaced", 9_000);
+    MemoryUsage.awaitWithin(before, SLACK);
   }
 
-  /** GS18: one that subscribes and takes nothing, with a TCP window of zero. */
+  /** The subscriber stops reading, so its TCP window drops to zero. */
   @Test
-  void gs18SlowReadersLoseMessagesAndSlowNobody() throws Exception {
-    KamonCounters counted = scene.counting();
+  void slowReaderLosesMessagesWithoutSlowingOthers() throws Exception {
+    KamonCounters counters = fixture.newCounters();
     long before = MemoryUsage.used();
-    try (HostilePeer slow = stalledSubscriber(scene)) {
-      publishLargeEvents(scene);
-      counted.rose("link.lost.overflow");
-      // Both peers of this process also keep the last events for those who ask for them.
-      MemoryUsage.isBackTo(before, 2 * 70 * (100 << 10) + SLACK);
-      assertThat(scene.victim.topic(HardeningFixture.TOPIC).peers().peers()).contains(slow.id);
+    try (HostilePeer slow = stalledSubscriber(fixture)) {
+      publishLargeEvents(fixture);
+      counters.awaitIncrement("link.lost.overflow");
+      // Both peers in this process also keep recent events in their message caches.
+      MemoryUsage.awaitWithin(before, 2 * 70 * (100 << 10) + SLACK);
+      assertThat(fixture.victim.topic(HardeningFixture.TOPIC).peers().peers()).contains(slow.id);
     }
-    MemoryUsage.isBackTo(before, SLACK);
-    scene.during(scene::welcomes);
+    MemoryUsage.awaitWithin(before, SLACK);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** GS18: the connection is closed when nothing has moved for two keep-alive intervals. */
+  /** The connection is closed after two keep-alive intervals without progress. */
   @Test
-  void gs18SlowReadersAreDisconnected() throws Exception {
-    try (HardeningFixture timed =
+  void slowReaderIsDisconnected() throws Exception {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.keep-alive = 2s")) {
-      KamonCounters counted = timed.counting();
-      try (HostilePeer slow = stalledSubscriber(timed)) {
-        publishLargeEvents(timed);
-        counted.rose("connection.dead");
-        slow.readOn();
+      KamonCounters counters = shortTimeout.newCounters();
+      try (HostilePeer slow = stalledSubscriber(shortTimeout)) {
+        publishLargeEvents(shortTimeout);
+        counters.awaitIncrement("connection.dead");
+        slow.resumeReading();
         slow.awaitEnd();
       }
-      timed.during(timed::welcomes);
+      shortTimeout.during(shortTimeout::assertAcceptsNewPeer);
     }
   }
 
-  private static HostilePeer stalledSubscriber(HardeningFixture scene) throws Exception {
+  private static HostilePeer stalledSubscriber(HardeningFixture fixture) throws Exception {
     CountDownLatch opened = new CountDownLatch(1);
-    Map<String, HostilePeer.Answer> answers =
+    Map<String, HostilePeer.StreamHandler> handlers =
         Map.of(HardeningFixture.MESHSUB, stream -> opened.countDown());
     HostilePeer slow =
         HostilePeer.dial(
-            RawSocket.dialFrom(null, scene.address(), 16 << 10), HostilePeer.identity(), answers);
+            RawSocket.dialFrom(null, fixture.address(), 16 << 10),
+            HostilePeer.identity(),
+            handlers);
     RawProtobuf hello = RawProtobuf.message();
     subscription(hello, true, HardeningFixture.TOPIC);
     slow.open(HardeningFixture.MESHSUB).write(framed(hello.toArray()));
     assertThat(opened.await(60, TimeUnit.SECONDS)).isTrue();
     Poll.until(
-        "it is a peer of the topic",
-        () -> scene.victim.topic(HardeningFixture.TOPIC).peers().peers().contains(slow.id));
+        "the slow peer has subscribed",
+        () -> fixture.victim.topic(HardeningFixture.TOPIC).peers().peers().contains(slow.id));
     slow.stopReading();
     return slow;
   }
@@ -394,14 +408,14 @@ class GossipsubHardeningTest {
   /**
    * Publishes 70 events of 100 KiB, each after the well-behaved peer has received the one before.
    */
-  private static void publishLargeEvents(HardeningFixture scene) throws Exception {
-    scene.quietly(
+  private static void publishLargeEvents(HardeningFixture fixture) throws Exception {
+    fixture.withUncheckedTopic(
         () -> {
           List<CompletionStage<?>> published = new ArrayList<>();
           for (int i = 0; i < 70; i++) {
             Bytes event = Bytes.wrap(new byte[(100 << 10) + i]);
-            published.add(scene.victim.topic(HardeningFixture.TOPIC).publish(event));
-            scene.awaitAtFriend(event);
+            published.add(fixture.victim.topic(HardeningFixture.TOPIC).publish(event));
+            fixture.awaitAtBystander(event);
           }
           published.forEach(Poll::done);
         });

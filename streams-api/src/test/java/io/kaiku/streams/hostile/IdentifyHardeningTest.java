@@ -8,14 +8,14 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.record.PeerRecord;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.MemoryUsage;
-import io.kaiku.streams.hostile.bad.RawNoiseHandshake;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
-import io.kaiku.streams.hostile.bad.RawSocket;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.MemoryUsage;
+import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
+import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Cases ID: identify and identify/push. */
+/** Identify and identify/push against a hostile peer. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class IdentifyHardeningTest {
@@ -44,51 +44,50 @@ class IdentifyHardeningTest {
   private static final int AGENT = 6;
   private static final int RECORD = 8;
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
+    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  /** ID1: an answer without end. */
   @Test
-  void id1AnswersWithoutEndAreReset() throws IOException {
-    KamonCounters counted = scene.counting();
+  void endlessResponseIsReset() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     long before = MemoryUsage.used();
-    List<HostileStream> asked = new ArrayList<>();
+    List<HostileStream> requests = new ArrayList<>();
     byte[] message =
         RawProtobuf.delimited(RawProtobuf.message().text(AGENT, "x".repeat(8_000)).toArray());
-    Map<String, HostilePeer.Answer> endless =
+    Map<String, HostilePeer.StreamHandler> endless =
         Map.of(
             HardeningFixture.ID,
             stream -> {
-              asked.add(stream);
+              requests.add(stream);
               while (true) {
                 stream.write(message);
               }
             });
-    try (HostilePeer bad =
-        HostilePeer.dial(RawSocket.dial(scene.address()), HostilePeer.identity(), endless)) {
-      scene.during(
+    try (HostilePeer attacker =
+        HostilePeer.dial(RawSocket.dial(fixture.address()), HostilePeer.identity(), endless)) {
+      fixture.during(
           () -> {
-            Poll.until("it is asked", () -> !asked.isEmpty());
-            assertThat(asked.getFirst().awaitReset()).isEqualTo(VIOLATION);
+            Poll.until("the identify request arrives", () -> !requests.isEmpty());
+            assertThat(requests.getFirst().awaitReset()).isEqualTo(VIOLATION);
           });
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.rose("identify.unanswered");
-    MemoryUsage.isBackTo(before, 24L << 20);
+    counters.awaitIncrement("identify.unanswered");
+    MemoryUsage.awaitWithin(before, 24L << 20);
   }
 
-  /** ID1 for pushes: too many messages, a message too long, and lengths that cannot be. */
+  /** The pushes have too many messages, an oversized message, or an impossible length. */
   @Test
-  void id1PushesWithoutEndAreReset() throws IOException {
+  void oversizedPushesAreReset() throws IOException {
     byte[] small = RawProtobuf.delimited(RawProtobuf.message().text(AGENT, "x").toArray());
     byte[] large =
         RawProtobuf.delimited(RawProtobuf.message().text(AGENT, "x".repeat(9_000)).toArray());
@@ -102,20 +101,19 @@ class IdentifyHardeningTest {
       RawProtobuf.varint(-1)
     };
     for (byte[] push : endless) {
-      KamonCounters counted = scene.counting();
-      try (HostilePeer bad = scene.intruder()) {
-        HostileStream stream = bad.open(HardeningFixture.PUSH).write(push);
+      KamonCounters counters = fixture.newCounters();
+      try (HostilePeer attacker = fixture.connectAttacker()) {
+        HostileStream stream = attacker.open(HardeningFixture.PUSH).write(push);
         assertThat(stream.awaitReset()).isEqualTo(VIOLATION);
-        HardeningFixture.pings(bad);
+        HardeningFixture.assertPingWorks(attacker);
       }
-      counted.rose("requests.failed");
+      counters.awaitIncrement("requests.failed");
     }
   }
 
-  /** ID2: what is kept of one peer is bounded in number and length. */
   @Test
-  void id2ListsAreCut() throws IOException {
-    KamonCounters counted = scene.counting();
+  void listsAndStringsAreTruncated() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     List<RawProtobuf> messages = new ArrayList<>();
     int n = 0;
     for (int i = 0; i < 7; i++) {
@@ -130,119 +128,133 @@ class IdentifyHardeningTest {
     }
     messages.add(
         RawProtobuf.message().text(PROTOCOL, "/" + "x".repeat(300)).text(AGENT, "\u202eevil\n"));
-    try (HostilePeer bad = identified(messages.toArray(RawProtobuf[]::new))) {
-      counted.rose("identify.ignored.entries");
-      Poll.until("it is known", () -> isKnown(bad) && !known(bad).protocols().isEmpty());
-      RemotePeer known = known(bad);
+    try (HostilePeer attacker = identified(messages.toArray(RawProtobuf[]::new))) {
+      counters.awaitIncrement("identify.ignored.entries");
+      Poll.until(
+          "the identify response is stored",
+          () -> isKnown(attacker) && !known(attacker).protocols().isEmpty());
+      RemotePeer known = known(attacker);
       assertThat(known.protocols()).hasSizeLessThanOrEqualTo(1_024).hasSizeGreaterThan(900);
       assertThat(known.addresses()).hasSizeLessThanOrEqualTo(100);
       assertThat(known.protocols()).allMatch(protocol -> protocol.length() <= 256);
       assertThat(known.labels().agentVersion()).doesNotContain("\n", "\u202e");
     }
-    try (HostilePeer bad = identified(RawProtobuf.message().text(AGENT, "x".repeat(8_000)))) {
+    try (HostilePeer attacker = identified(RawProtobuf.message().text(AGENT, "x".repeat(8_000)))) {
       Poll.until(
-          "it is known", () -> isKnown(bad) && !known(bad).labels().agentVersion().isEmpty());
-      assertThat(known(bad).labels().agentVersion()).hasSizeLessThanOrEqualTo(256);
+          "the identify response is stored",
+          () -> isKnown(attacker) && !known(attacker).labels().agentVersion().isEmpty());
+      assertThat(known(attacker).labels().agentVersion()).hasSizeLessThanOrEqualTo(256);
     }
-    scene.during(scene::welcomes);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** ID3: who one is was proved below; what others say of one, they do not say here. */
+  /**
+   * The handshake has authenticated the peer, so it cannot send keys, records or addresses of
+   * another one.
+   */
   @Test
-  void id3KeysAndRecordsOfOthersAreIgnored() throws IOException {
-    KamonCounters counted = scene.counting();
-    Identity victimOfLies = HostilePeer.identity();
+  void keysAndRecordsOfOtherPeersAreIgnored() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    Identity impersonated = HostilePeer.identity();
     Multiaddr trap = Multiaddr.of("/ip4/9.9.9.9/tcp/9");
     byte[] foreign =
-        new PeerRecord(victimOfLies.peerId(), 9, List.of(trap))
-            .seal(victimOfLies)
+        new PeerRecord(impersonated.peerId(), 9, List.of(trap))
+            .seal(impersonated)
             .encoded()
             .toArray();
     Identity liar = HostilePeer.identity();
     byte[] forged = new PeerRecord(liar.peerId(), 9, List.of(trap)).seal(liar).encoded().toArray();
     forged[forged.length - 1] ^= 1;
-    String address = trap + "/p2p/" + victimOfLies.peerId();
+    String address = trap + "/p2p/" + impersonated.peerId();
     RawProtobuf lies =
         RawProtobuf.message()
-            .bytes(KEY, victimOfLies.publicKey().encoded().toArray())
+            .bytes(KEY, impersonated.publicKey().encoded().toArray())
             .bytes(RECORD, foreign)
             .bytes(ADDRESS, Multiaddr.of(address).bytes().toArray())
             .text(PROTOCOL, "/still/heard/0");
-    RawProtobuf bent = RawProtobuf.message().bytes(RECORD, forged).text(PROTOCOL, "/still/heard/1");
-    List<RawProtobuf> messages = List.of(lies, bent);
+    RawProtobuf corrupted =
+        RawProtobuf.message().bytes(RECORD, forged).text(PROTOCOL, "/still/heard/1");
+    List<RawProtobuf> messages = List.of(lies, corrupted);
     for (int i = 0; i < messages.size(); i++) {
-      String heard = "/still/heard/" + i;
-      try (HostilePeer bad = dial(liar, messages.get(i))) {
+      String protocol = "/still/heard/" + i;
+      try (HostilePeer attacker = dial(liar, messages.get(i))) {
         Poll.until(
-            "the rest is heard", () -> isKnown(bad) && known(bad).protocols().contains(heard));
-        assertThat(known(bad).addresses()).doesNotContain(trap);
+            "the valid fields are stored",
+            () -> isKnown(attacker) && known(attacker).protocols().contains(protocol));
+        assertThat(known(attacker).addresses()).doesNotContain(trap);
       }
-      Poll.until("it is gone", () -> isGone(liar));
+      Poll.until("the peer has disconnected", () -> isDisconnected(liar));
     }
-    assertThat(Poll.done(scene.victim.peers()))
-        .filteredOn(peer -> peer.id().equals(victimOfLies.peerId()))
+    assertThat(Poll.done(fixture.victim.peers()))
+        .filteredOn(peer -> peer.id().equals(impersonated.peerId()))
         .isEmpty();
-    counted.rose("identify.ignored.wrong_public_key");
-    counted.rose("identify.ignored.other_peers_address");
-    counted.roseBy("identify.ignored.bad_record", 2);
+    counters.awaitIncrement("identify.ignored.wrong_public_key");
+    counters.awaitIncrement("identify.ignored.other_peers_address");
+    counters.awaitIncrements("identify.ignored.bad_record", 2);
   }
 
   @Test
-  void id3OlderRecordsAreIgnored() throws IOException {
-    KamonCounters counted = scene.counting();
+  void olderRecordsAreIgnored() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     Identity identity = HostilePeer.identity();
-    try (HostilePeer bad = dial(identity, record(identity, 7, "/ip4/7.7.7.7/tcp/7"))) {
-      Poll.until("it is known", () -> addresses(bad).contains("/ip4/7.7.7.7/tcp/7"));
-      push(bad, record(identity, 6, "/ip4/6.6.6.6/tcp/6"));
-      counted.rose("identify.ignored.old_record");
-      assertThat(addresses(bad)).doesNotContain("/ip4/6.6.6.6/tcp/6");
-      push(bad, record(identity, 8, "/ip4/8.8.8.8/tcp/8"));
-      Poll.until("the newer one is heard", () -> addresses(bad).contains("/ip4/8.8.8.8/tcp/8"));
+    try (HostilePeer attacker = dial(identity, record(identity, 7, "/ip4/7.7.7.7/tcp/7"))) {
+      Poll.until(
+          "the identify response is stored",
+          () -> addresses(attacker).contains("/ip4/7.7.7.7/tcp/7"));
+      push(attacker, record(identity, 6, "/ip4/6.6.6.6/tcp/6"));
+      counters.awaitIncrement("identify.ignored.old_record");
+      assertThat(addresses(attacker)).doesNotContain("/ip4/6.6.6.6/tcp/6");
+      push(attacker, record(identity, 8, "/ip4/8.8.8.8/tcp/8"));
+      Poll.until(
+          "the newer record is stored", () -> addresses(attacker).contains("/ip4/8.8.8.8/tcp/8"));
     }
   }
 
-  /** ID4: pushes beyond the rate are read and forgotten; those at a time beyond the bound reset. */
+  /**
+   * Pushes above the rate limit are read and discarded. Those above the concurrency limit are
+   * reset.
+   */
   @Test
-  void id4PushesAreLimitedInRate() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad =
+  void pushesAreRateLimited() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker =
         identified(RawProtobuf.message().text(PROTOCOL, HardeningFixture.PUSH))) {
-      scene.during(
+      fixture.during(
           () -> {
             for (int i = 0; i < 300; i++) {
-              push(bad, RawProtobuf.message().text(AGENT, "push " + i));
+              push(attacker, RawProtobuf.message().text(AGENT, "push " + i));
             }
           });
-      counted.roseBy("identify.ignored.push_rate", 280);
+      counters.awaitIncrements("identify.ignored.push_rate", 280);
       for (int i = 0; i < 100; i++) {
-        bad.propose(HardeningFixture.PUSH);
+        attacker.propose(HardeningFixture.PUSH);
       }
-      Poll.until("most are reset", () -> bad.resets() >= 96);
-      HardeningFixture.pings(bad);
+      Poll.until("most are reset", () -> attacker.resets() >= 96);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.roseBy("requests.refused", 96);
+    counters.awaitIncrements("requests.refused", 96);
   }
 
   @Test
-  void id4QueriesAreBoundedAtATime() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      bad.stopReading();
+  void concurrentRequestsAreBounded() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      attacker.stopReading();
       for (int i = 0; i < 100; i++) {
-        bad.propose(HardeningFixture.ID);
+        attacker.propose(HardeningFixture.ID);
       }
-      bad.readOn();
-      Poll.until("each is answered or reset", () -> counted.since("in.asked.Who") > 0);
-      bad.settle();
-      counted.rose("requests.refused");
+      attacker.resumeReading();
+      Poll.until("a request is processed", () -> counters.since("in.asked.Who") > 0);
+      attacker.awaitProcessed();
+      counters.awaitIncrement("requests.refused");
     }
-    scene.during(scene::welcomes);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** ID5: three observers agree on a lie, however often each repeats it. */
+  /** Three observers cannot establish a false address, however often each repeats it. */
   @Test
-  void id5FewLiarsAreNotBelieved() throws IOException {
-    KamonCounters counted = scene.counting();
+  void observedAddressNeedsFourObservers() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     Multiaddr lie = Multiaddr.of("/ip4/198.51.100.7/tcp/4001".replace("198.51.100", "93.184.216"));
     List<HostilePeer> liars = new ArrayList<>();
     try {
@@ -251,17 +263,16 @@ class IdentifyHardeningTest {
           liars.add(observer(host, lie));
         }
       }
-      counted.roseBy("observed.COUNTED", 18);
+      counters.awaitIncrements("observed.COUNTED", 18);
       assertThat(advertised()).doesNotContain(lie);
-      // The fourth makes it true; so the other three were heard.
+      // A fourth observer establishes it, which proves that the first three were counted.
       liars.add(observer(5, lie));
-      Poll.until("four are believed", () -> advertised().contains(lie));
+      Poll.until("the address is advertised", () -> advertised().contains(lie));
     } finally {
       liars.forEach(HostilePeer::close);
     }
   }
 
-  /** ID5: what nobody could reach is never advertised, however many say so. */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -277,8 +288,8 @@ class IdentifyHardeningTest {
         "/dns4/victim.example/tcp/4001",
         "/ip4/93.184.216.34",
       })
-  void id5AddressesThatCannotBeAreNotBelieved(String text) throws IOException {
-    KamonCounters counted = scene.counting();
+  void implausibleObservedAddressIsNeverAdvertised(String text) throws IOException {
+    KamonCounters counters = fixture.newCounters();
     Multiaddr lie = Multiaddr.of(text);
     List<HostilePeer> liars = new ArrayList<>();
     try {
@@ -286,58 +297,64 @@ class IdentifyHardeningTest {
         liars.add(observer(host, lie));
       }
       Poll.until(
-          "all were heard",
-          () -> counted.since("observed.NOT_PUBLIC") + counted.since("observed.OTHER_KIND") >= 6);
+          "all observations are counted",
+          () -> counters.since("observed.NOT_PUBLIC") + counters.since("observed.OTHER_KIND") >= 6);
       assertThat(advertised()).doesNotContain(lie);
     } finally {
       liars.forEach(HostilePeer::close);
     }
   }
 
-  /** DS2: groups in groups, unknown fields, single fields many times; all of it within 64 KiB. */
+  /**
+   * The messages have nested groups, unknown fields or wrong wire types, and stay within the size
+   * limit.
+   */
   @Test
-  void ds2MessagesAreScannedBeforeTheyAreDecoded() throws IOException {
+  void messagesAreScannedBeforeDecoding() throws IOException {
     RawProtobuf groups = RawProtobuf.message();
     for (int i = 0; i < 8_000; i++) {
       groups.tag(9, 3);
     }
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = identified(groups)) {
-      counted.rose("malformed");
-      HardeningFixture.pings(bad);
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = identified(groups)) {
+      counters.awaitIncrement("malformed");
+      HardeningFixture.assertPingWorks(attacker);
     }
     RawProtobuf odd =
         RawProtobuf.message().number(77, 7).text(PROTOCOL, "/odd").number(PROTOCOL, 3);
-    try (HostilePeer bad = identified(odd)) {
-      counted.roseBy("malformed", 2);
-      HardeningFixture.pings(bad);
+    try (HostilePeer attacker = identified(odd)) {
+      counters.awaitIncrements("malformed", 2);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    scene.during(scene::welcomes);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
   private static HostilePeer identified(RawProtobuf... messages) throws IOException {
     return HostilePeer.dial(
-        RawSocket.dial(scene.address()), HostilePeer.identity(), HostilePeer.identify(messages));
+        RawSocket.dial(fixture.address()), HostilePeer.identity(), HostilePeer.identify(messages));
   }
 
   private static HostilePeer dial(Identity identity, RawProtobuf message) throws IOException {
     return HostilePeer.dial(
-        RawSocket.dial(scene.address()), identity, HostilePeer.identify(message));
+        RawSocket.dial(fixture.address()), identity, HostilePeer.identify(message));
   }
 
   private static HostilePeer observer(int host, Multiaddr claim) throws IOException {
     InetAddress from = InetAddress.getByAddress(new byte[] {127, 0, 0, (byte) host});
     RawProtobuf message = RawProtobuf.message().bytes(OBSERVED, claim.bytes().toArray());
     return HostilePeer.dial(
-        RawSocket.dialFrom(from, scene.address(), 0),
+        RawSocket.dialFrom(from, fixture.address(), 0),
         HostilePeer.identity(),
         HostilePeer.identify(message));
   }
 
-  private static void push(HostilePeer bad, RawProtobuf message) throws IOException {
+  private static void push(HostilePeer attacker, RawProtobuf message) throws IOException {
     HostileStream stream =
-        bad.open(HardeningFixture.PUSH).write(RawProtobuf.delimited(message.toArray())).finish();
-    Poll.until("the push is over", stream::isFinished);
+        attacker
+            .open(HardeningFixture.PUSH)
+            .write(RawProtobuf.delimited(message.toArray()))
+            .finish();
+    Poll.until("the push is processed", stream::isFinished);
   }
 
   private static RawProtobuf record(Identity identity, long seq, String address) {
@@ -345,36 +362,36 @@ class IdentifyHardeningTest {
     return RawProtobuf.message().bytes(RECORD, record.seal(identity).encoded().toArray());
   }
 
-  private static Optional<RemotePeer> find(HostilePeer bad) {
-    return Poll.done(scene.victim.peers()).stream()
-        .filter(peer -> peer.id().equals(bad.id))
+  private static Optional<RemotePeer> find(HostilePeer attacker) {
+    return Poll.done(fixture.victim.peers()).stream()
+        .filter(peer -> peer.id().equals(attacker.id))
         .findFirst();
   }
 
-  private static boolean isKnown(HostilePeer bad) {
-    return find(bad).isPresent();
+  private static boolean isKnown(HostilePeer attacker) {
+    return find(attacker).isPresent();
   }
 
-  private static RemotePeer known(HostilePeer bad) {
-    return find(bad).orElseThrow();
+  private static RemotePeer known(HostilePeer attacker) {
+    return find(attacker).orElseThrow();
   }
 
-  private static List<String> addresses(HostilePeer bad) {
-    if (!isKnown(bad)) {
+  private static List<String> addresses(HostilePeer attacker) {
+    if (!isKnown(attacker)) {
       return List.of();
     }
-    return known(bad).addresses().stream().map(a -> a.withoutPeerId().toString()).toList();
+    return known(attacker).addresses().stream().map(a -> a.withoutPeerId().toString()).toList();
   }
 
-  private static boolean isGone(Identity identity) {
-    return Poll.done(scene.victim.peers()).stream()
+  private static boolean isDisconnected(Identity identity) {
+    return Poll.done(fixture.victim.peers()).stream()
         .noneMatch(peer -> peer.id().equals(identity.peerId()) && peer.connected());
   }
 
-  /** What the victim tells of itself. */
+  /** Returns the addresses in the victim's identify response. */
   private static List<Multiaddr> advertised() {
-    try (HostilePeer asker = scene.intruder()) {
-      byte[] message = asker.open(HardeningFixture.ID).readDelimited();
+    try (HostilePeer client = fixture.connectAttacker()) {
+      byte[] message = client.open(HardeningFixture.ID).readDelimited();
       List<Multiaddr> addresses = new ArrayList<>();
       for (byte[] encoded : RawProtobuf.fields(message, ADDRESS)) {
         addresses.add(Multiaddr.fromBytes(Bytes.wrap(encoded)).withoutPeerId());

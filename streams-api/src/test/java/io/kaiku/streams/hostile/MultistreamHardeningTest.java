@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.RawNoiseHandshake;
-import io.kaiku.streams.hostile.bad.RawSocket;
-import io.kaiku.streams.hostile.bad.RawYamuxFrame;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.hostile.harness.RawYamuxFrame;
 import io.kaiku.streams.testing.Poll;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -27,26 +27,28 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Cases MS: multistream-select, before and after the connection is secured. */
+/** Multistream-select against a hostile peer, before and after the connection is secured. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class MultistreamHardeningTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int NEGOTIATION = (int) ErrorCode.PROTOCOL_NEGOTIATION_FAILED.value();
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
+    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  /** MS1, MS2: impossible lengths, empty lines, no newline, newlines inside, no UTF-8. */
+  /**
+   * The lines have an impossible length, are empty, lack or contain a newline, or are not UTF-8.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -61,14 +63,14 @@ class MultistreamHardeningTest {
         "04fffefd0a",
         "010a",
       })
-  void ms1LinesThatCannotBeCloseTheConnection(String hex) throws IOException {
-    KamonCounters counted = scene.counting();
-    try (RawSocket wire = RawSocket.dial(scene.address())) {
+  void malformedLineClosesTheConnection(String hex) throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (RawSocket wire = RawSocket.dial(fixture.address())) {
       wire.write(RawSocket.line(RawSocket.MULTISTREAM), HexFormat.of().parseHex(hex));
       wire.readToEnd();
     }
-    counted.rose("upgrade.malformed_negotiation");
-    scene.during(scene::welcomes);
+    counters.awaitIncrement("upgrade.malformed_negotiation");
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
   @ParameterizedTest
@@ -81,48 +83,48 @@ class MultistreamHardeningTest {
         "05610a62630a",
         "04fffefd0a",
       })
-  void ms2LinesThatCannotBeResetTheSubstream(String hex) throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.substream();
+  void malformedLineResetsTheSubstream(String hex) throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.substream();
       byte[] line = HexFormat.of().parseHex(hex);
-      bad.send(
+      attacker.send(
           RawYamuxFrame.data(
               RawYamuxFrame.SYN,
               stream.id,
               RawNoiseHandshake.join(RawSocket.line(RawSocket.MULTISTREAM), line)));
       assertThat(stream.awaitReset()).isEqualTo(VIOLATION);
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.rose("substream.malformed_negotiation");
+    counters.awaitIncrement("substream.malformed_negotiation");
   }
 
   @Test
-  void ms2AnotherHeaderClosesTheConnection() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (RawSocket wire = RawSocket.dial(scene.address())) {
+  void wrongHeaderClosesTheConnection() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (RawSocket wire = RawSocket.dial(fixture.address())) {
       wire.write(RawSocket.line("/multistream/0.1.0"), RawSocket.line(RawSocket.NOISE));
       wire.readToEnd();
     }
-    try (RawSocket wire = RawSocket.dial(scene.address())) {
+    try (RawSocket wire = RawSocket.dial(fixture.address())) {
       wire.write(
           "GET / HTTP/1.1\r\nHost: a.name.of.such.a.length.that.it.fills.the.line.example\r\nAccept: */*\r\n\r\n"
               .getBytes(java.nio.charset.StandardCharsets.UTF_8));
       wire.readToEnd();
     }
-    counted.roseBy("upgrade.malformed_negotiation", 2);
+    counters.awaitIncrements("upgrade.malformed_negotiation", 2);
   }
 
-  /** MS3 of one connection; of thousands, see ConnectionsHostileTest. */
+  /** Tests single connections. {@link ConnectionHardeningTest} tests a thousand. */
   @Test
-  void ms3WhoDripsIsClosedAtTheDeadline() throws IOException {
-    try (HardeningFixture timed =
+  void slowConnectionNegotiationTimesOut() throws IOException {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.upgrade = 3s")) {
-      KamonCounters counted = timed.counting();
-      try (RawSocket silent = RawSocket.dial(timed.address());
-          RawSocket dripping = RawSocket.dial(timed.address())) {
-        timed.during(
+      KamonCounters counters = shortTimeout.newCounters();
+      try (RawSocket silent = RawSocket.dial(shortTimeout.address());
+          RawSocket dripping = RawSocket.dial(shortTimeout.address())) {
+        shortTimeout.during(
             () -> {
               Thread drip =
                   Thread.ofVirtual()
@@ -131,10 +133,10 @@ class MultistreamHardeningTest {
                             try {
                               for (byte one : RawSocket.line(RawSocket.MULTISTREAM)) {
                                 dripping.write(new byte[] {one});
-                                Poll.until("a while", new Countdown(20));
+                                Poll.until("a short pause has passed", new Countdown(20));
                               }
                             } catch (IOException closed) {
-                              // As it must be.
+                              // Expected: the victim has closed the connection.
                             }
                           });
               silent.readToEnd();
@@ -142,23 +144,23 @@ class MultistreamHardeningTest {
               drip.join();
             });
       }
-      counted.roseBy("upgrade.timeout", 2);
-      timed.welcomes();
+      counters.awaitIncrements("upgrade.timeout", 2);
+      shortTimeout.assertAcceptsNewPeer();
     }
   }
 
-  /** A substream on which nothing is proposed. */
+  /** The attacker opens substreams and never completes a proposal. */
   @Test
-  void ms3WhoDripsOnSubstreamsLosesThem() throws IOException {
-    try (HardeningFixture timed =
+  void slowSubstreamNegotiationTimesOut() throws IOException {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.negotiation = 2s")) {
-      KamonCounters counted = timed.counting();
-      try (HostilePeer bad = timed.intruder()) {
+      KamonCounters counters = shortTimeout.newCounters();
+      try (HostilePeer attacker = shortTimeout.connectAttacker()) {
         HostileStream[] streams = new HostileStream[100];
         for (int i = 0; i < streams.length; i++) {
-          streams[i] = bad.substream();
-          bad.send(
+          streams[i] = attacker.substream();
+          attacker.send(
               RawYamuxFrame.data(
                   RawYamuxFrame.SYN,
                   streams[i].id,
@@ -167,57 +169,57 @@ class MultistreamHardeningTest {
         for (HostileStream stream : streams) {
           assertThat(stream.awaitReset()).isEqualTo(NEGOTIATION);
         }
-        HardeningFixture.pings(bad);
+        HardeningFixture.assertPingWorks(attacker);
       }
-      counted.roseBy("substream.negotiation_timeout", 100);
+      counters.awaitIncrements("substream.negotiation_timeout", 100);
     }
   }
 
   @Test
-  void ms4ProposalsOfOneSubstreamAreBounded() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.substream();
+  void proposalsOnASubstreamAreBounded() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.substream();
       ByteArrayOutputStream proposals = new ByteArrayOutputStream();
       proposals.writeBytes(RawSocket.line(RawSocket.MULTISTREAM));
       for (int i = 0; i < 10_000; i++) {
         proposals.writeBytes(RawSocket.line("/unknown/" + i));
       }
       byte[] all = proposals.toByteArray();
-      bad.send(RawYamuxFrame.data(RawYamuxFrame.SYN, stream.id, Arrays.copyOf(all, 100)));
+      attacker.send(RawYamuxFrame.data(RawYamuxFrame.SYN, stream.id, Arrays.copyOf(all, 100)));
       stream.write(Arrays.copyOfRange(all, 100, all.length));
       assertThat(stream.awaitReset()).isEqualTo(NEGOTIATION);
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.rose("substream.too_many_proposals");
-    counted.roseBy("substream.unknown_protocol", 32);
-    assertThat(counted.since("substream.unknown_protocol")).isLessThan(100);
+    counters.awaitIncrement("substream.too_many_proposals");
+    counters.awaitIncrements("substream.unknown_protocol", 32);
+    assertThat(counters.since("substream.unknown_protocol")).isLessThan(100);
   }
 
-  /** The same before the handshake, where each proposal is of a security protocol. */
+  /** Before the handshake, each proposal names a security protocol. */
   @Test
-  void ms4ProposalsOfOneConnectionAreBounded() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (RawSocket wire = RawSocket.dial(scene.address())) {
+  void proposalsOnAConnectionAreBounded() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (RawSocket wire = RawSocket.dial(fixture.address())) {
       wire.write(RawSocket.line(RawSocket.MULTISTREAM));
       try {
         for (int i = 0; i < 10_000; i++) {
           wire.write(RawSocket.line("/tls/" + i));
         }
       } catch (IOException closed) {
-        // As it must be.
+        // Expected: the victim has closed the connection.
       }
       wire.readToEnd();
     }
-    counted.rose("upgrade.too_many_proposals");
+    counters.awaitIncrement("upgrade.too_many_proposals");
   }
 
-  /** `ls` is of the old days; what it costs is bounded as a proposal is. */
+  /** The obsolete {@code ls} request counts as a proposal. */
   @Test
-  void ms4ListsAreBounded() throws IOException {
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.substream();
-      bad.send(
+  void lsRequestsAreBounded() throws IOException {
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.substream();
+      attacker.send(
           RawYamuxFrame.data(RawYamuxFrame.SYN, stream.id, RawSocket.line(RawSocket.MULTISTREAM)));
       byte[] many = new byte[4 * 2_000];
       byte[] ls = RawSocket.line("ls");
@@ -226,52 +228,52 @@ class MultistreamHardeningTest {
       }
       stream.write(many);
       assertThat(stream.awaitReset()).isEqualTo(NEGOTIATION);
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
   }
 
-  /** MS6: one that knows no security protocol gets none of our bytes in clear. */
+  /** A peer that supports no security protocol receives no application data in clear. */
   @Test
-  void ms6NoSecurityIsNoConnection() throws Exception {
-    KamonCounters counted = scene.counting();
+  void dialFailsWithoutACommonSecurityProtocol() throws Exception {
+    KamonCounters counters = fixture.newCounters();
     try (ServerSocket listening = new ServerSocket(0, 8, InetAddress.getLoopbackAddress())) {
-      var dial = scene.victim.connect("/ip4/127.0.0.1/tcp/" + listening.getLocalPort());
+      var dial = fixture.victim.connect("/ip4/127.0.0.1/tcp/" + listening.getLocalPort());
       try (RawSocket wire = new RawSocket(listening.accept())) {
         wire.expect(RawSocket.MULTISTREAM);
         wire.expect(RawSocket.NOISE);
         wire.write(RawSocket.line(RawSocket.MULTISTREAM), RawSocket.line("na"));
         byte[] rest = wire.readToEnd();
-        // Message 1 of Noise, which rides with the proposal, and nothing after it.
+        // Only the first Noise message, which is sent together with the proposal.
         assertThat(rest.length).isLessThanOrEqualTo(2 + 32);
       }
-      listening.accept().close(); // the second attempt, which proposes the other protocols
+      listening.accept().close(); // The second attempt proposes the other protocols.
       Assertions.assertThatThrownBy(() -> Poll.done(dial))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class);
     }
-    counted.rose("upgrade.no_common_protocol");
+    counters.awaitIncrement("upgrade.no_common_protocol");
   }
 
-  /** A peer that takes no proposal keeps its connection. */
+  /** The connection stays open. */
   @Test
-  void ms6NaToEveryProposalIsAFailure() throws Exception {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      var opened = scene.victim.open(bad.id, "/hostile/a", "/hostile/b");
+  void openFailsIfEveryProposalIsRejected() throws Exception {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      var opened = fixture.victim.open(attacker.id, "/hostile/a", "/hostile/b");
       Assertions.assertThatThrownBy(() -> Poll.done(opened))
           .cause()
           .isInstanceOf(KaikuException.SubstreamFailed.class);
-      HardeningFixture.pings(bad);
+      HardeningFixture.assertPingWorks(attacker);
     }
-    counted.rose("connection.opened.INBOUND");
+    counters.awaitIncrement("connection.opened.INBOUND");
   }
 
-  /** True after so many looks. */
+  /** A condition that becomes true after a number of polls. */
   private static final class Countdown implements java.util.function.BooleanSupplier {
     private int left;
 
-    Countdown(int looks) {
-      left = looks;
+    Countdown(int polls) {
+      left = polls;
     }
 
     @Override

@@ -11,13 +11,13 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.MemoryUsage;
-import io.kaiku.streams.hostile.bad.RawNoiseHandshake;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
-import io.kaiku.streams.hostile.bad.RawSocket;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.MemoryUsage;
+import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
+import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -38,143 +38,152 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Cases NO: the security handshake, from both sides, and what comes after it. */
+/**
+ * The Noise handshake in both roles, and the transport messages after it, against a hostile peer.
+ */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class NoiseHardeningTest {
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
+    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  /** What a bad initiator sends in place of its third message. */
+  /** Creates the hostile peer's next handshake message. */
   @FunctionalInterface
-  private interface Third {
-    byte[] of(RawNoiseHandshake xx);
+  private interface MessageFactory {
+    byte[] of(RawNoiseHandshake noise);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 31, 33, 96, 65_535})
-  void no1FirstMessagesOfAnotherSizeCloseTheConnection(int size) throws IOException {
-    KamonCounters counted = scene.counting();
-    try (RawSocket wire = RawSocket.dial(scene.address()).agreeOnNoise()) {
+  void firstMessageOfTheWrongSizeClosesTheConnection(int size) throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (RawSocket wire = RawSocket.dial(fixture.address()).negotiateNoise()) {
       wire.writeMessage(new byte[size]);
       wire.readToEnd();
     }
-    // Zeros are a point of low order, if they are long enough to be a point.
-    counted.rose(size < 32 ? "upgrade.malformed_handshake" : anyHandshakeFault(counted));
-    scene.welcomes();
+    // Zeros are a low-order point if they are long enough to be a key.
+    counters.awaitIncrement(
+        size < 32 ? "upgrade.malformed_handshake" : anyHandshakeFault(counters));
+    fixture.assertAcceptsNewPeer();
   }
 
-  private static String anyHandshakeFault(KamonCounters counted) {
+  private static String anyHandshakeFault(KamonCounters counters) {
     Poll.until(
         "a fault is counted",
         () ->
-            counted.since("upgrade.malformed_handshake") + counted.since("upgrade.low_order_point")
+            counters.since("upgrade.malformed_handshake")
+                    + counters.since("upgrade.low_order_point")
                 > 0);
-    return counted.since("upgrade.low_order_point") > 0
+    return counters.since("upgrade.low_order_point") > 0
         ? "upgrade.low_order_point"
         : "upgrade.malformed_handshake";
   }
 
   /** A message that is announced and never sent costs only the bytes that have arrived. */
   @Test
-  void no1IncompleteMessagesHoldLittleMemory() throws IOException {
+  void incompleteMessagesHoldLittleMemory() throws IOException {
     long before = MemoryUsage.used();
-    RawSocket[] wires = sendIncompleteMessages(scene);
+    RawSocket[] wires = sendIncompleteMessages(fixture);
     try {
-      MemoryUsage.isBackTo(before, wires.length * 48_000L);
+      MemoryUsage.awaitWithin(before, wires.length * 48_000L);
     } finally {
       Arrays.stream(wires).forEach(RawSocket::close);
     }
   }
 
   @Test
-  void no1MessagesThatNeverComeEndAtTheDeadline() throws IOException {
-    try (HardeningFixture timed =
+  void incompleteMessagesTimeOut() throws IOException {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.upgrade = 3s")) {
-      KamonCounters counted = timed.counting();
-      RawSocket[] wires = sendIncompleteMessages(timed);
-      timed.during(
+      KamonCounters counters = shortTimeout.newCounters();
+      RawSocket[] wires = sendIncompleteMessages(shortTimeout);
+      shortTimeout.during(
           () -> {
             for (RawSocket wire : wires) {
               wire.readToEnd();
               wire.close();
             }
           });
-      counted.roseBy("upgrade.timeout", wires.length);
-      timed.welcomes();
+      counters.awaitIncrements("upgrade.timeout", wires.length);
+      shortTimeout.assertAcceptsNewPeer();
     }
   }
 
-  private static RawSocket[] sendIncompleteMessages(HardeningFixture scene) throws IOException {
+  private static RawSocket[] sendIncompleteMessages(HardeningFixture fixture) throws IOException {
     RawSocket[] wires = new RawSocket[100];
     for (int i = 0; i < wires.length; i++) {
-      wires[i] = RawSocket.dial(scene.address()).agreeOnNoise();
+      wires[i] = RawSocket.dial(fixture.address()).negotiateNoise();
       wires[i].writeMessage(new RawNoiseHandshake().first()).readMessage();
       wires[i].write(RawSocket.u16(4_096), new byte[1]);
     }
     return wires;
   }
 
-  /** NO2, third message: each byte of it counts. */
+  /** Flips a bit in each part of the message. */
   @Test
-  void no2ThirdMessagesAreNotBent() throws IOException {
+  void corruptedThirdMessageIsRejected() throws IOException {
     for (int at : new int[] {0, 31, 47, 48, 100, -1}) {
-      refused(
-          "upgrade.forged_record", xx -> flipped(xx.third(xx.payload(HostilePeer.identity())), at));
+      assertThirdRejected(
+          "upgrade.forged_record",
+          noise -> flipped(noise.third(noise.payload(HostilePeer.identity())), at));
     }
-    refused("upgrade.malformed_handshake", xx -> new byte[0]);
-    refused("upgrade.malformed_handshake", xx -> new byte[20]);
-    scene.welcomes();
+    assertThirdRejected("upgrade.malformed_handshake", noise -> new byte[0]);
+    assertThirdRejected("upgrade.malformed_handshake", noise -> new byte[20]);
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** NO2, second message, when we dial. */
+  /** The victim is the initiator. */
   @Test
-  void no2SecondMessagesAreNotBent() throws Exception {
+  void corruptedSecondMessageIsRejected() throws Exception {
     for (int at : new int[] {0, 31, 32, 79, 80, -1}) {
-      KamonCounters counted = scene.counting();
-      answered(xx -> flipped(xx.second(xx.payload(HostilePeer.identity())), at));
+      KamonCounters counters = fixture.newCounters();
+      assertSecondRejected(
+          noise -> flipped(noise.second(noise.payload(HostilePeer.identity())), at));
       Poll.until(
-          "it is counted",
+          "the failure is counted",
           () ->
-              counted.since("upgrade.forged_record") + counted.since("upgrade.low_order_point")
+              counters.since("upgrade.forged_record") + counters.since("upgrade.low_order_point")
                   > 0);
     }
   }
 
   @Test
-  void no2RecordsAreNotBent() throws IOException {
+  void corruptedTransportMessageClosesTheConnection() throws IOException {
     for (int at : new int[] {0, 5, -1}) {
-      KamonCounters counted = scene.counting();
-      try (HostilePeer bad = scene.intruder()) {
-        HardeningFixture.pings(bad);
+      KamonCounters counters = fixture.newCounters();
+      try (HostilePeer attacker = fixture.connectAttacker()) {
+        HardeningFixture.assertPingWorks(attacker);
         byte[] garbage = new byte[40];
         garbage[Math.floorMod(at, garbage.length)] = 1;
-        bad.wire.writeMessage(garbage);
-        bad.awaitEnd();
+        attacker.wire.writeMessage(garbage);
+        attacker.awaitEnd();
       }
-      counted.rose("connection.forged_record");
-      counted.rose("connection.closed.PROTOCOL_VIOLATION");
+      counters.awaitIncrement("connection.forged_record");
+      counters.awaitIncrement("connection.closed.PROTOCOL_VIOLATION");
     }
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
-      bad.wire.writeMessage(new byte[15]);
-      bad.awaitEnd();
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      attacker.wire.writeMessage(new byte[15]);
+      attacker.awaitEnd();
     }
-    counted.rose("connection.malformed_record");
-    scene.during(scene::welcomes);
+    counters.awaitIncrement("connection.malformed_record");
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** NO3 as an ephemeral and as a static key; the points are of RFC 7748 and Wycheproof. */
+  /**
+   * Uses each point as an ephemeral and as a static key. The points are from RFC 7748 and
+   * Wycheproof.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -186,59 +195,63 @@ class NoiseHardeningTest {
         "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
         "eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
       })
-  void no3PointsOfLowOrderAreRefused(String hex) throws Exception {
+  void lowOrderPointsAreRejected(String hex) throws Exception {
     byte[] point = HexFormat.of().parseHex(hex);
-    KamonCounters counted = scene.counting();
-    try (RawSocket wire = RawSocket.dial(scene.address()).agreeOnNoise()) {
+    KamonCounters counters = fixture.newCounters();
+    try (RawSocket wire = RawSocket.dial(fixture.address()).negotiateNoise()) {
       wire.writeMessage(point);
       assertThat(wire.readToEnd()).isEmpty();
     }
-    counted.rose("upgrade.low_order_point");
-    refused(
+    counters.awaitIncrement("upgrade.low_order_point");
+    assertThirdRejected(
         "upgrade.low_order_point",
-        xx -> xx.thirdOfLowOrder(point, xx.payload(HostilePeer.identity())));
-    answered(xx -> RawNoiseHandshake.join(point, new byte[200]));
-    counted.roseBy("upgrade.low_order_point", 3);
+        noise -> noise.thirdOfLowOrder(point, noise.payload(HostilePeer.identity())));
+    assertSecondRejected(noise -> RawNoiseHandshake.join(point, new byte[200]));
+    counters.awaitIncrements("upgrade.low_order_point", 3);
   }
 
-  /** NO4: a static key that another identity signed, or that was signed without its prefix. */
+  /** The static key is signed by another identity, with the wrong prefix, or not at all. */
   @Test
-  void no4SignaturesOfOthersAreRefused() throws IOException {
+  void invalidStaticKeySignaturesAreRejected() throws IOException {
     Identity one = HostilePeer.identity();
     Identity other = HostilePeer.identity();
     byte[] key = one.publicKey().encoded().toArray();
-    refused(
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx ->
-            xx.third(
-                RawNoiseHandshake.payload(key, xx.signature(other, "noise-libp2p-static-key:"))));
-    refused(
+        noise ->
+            noise.third(
+                RawNoiseHandshake.payload(
+                    key, noise.signature(other, "noise-libp2p-static-key:"))));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key, xx.signature(one, ""))));
-    refused(
+        noise -> noise.third(RawNoiseHandshake.payload(key, noise.signature(one, ""))));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key, xx.signature(one, "libp2p-tls-handshake:"))));
-    refused("upgrade.bad_identity", xx -> xx.third(RawNoiseHandshake.payload(key, new byte[64])));
-    refused(
+        noise ->
+            noise.third(
+                RawNoiseHandshake.payload(key, noise.signature(one, "libp2p-tls-handshake:"))));
+    assertThirdRejected(
+        "upgrade.bad_identity", noise -> noise.third(RawNoiseHandshake.payload(key, new byte[64])));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx ->
-            xx.third(
+        noise ->
+            noise.third(
                 RawNoiseHandshake.payload(
                     key, new RawNoiseHandshake().signature(one, "noise-libp2p-static-key:"))));
-    scene.welcomes();
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** NO5: who answers is not who was dialed; the address is as good as ever for who is there. */
+  /** The failure does not prevent a dial to the peer that really is at the address. */
   @Test
-  void no5AnotherPeerIsNoConnection() throws Exception {
+  void peerIdMismatchFailsTheDial() throws Exception {
     Identity actual = HostilePeer.identity();
     PeerId expected = HostilePeer.identity().peerId();
-    KamonCounters counted = scene.counting();
+    KamonCounters counters = fixture.newCounters();
     try (ServerSocket listening = new ServerSocket(0, 8, InetAddress.getLoopbackAddress())) {
       String address = "/ip4/127.0.0.1/tcp/" + listening.getLocalPort();
-      var wrong = scene.victim.connect(address + "/p2p/" + expected);
+      var wrong = fixture.victim.connect(address + "/p2p/" + expected);
       try (RawSocket wire = new RawSocket(listening.accept())) {
-        handshake(wire, xx -> xx.second(xx.payload(actual)));
+        handshake(wire, noise -> noise.second(noise.payload(actual)));
         wire.readToEnd();
       }
       assertThatThrownBy(() -> Poll.done(wrong))
@@ -246,55 +259,53 @@ class NoiseHardeningTest {
           .isInstanceOf(KaikuException.class)
           .hasMessageContaining(actual.peerId().toString());
 
-      var right = scene.victim.connect(address + "/p2p/" + actual.peerId());
+      var right = fixture.victim.connect(address + "/p2p/" + actual.peerId());
       try (HostilePeer peer = HostilePeer.accept(new RawSocket(listening.accept()), actual)) {
         assertThat(Poll.done(right)).isEqualTo(actual.peerId());
-        HardeningFixture.pings(peer);
+        HardeningFixture.assertPingWorks(peer);
       }
     }
-    counted.rose("upgrade.peer_id_mismatch");
-    counted.rose("dial.wrong_peer");
+    counters.awaitIncrement("upgrade.peer_id_mismatch");
+    counters.awaitIncrement("dial.wrong_peer");
   }
 
-  /** NO6: keys that cost too much, or are none; and odd ones that are fine. */
+  /** Rejects weak, expensive and malformed keys, but accepts a valid key with a leading zero. */
   @Test
-  void no6KeysOfOtherSizesAndTypesAreRefused() throws Exception {
+  void keysOfUnsupportedSizeOrTypeAreRejected() throws Exception {
     SplittableRandom random = new SplittableRandom(6);
     for (int bits : new int[] {1_024, 16_384}) {
       byte[] spki = rsa(bits, random);
-      refused(
+      assertThirdRejected(
           bits < 2_048 ? "upgrade.bad_identity" : "upgrade.malformed_handshake",
-          xx -> xx.third(RawNoiseHandshake.payload(key(0, spki), new byte[bits / 8])));
+          noise -> noise.third(RawNoiseHandshake.payload(key(0, spki), new byte[bits / 8])));
     }
-    refused(
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key(4, new byte[32]), new byte[64])));
-    refused(
+        noise -> noise.third(RawNoiseHandshake.payload(key(4, new byte[32]), new byte[64])));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key(1, new byte[31]), new byte[64])));
-    refused(
+        noise -> noise.third(RawNoiseHandshake.payload(key(1, new byte[31]), new byte[64])));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key(1, new byte[32]), new byte[64])));
-    refused(
+        noise -> noise.third(RawNoiseHandshake.payload(key(1, new byte[32]), new byte[64])));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key(2, new byte[33]), new byte[70])));
-    refused(
+        noise -> noise.third(RawNoiseHandshake.payload(key(2, new byte[33]), new byte[70])));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(key(3, new byte[91]), new byte[70])));
-    refused(
+        noise -> noise.third(RawNoiseHandshake.payload(key(3, new byte[91]), new byte[70])));
+    assertThirdRejected(
         "upgrade.bad_identity",
-        xx -> xx.third(RawNoiseHandshake.payload(new byte[0], new byte[0])));
+        noise -> noise.third(RawNoiseHandshake.payload(new byte[0], new byte[0])));
     try (HostilePeer peer =
-        HostilePeer.dial(RawSocket.dial(scene.address()), leadingZero(random))) {
-      HardeningFixture.pings(peer);
+        HostilePeer.dial(RawSocket.dial(fixture.address()), leadingZero(random))) {
+      HardeningFixture.assertPingWorks(peer);
     }
   }
 
-  /**
-   * DS2 in the identity payload: groups in groups, unknown fields, and one field a thousand times.
-   */
+  /** The payloads have nested groups, unknown fields, or one field thousands of times. */
   @Test
-  void no6PayloadsAreScannedBeforeTheyAreDecoded() throws IOException {
+  void payloadsAreScannedBeforeDecoding() throws IOException {
     RawProtobuf groups = RawProtobuf.message();
     RawProtobuf unknown = RawProtobuf.message();
     RawProtobuf repeated = RawProtobuf.message();
@@ -306,32 +317,32 @@ class NoiseHardeningTest {
       repeated.bytes(4, new byte[2]);
     }
     for (RawProtobuf payload : new RawProtobuf[] {groups, unknown, repeated}) {
-      KamonCounters counted = scene.counting();
-      try (RawSocket wire = RawSocket.dial(scene.address()).agreeOnNoise()) {
-        third(wire, xx -> xx.third(payload.toArray()));
+      KamonCounters counters = fixture.newCounters();
+      try (RawSocket wire = RawSocket.dial(fixture.address()).negotiateNoise()) {
+        third(wire, noise -> noise.third(payload.toArray()));
         wire.readToEnd();
       }
       Poll.until(
-          "it is counted",
+          "the failure is counted",
           () ->
-              counted.since("upgrade.bad_identity") + counted.since("upgrade.malformed_handshake")
+              counters.since("upgrade.bad_identity") + counters.since("upgrade.malformed_handshake")
                   > 0);
     }
-    scene.during(scene::welcomes);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** Whoever has connected to himself has met nobody; nor does one with a stolen key. */
+  /** This also applies to another process with the same key. */
   @Test
-  void no5OurselvesAreNoPeer() {
-    for (Multiaddr own : List.of(scene.address(), scene.address().withoutPeerId())) {
-      assertThatThrownBy(() -> Poll.done(scene.victim.connect(own)))
+  void connectionToTheOwnPeerIdIsRejected() {
+    for (Multiaddr own : List.of(fixture.address(), fixture.address().withoutPeerId())) {
+      assertThatThrownBy(() -> Poll.done(fixture.victim.connect(own)))
           .cause()
           .isInstanceOf(KaikuException.class)
           .hasMessageContaining("this peer itself");
     }
-    assertThat(Poll.done(scene.victim.peers()))
+    assertThat(Poll.done(fixture.victim.peers()))
         .extracting(RemotePeer::id)
-        .doesNotContain(scene.victim.id());
+        .doesNotContain(fixture.victim.id());
 
     Identity key = Identity.generate(KeyType.ED25519, new SecureRandom());
     try (Peer owner = Peer.builder().identity(key).listen("127.0.0.1:0").startBlocking();
@@ -341,29 +352,32 @@ class NoiseHardeningTest {
           .hasMessageContaining("another process with the same key");
       assertThat(Poll.done(owner.peers())).isEmpty();
     }
-    scene.during(scene::welcomes);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  private static void refused(String counter, Third third) throws IOException {
-    KamonCounters counted = scene.counting();
-    try (RawSocket wire = RawSocket.dial(scene.address()).agreeOnNoise()) {
+  private static void assertThirdRejected(String counter, MessageFactory third) throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (RawSocket wire = RawSocket.dial(fixture.address()).negotiateNoise()) {
       third(wire, third);
       wire.readToEnd();
     }
-    counted.rose(counter);
+    counters.awaitIncrement(counter);
   }
 
-  private static void third(RawSocket wire, Third third) throws IOException {
-    RawNoiseHandshake xx = new RawNoiseHandshake();
-    wire.writeMessage(xx.first());
-    xx.readSecond(wire.readMessage());
-    wire.writeMessage(third.of(xx));
+  private static void third(RawSocket wire, MessageFactory third) throws IOException {
+    RawNoiseHandshake noise = new RawNoiseHandshake();
+    wire.writeMessage(noise.first());
+    noise.readSecond(wire.readMessage());
+    wire.writeMessage(third.of(noise));
   }
 
-  /** Lets the victim dial somebody whose second message is this one; it must fail. */
-  private static void answered(Third second) throws Exception {
+  /**
+   * Makes the victim dial a responder that sends this second message, and checks that the dial
+   * fails.
+   */
+  private static void assertSecondRejected(MessageFactory second) throws Exception {
     try (ServerSocket listening = new ServerSocket(0, 8, InetAddress.getLoopbackAddress())) {
-      var dial = scene.victim.connect("/ip4/127.0.0.1/tcp/" + listening.getLocalPort());
+      var dial = fixture.victim.connect("/ip4/127.0.0.1/tcp/" + listening.getLocalPort());
       try (RawSocket wire = new RawSocket(listening.accept())) {
         handshake(wire, second);
         wire.readToEnd();
@@ -374,19 +388,19 @@ class NoiseHardeningTest {
     }
   }
 
-  private static void handshake(RawSocket wire, Third second) throws IOException {
+  private static void handshake(RawSocket wire, MessageFactory second) throws IOException {
     wire.expect(RawSocket.MULTISTREAM);
     wire.expect(RawSocket.NOISE);
     wire.write(RawSocket.line(RawSocket.MULTISTREAM), RawSocket.line(RawSocket.NOISE));
-    RawNoiseHandshake xx = new RawNoiseHandshake();
-    xx.readFirst(wire.readMessage());
-    wire.writeMessage(second.of(xx));
+    RawNoiseHandshake noise = new RawNoiseHandshake();
+    noise.readFirst(wire.readMessage());
+    wire.writeMessage(second.of(noise));
   }
 
   private static byte[] flipped(byte[] message, int at) {
-    byte[] bent = message.clone();
-    bent[Math.floorMod(at, bent.length)] ^= 4;
-    return bent;
+    byte[] corrupted = message.clone();
+    corrupted[Math.floorMod(at, corrupted.length)] ^= 4;
+    return corrupted;
   }
 
   private static byte[] key(int type, byte[] data) {
@@ -402,7 +416,7 @@ class NoiseHardeningTest {
     return KeyFactory.getInstance("RSA").generatePublic(spec).getEncoded();
   }
 
-  /** An identity whose public key begins with a zero byte. */
+  /** Returns an identity whose public key starts with a zero byte. */
   private static Identity leadingZero(SplittableRandom random) {
     byte[] seed = new byte[32];
     while (true) {

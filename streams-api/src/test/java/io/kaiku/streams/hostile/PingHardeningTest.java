@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.PingResult;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.KamonCounters;
-import io.kaiku.streams.hostile.bad.MemoryUsage;
-import io.kaiku.streams.hostile.bad.RawNoiseHandshake;
-import io.kaiku.streams.hostile.bad.RawSocket;
-import io.kaiku.streams.hostile.bad.RawYamuxFrame;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.hostile.harness.MemoryUsage;
+import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.hostile.harness.RawYamuxFrame;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.time.Duration;
@@ -26,48 +26,48 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Cases PI: ping. */
+/** Ping against a hostile peer. */
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class PingHardeningTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
 
-  private static HardeningFixture scene;
+  private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
-    scene =
+    fixture =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.ping { deadline = 1s, serve.idle = 3m }");
   }
 
   @AfterAll
   static void stop() {
-    scene.close();
+    fixture.close();
   }
 
-  /** PI1, as an asker: pings of 31 and of 33 bytes. */
+  /** The attacker sends pings whose size is not a multiple of 32 bytes. */
   @Test
-  void pi1PingsOfAnotherSizeAreReset() throws IOException {
-    KamonCounters counted = scene.counting();
+  void pingOfTheWrongSizeIsReset() throws IOException {
+    KamonCounters counters = fixture.newCounters();
     for (int size : new int[] {1, 31, 33, 65}) {
-      try (HostilePeer bad = scene.intruder()) {
-        HostileStream stream = bad.open(HardeningFixture.PING).write(new byte[size]);
+      try (HostilePeer attacker = fixture.connectAttacker()) {
+        HostileStream stream = attacker.open(HardeningFixture.PING).write(new byte[size]);
         assertThat(stream.read(size / 32 * 32)).hasSize(size / 32 * 32);
         stream.finish();
         assertThat(stream.awaitReset()).isEqualTo(VIOLATION);
-        HardeningFixture.pings(bad);
+        HardeningFixture.assertPingWorks(attacker);
       }
     }
-    counted.roseBy("ping.malformed", 4);
+    counters.awaitIncrements("ping.malformed", 4);
   }
 
-  /** PI1, as the one who is asked: wrong, short, long and no answers. */
+  /** The attacker sends wrong, short, long or no responses. */
   @Test
-  void pi1WrongEchoesAreFailures() throws IOException {
-    KamonCounters counted = scene.counting();
-    List<HostilePeer.Answer> answers =
+  void wrongResponsesAreFailures() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    List<HostilePeer.StreamHandler> handlers =
         List.of(
             stream -> stream.write(flipped(stream.read(32))),
             stream -> stream.write(java.util.Arrays.copyOf(stream.read(32), 31)).finish(),
@@ -75,38 +75,38 @@ class PingHardeningTest {
             stream -> stream.write(new byte[200_000]),
             stream -> stream.read(32),
             HostileStream::reset);
-    for (HostilePeer.Answer answer : answers) {
+    for (HostilePeer.StreamHandler handler : handlers) {
       Queue<PingResult> results = new ConcurrentLinkedQueue<>();
-      try (HostilePeer bad =
+      try (HostilePeer attacker =
           HostilePeer.dial(
-              RawSocket.dial(scene.address()),
+              RawSocket.dial(fixture.address()),
               HostilePeer.identity(),
-              Map.of(HardeningFixture.PING, answer))) {
-        bad.settle();
-        Poll.done(scene.victim.ping(bad.id, 2, Duration.ZERO, results::add));
+              Map.of(HardeningFixture.PING, handler))) {
+        attacker.awaitProcessed();
+        Poll.done(fixture.victim.ping(attacker.id, 2, Duration.ZERO, results::add));
         assertThat(results).hasSize(2).anyMatch(PingResult.Failed.class::isInstance);
-        HardeningFixture.pings(bad);
+        HardeningFixture.assertPingWorks(attacker);
       }
     }
-    counted.roseBy("ping.failed", 6);
-    scene.during(scene::welcomes);
+    counters.awaitIncrements("ping.failed", 6);
+    fixture.during(fixture::assertAcceptsNewPeer);
   }
 
-  /** PI2: 64 substreams to ping on; two are served, and however much comes on them, nobody else. */
+  /** Opens 64 ping substreams. A flood on the two that are served does not affect other peers. */
   @Test
-  void pi2FloodsOnManySubstreamsAreTwoSubstreams() throws IOException {
-    KamonCounters counted = scene.counting();
-    try (HostilePeer bad = scene.intruder()) {
+  void onlyTwoSubstreamsPerPeerAreServed() throws IOException {
+    KamonCounters counters = fixture.newCounters();
+    try (HostilePeer attacker = fixture.connectAttacker()) {
       List<HostileStream> streams = new ArrayList<>();
       for (int i = 0; i < 64; i++) {
-        streams.add(bad.propose(HardeningFixture.PING));
+        streams.add(attacker.propose(HardeningFixture.PING));
       }
-      Poll.until("62 are reset", () -> bad.resets() >= 62);
+      Poll.until("62 are reset", () -> attacker.resets() >= 62);
       List<HostileStream> served = streams.stream().filter(stream -> !stream.isReset()).toList();
       assertThat(served).hasSize(2);
       streams.removeAll(served);
       streams.forEach(stream -> assertThat(stream.awaitReset()).isEqualTo(LIMIT));
-      scene.during(
+      fixture.during(
           () -> {
             for (HostileStream stream : served) {
               stream.readLine();
@@ -117,35 +117,34 @@ class PingHardeningTest {
               }
             }
           });
-      bad.settle();
-      assertThat(bad.resets()).isEqualTo(62);
+      attacker.awaitProcessed();
+      assertThat(attacker.resets()).isEqualTo(62);
     }
-    counted.roseBy("ping.refused", 62);
+    counters.awaitIncrements("ping.refused", 62);
   }
 
-  /** A flood whose echoes are not read stops by its own window. */
   @Test
-  void pi2FloodsThatNobodyReadsStopThemselves() throws IOException {
+  void unreadFloodIsStoppedByFlowControl() throws IOException {
     long before = MemoryUsage.used();
-    try (HostilePeer bad = scene.intruder()) {
-      HostileStream stream = bad.open(HardeningFixture.PING);
-      bad.stopReading();
-      scene.during(() -> bad.flood(RawYamuxFrame.data(0, stream.id, new byte[240_000]).encoded()));
-      MemoryUsage.isBackTo(before, 24L << 20);
+    try (HostilePeer attacker = fixture.connectAttacker()) {
+      HostileStream stream = attacker.open(HardeningFixture.PING);
+      attacker.stopReading();
+      fixture.during(
+          () -> attacker.flood(RawYamuxFrame.data(0, stream.id, new byte[240_000]).encoded()));
+      MemoryUsage.awaitWithin(before, 24L << 20);
     }
-    scene.welcomes();
+    fixture.assertAcceptsNewPeer();
   }
 
-  /** Silence is not for ever. */
   @Test
-  void pi2SilentSubstreamsAreReset() throws IOException {
-    try (HardeningFixture timed =
+  void idleSubstreamIsReset() throws IOException {
+    try (HardeningFixture shortTimeout =
         HardeningFixture.start(HardeningFixture.NO_TIMEOUTS + "kaiku.ping.serve.idle = 2s")) {
-      try (HostilePeer bad = timed.intruder()) {
-        HostileStream silent = bad.open(HardeningFixture.PING);
+      try (HostilePeer attacker = shortTimeout.connectAttacker()) {
+        HostileStream silent = attacker.open(HardeningFixture.PING);
         silent.write(new byte[5]);
         assertThat(silent.awaitReset()).isZero();
-        HardeningFixture.pings(bad);
+        HardeningFixture.assertPingWorks(attacker);
       }
     }
   }

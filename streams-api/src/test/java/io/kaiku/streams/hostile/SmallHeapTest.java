@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.streams.hostile.bad.HardeningFixture;
-import io.kaiku.streams.hostile.bad.HostilePeer;
-import io.kaiku.streams.hostile.bad.HostileStream;
-import io.kaiku.streams.hostile.bad.RawProtobuf;
-import io.kaiku.streams.hostile.bad.RawRpc;
-import io.kaiku.streams.hostile.bad.RawSocket;
-import io.kaiku.streams.hostile.bad.RawYamuxFrame;
-import io.kaiku.streams.hostile.bad.SmallHeapPeer;
+import io.kaiku.streams.hostile.harness.HardeningFixture;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.HostileStream;
+import io.kaiku.streams.hostile.harness.RawProtobuf;
+import io.kaiku.streams.hostile.harness.RawRpc;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.hostile.harness.RawYamuxFrame;
+import io.kaiku.streams.hostile.harness.SmallHeapPeer;
 import io.kaiku.streams.testing.Poll;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -33,8 +33,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A peer with a heap of 96 MiB, and several that each do what one connection is allowed to, all at
- * once: what all may hold together is bounded, too. A peer that runs out of memory exits.
+ * Several peers each use all that one connection may, against a peer with a 96 MiB heap, to show
+ * that the total is bounded too. The victim exits if it runs out of memory.
  */
 @Tag("system")
 class SmallHeapTest {
@@ -45,8 +45,8 @@ class SmallHeapTest {
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
 
   private static Process process;
-  private static BufferedReader said;
-  private static OutputStream asks;
+  private static BufferedReader victimOutput;
+  private static OutputStream victimInput;
   private static Multiaddr address;
 
   @BeforeAll
@@ -63,72 +63,72 @@ class SmallHeapTest {
                 "kaiku.netty.deadlines { linger = 200ms, keep-alive = 3m }")
             .redirectError(Redirect.INHERIT)
             .start();
-    said =
+    victimOutput =
         new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8));
-    asks = process.getOutputStream();
-    address = Multiaddr.parse(said.readLine());
+    victimInput = process.getOutputStream();
+    address = Multiaddr.parse(victimOutput.readLine());
   }
 
   @AfterAll
   static void stop() throws Exception {
-    asks.close();
+    victimInput.close();
     assertThat(process.waitFor()).isZero();
   }
 
   @Test
-  void whatAllPeersTogetherLeaveUnreadIsBounded() throws Exception {
+  void unreadInboundDataIsBounded() throws Exception {
     long before = heap();
     List<HostilePeer> peers = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      HostilePeer bad = HostilePeer.dial(address);
-      peers.add(bad);
+      HostilePeer attacker = HostilePeer.dial(address);
+      peers.add(attacker);
       for (int stream = 0; stream < STREAMS; stream++) {
-        fill(bad, SmallHeapPeer.STALL);
+        fill(attacker, SmallHeapPeer.STALL);
       }
     }
-    staysUp(peers, before);
-    assertThat(peers).allMatch(bad -> bad.resets() > 0);
-    ended(peers, before);
+    assertStillServes(peers, before);
+    assertThat(peers).allMatch(attacker -> attacker.resets() > 0);
+    closeAndAwaitHeap(peers, before);
   }
 
   @Test
-  void whatAllPeersTogetherWillNotTakeIsBounded() throws Exception {
+  void unsentOutboundDataIsBounded() throws Exception {
     long before = heap();
     List<HostilePeer> peers = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      HostilePeer bad = HostilePeer.dial(address);
-      peers.add(bad);
-      bad.stopReading();
+      HostilePeer attacker = HostilePeer.dial(address);
+      peers.add(attacker);
+      attacker.stopReading();
       for (int stream = 0; stream < STREAMS; stream++) {
-        fill(bad, HardeningFixture.ECHO);
+        fill(attacker, HardeningFixture.ECHO);
       }
     }
-    staysUp(peers, before);
-    ended(peers, before);
+    assertStillServes(peers, before);
+    closeAndAwaitHeap(peers, before);
   }
 
   @Test
-  void whatComesBeforeAProtocolIsBounded() throws Exception {
+  void dataBeforeNegotiationIsBounded() throws Exception {
     long before = heap();
     List<HostilePeer> peers = new ArrayList<>();
     for (int i = 0; i < PEERS; i++) {
-      HostilePeer bad = HostilePeer.dial(address);
-      peers.add(bad);
+      HostilePeer attacker = HostilePeer.dial(address);
+      peers.add(attacker);
       for (int stream = 0; stream < 2 * STREAMS; stream++) {
-        HostileStream silent = bad.substream();
-        bad.flood(RawYamuxFrame.update(RawYamuxFrame.SYN, silent.id, 0).encoded());
+        HostileStream silent = attacker.substream();
+        attacker.flood(RawYamuxFrame.update(RawYamuxFrame.SYN, silent.id, 0).encoded());
       }
       for (int stream = 0; stream < 2 * STREAMS; stream++) {
-        bad.flood(RawYamuxFrame.data(0, 1 + 2 * stream, new byte[WINDOW]).encoded());
+        attacker.flood(RawYamuxFrame.data(0, 1 + 2 * stream, new byte[WINDOW]).encoded());
       }
     }
-    staysUp(peers, before);
-    ended(peers, before);
+    assertStillServes(peers, before);
+    closeAndAwaitHeap(peers, before);
   }
 
-  /** Events of sound signature, as fast as they come: what is cached and waits is bounded. */
+  /** Floods correctly signed events, which fill the message cache and the queues. */
   @Test
-  void whatIsPublishedIsKeptWithinBounds() throws Exception {
+  void publishedMessagesAreBounded() throws Exception {
     long before = heap();
     Identity author = HostilePeer.identity();
     List<HostilePeer> peers = new ArrayList<>();
@@ -149,69 +149,70 @@ class SmallHeapTest {
       int sender = seqno % PEERS;
       try {
         streams.get(sender).write(RawProtobuf.delimited(rpc));
-      } catch (HostilePeer.GoneException reset) {
+      } catch (HostilePeer.ClosedException reset) {
         // A victim that is slower than the senders reaches its limit for unprocessed messages.
         assertThat(streams.get(sender).awaitReset()).isEqualTo(LIMIT);
         streams.set(sender, peers.get(sender).open(HardeningFixture.MESHSUB));
       }
     }
-    staysUp(peers, before);
+    assertStillServes(peers, before);
     peers.forEach(HostilePeer::close);
   }
 
-  /** GS2: more topics than are remembered of each, and one that comes and goes. */
+  /** Each peer announces more topics than are stored for it, and toggles one subscription. */
   @Test
   void theTopicsOfAHundredPeersAreBounded() throws Exception {
     long before = heap();
     List<HostilePeer> peers = new ArrayList<>();
     List<CompletableFuture<Void>> floods = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
-      HostilePeer bad = HostilePeer.dial(address);
-      peers.add(bad);
+      HostilePeer attacker = HostilePeer.dial(address);
+      peers.add(attacker);
       floods.add(
-          CompletableFuture.runAsync(() -> announce(bad), task -> Thread.ofVirtual().start(task)));
+          CompletableFuture.runAsync(
+              () -> announce(attacker), task -> Thread.ofVirtual().start(task)));
     }
     var finished =
         CompletableFuture.allOf(floods.toArray(CompletableFuture<?>[]::new)).thenApply(all -> true);
-    long most = 0;
+    long peak = 0;
     // Each reading stops the victim for a full collection, so it gets time to work in between.
     do {
-      most = Math.max(most, heap() - before);
+      peak = Math.max(peak, heap() - before);
     } while (!finished.copy().completeOnTimeout(false, 250, TimeUnit.MILLISECONDS).join());
-    assertThat(most).isLessThan(64 << 20);
-    staysUp(peers, before);
-    ended(peers, before);
+    assertThat(peak).isLessThan(64 << 20);
+    assertStillServes(peers, before);
+    closeAndAwaitHeap(peers, before);
   }
 
-  private static void announce(HostilePeer bad) {
+  private static void announce(HostilePeer attacker) {
     try {
-      HostileStream stream = bad.open(HardeningFixture.MESHSUB);
+      HostileStream stream = attacker.open(HardeningFixture.MESHSUB);
       for (int topic = 0; topic < 20_000; ) {
         RawProtobuf rpc = RawProtobuf.message();
         for (int end = topic + 4_000; topic < end; topic++) {
-          RawProtobuf mine = RawProtobuf.message().number(1, 1).text(2, bad.id + " " + topic);
+          RawProtobuf mine = RawProtobuf.message().number(1, 1).text(2, attacker.id + " " + topic);
           RawProtobuf shared =
               RawProtobuf.message().number(1, topic % 2).text(2, HardeningFixture.TOPIC);
           rpc.message(RawRpc.SUBSCRIPTION, mine).message(RawRpc.SUBSCRIPTION, shared);
         }
         stream.write(RawProtobuf.delimited(rpc.toArray()));
       }
-    } catch (HostilePeer.GoneException refused) {
-      // What all of them may have in flight is bounded, too.
+    } catch (HostilePeer.ClosedException closed) {
+      // The limit for unprocessed messages of all peers was reached.
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static void fill(HostilePeer bad, String protocol) {
-    HostileStream stream = bad.propose(protocol);
-    bad.flood(RawYamuxFrame.data(0, stream.id, new byte[WINDOW]).encoded());
+  private static void fill(HostilePeer attacker, String protocol) {
+    HostileStream stream = attacker.propose(protocol);
+    attacker.flood(RawYamuxFrame.data(0, stream.id, new byte[WINDOW]).encoded());
   }
 
-  /** A newcomer is served while all of it is held. */
-  private static void staysUp(List<HostilePeer> peers, long before) throws IOException {
+  /** Checks that a new peer is served while the attackers hold their resources. */
+  private static void assertStillServes(List<HostilePeer> peers, long before) throws IOException {
     try (HostilePeer newcomer = HostilePeer.dial(address)) {
-      HardeningFixture.pings(newcomer);
+      HardeningFixture.assertPingWorks(newcomer);
       HostileStream echo = newcomer.open(HardeningFixture.ECHO);
       assertThat(echo.write(new byte[10_000]).read(10_000)).hasSize(10_000);
     }
@@ -220,16 +221,16 @@ class SmallHeapTest {
     assertThat(before).isPositive();
   }
 
-  private static void ended(List<HostilePeer> peers, long before) {
+  private static void closeAndAwaitHeap(List<HostilePeer> peers, long before) {
     peers.forEach(HostilePeer::close);
-    Poll.until("the heap is back", () -> heap() - before < 16 << 20);
+    Poll.until("the memory is released", () -> heap() - before < 16 << 20);
   }
 
   private static long heap() {
     try {
-      asks.write('\n');
-      asks.flush();
-      return Long.parseLong(said.readLine());
+      victimInput.write('\n');
+      victimInput.flush();
+      return Long.parseLong(victimOutput.readLine());
     } catch (IOException e) {
       throw new AssertionError(e);
     }

@@ -1,7 +1,7 @@
 /**
- * A started peer against one that keeps to no rule. What attacks has its own Noise, Yamux and
- * multistream-select, over blocking sockets and the ciphers of the JDK, so that no misunderstanding
- * of ours is shared by both ends.
+ * Tests of a running peer against one that violates the protocols. The attacker has its own Noise,
+ * Yamux and multistream-select, built on blocking sockets and the JDK's ciphers, so that both ends
+ * cannot share a misreading of a specification.
  */
 @NullMarked
 package io.kaiku.streams.hostile;

@@ -23,13 +23,13 @@ class AddressParserTest {
     "[fd00::1]:1, /ip6/fd00::1/tcp/1",
     "/dns4/eu.example/tcp/1, /dns4/eu.example/tcp/1",
   })
-  void hostAndPortOrMultiaddr(String text, String address) {
+  void parsesHostAndPortOrMultiaddr(String text, String address) {
     assertThat(AddressParser.parse("seeds", text)).hasToString(address);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"localhost", "a..b:1", "localhost:99999", "fd00::1:1", ":1", ""})
-  void anythingElseNamesTheSetting(String text) {
+  void malformedAddressIsRejectedWithTheSettingName(String text) {
     assertThatThrownBy(() -> AddressParser.parse("seeds", text))
         .isInstanceOf(KaikuException.Misconfigured.class)
         .hasMessageContaining("seeds")
@@ -37,7 +37,7 @@ class AddressParserTest {
   }
 
   @Test
-  void behindHostAndPortMayBeQuic() {
+  void hostAndPortAlsoReachesAQuicListener() {
     try (Peer quic = Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1").startBlocking()) {
       int port = quic.addresses().getFirst().port(Protocol.UDP).orElseThrow();
       try (Peer seeded = Peer.builder().listen().seeds("127.0.0.1:" + port).startBlocking()) {

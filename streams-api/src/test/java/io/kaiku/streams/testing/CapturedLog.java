@@ -8,7 +8,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.slf4j.LoggerFactory;
 
-/** What a default logback would show of Kaiku while this is open. */
+/** Captures Kaiku's log messages at level INFO and above while it is open. */
 public final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
   /** The resource that a test class locks to use this class, which reconfigures a shared logger. */
   public static final String LOCK = "logger io.kaiku";
@@ -29,8 +29,8 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
     return (Logger) LoggerFactory.getLogger("io.kaiku");
   }
 
-  /** Waits for a line that has all of these texts. */
-  public void has(String... texts) {
+  /** Waits for a message that contains all of these texts. */
+  public void awaitLine(String... texts) {
     try {
       Poll.until(
           String.join(" … ", texts),

@@ -24,7 +24,7 @@ public final class FixedPorts {
       try (ServerSocket probe = new ServerSocket(port)) {
         return probe.getLocalPort();
       } catch (IOException inUse) {
-        // The next one is tried.
+        // Try the next port.
       }
     }
   }

@@ -5,7 +5,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
-/** Waits for what other threads do, without a clock of its own. */
+/** Waits for futures and conditions, with a generous timeout. */
 public final class Poll {
   /**
    * Makes a publisher wait for acknowledgements, so that {@code received()} names every responsive
@@ -23,11 +23,11 @@ public final class Poll {
   }
 
   /** Polls until the condition holds. */
-  public static void until(String what, BooleanSupplier condition) {
+  public static void until(String description, BooleanSupplier condition) {
     long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS);
     for (int polls = 1; !condition.getAsBoolean(); polls++) {
       if (System.nanoTime() - endNanos > 0) {
-        throw new AssertionError("not within " + SECONDS + " s: " + what);
+        throw new AssertionError("not within " + SECONDS + " s: " + description);
       }
       pause(Math.min(polls, MAX_PAUSE_MS));
     }

@@ -4,12 +4,11 @@ import java.util.Collection;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 
-/** Puts everything into a thread-safe collection. */
+/** A subscriber with unbounded demand that adds each element to a thread-safe collection. */
 public final class QueueingSubscriber<T> implements Flow.Subscriber<T> {
   public final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final Collection<? super T> target;
 
-  /** Demands everything at once. */
   public QueueingSubscriber(Collection<? super T> target) {
     this.target = target;
   }

@@ -13,15 +13,15 @@ import org.testng.annotations.BeforeClass;
 import org.testng.annotations.BeforeMethod;
 import org.testng.annotations.Test;
 
-/** The tests of the Reactive Streams TCK, which are TestNG's, as those of JUnit. */
+/** Runs the TestNG tests of the Reactive Streams TCK as JUnit dynamic tests. */
 public final class TckAdapter {
   private TckAdapter() {}
 
   /**
-   * One test for each rule that applies: those that the TCK cannot test, and those of publishers
-   * with several subscribers, are left out.
+   * Returns one test per applicable rule. It omits the rules that the TCK cannot test, and those
+   * for publishers with several subscribers.
    *
-   * @param verification a new one for each test
+   * @param verification creates a new instance for each test
    */
   public static Stream<DynamicTest> rules(Supplier<?> verification) {
     return Arrays.stream(verification.get().getClass().getMethods())
@@ -44,10 +44,10 @@ public final class TckAdapter {
     }
   }
 
-  private static void callAll(Object verification, Class<? extends Annotation> marked)
+  private static void callAll(Object verification, Class<? extends Annotation> annotation)
       throws ReflectiveOperationException {
     for (Method method : verification.getClass().getMethods()) {
-      if (method.isAnnotationPresent(marked)) {
+      if (method.isAnnotationPresent(annotation)) {
         method.invoke(verification);
       }
     }

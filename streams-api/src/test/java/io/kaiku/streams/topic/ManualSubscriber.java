@@ -5,33 +5,33 @@ import java.util.List;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
-/** A subscriber that takes what the test lets it take, and keeps it. */
+/** A subscriber whose demand the test controls, and which records all signals. */
 final class ManualSubscriber implements Flow.Subscriber<Received> {
   private final List<Received> events = new ArrayList<>();
   private Flow.@Nullable Subscription subscription;
-  private long allowed;
+  private long initialDemand;
   private @Nullable Throwable error;
   private boolean complete;
 
-  /** A subscriber that takes so many events. */
-  public ManualSubscriber(long allowed) {
-    this.allowed = allowed;
+  /** Creates a subscriber with this initial demand. */
+  public ManualSubscriber(long initialDemand) {
+    this.initialDemand = initialDemand;
   }
 
-  /** A subscriber that takes everything. */
+  /** Returns a subscriber with unbounded demand. */
   public static ManualSubscriber eager() {
     return new ManualSubscriber(Long.MAX_VALUE);
   }
 
-  /** Takes so many more. */
-  public void allow(long more) {
-    Flow.Subscription now;
+  /** Requests more events. */
+  public void request(long more) {
+    Flow.Subscription current;
     synchronized (this) {
-      now = subscription;
-      allowed = now == null ? allowed + more : allowed;
+      current = subscription;
+      initialDemand = current == null ? initialDemand + more : initialDemand;
     }
-    if (now != null) {
-      now.request(more);
+    if (current != null) {
+      current.request(more);
     }
   }
 
@@ -39,7 +39,7 @@ final class ManualSubscriber implements Flow.Subscriber<Received> {
     return List.copyOf(events);
   }
 
-  /** The payloads as text. */
+  /** Returns the payloads as text. */
   public synchronized List<String> texts() {
     List<String> texts = new ArrayList<>();
     for (Received event : events) {
@@ -50,7 +50,7 @@ final class ManualSubscriber implements Flow.Subscriber<Received> {
     return texts;
   }
 
-  /** How many it was told that it missed. */
+  /** Returns the total number of events reported as missed. */
   public synchronized long missed() {
     long missed = 0;
     for (Received event : events) {
@@ -67,20 +67,20 @@ final class ManualSubscriber implements Flow.Subscriber<Received> {
     return complete;
   }
 
-  /** Its subscription, once it has one. */
+  /** Returns the subscription, or null before {@code onSubscribe}. */
   public synchronized Flow.@Nullable Subscription subscription() {
     return subscription;
   }
 
   @Override
-  public void onSubscribe(Flow.Subscription given) {
+  public void onSubscribe(Flow.Subscription offered) {
     long first;
     synchronized (this) {
-      subscription = given;
-      first = allowed;
+      subscription = offered;
+      first = initialDemand;
     }
     if (first > 0) {
-      given.request(first);
+      offered.request(first);
     }
   }
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.hostile.bad.KamonCounters;
+import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import java.util.Queue;
@@ -25,30 +25,30 @@ class ManyTopicsTest {
     return Peer.builder().listen("127.0.0.1:0").config(settings).startBlocking();
   }
 
-  /** One event on each, and few RPCs to say that somebody listens. */
+  /** Publishes one event per topic, and checks that the subscriptions are batched into few RPCs. */
   @Test
-  void aPeerIsHeardOnEachOfTenThousandTopics() {
-    Queue<Received> heard = new ConcurrentLinkedQueue<>();
+  void eventsArriveOnTenThousandTopics() {
+    Queue<Received> received = new ConcurrentLinkedQueue<>();
     try (Peer publisher = start("");
         Peer subscriber = start("")) {
       Poll.done(subscriber.connect(publisher.addresses().getFirst()));
-      KamonCounters counted = new KamonCounters(subscriber.id());
+      KamonCounters counters = new KamonCounters(subscriber.id());
       long startNanos = System.nanoTime();
       for (int i = 0; i < MANY; i++) {
-        subscriber.topic(name(i)).subscribe(Buffer.spilling(), new QueueingSubscriber<>(heard));
+        subscriber.topic(name(i)).subscribe(Buffer.spilling(), new QueueingSubscriber<>(received));
       }
       for (int i = 0; i < MANY; i++) {
         Poll.done(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));
       }
-      Poll.until("all are heard", () -> heard.size() == MANY);
+      Poll.until("all events arrive", () -> received.size() == MANY);
       // An RPC holds 100 subscriptions, and a timer sends a partly filled one every 100 ms.
       long timerFlushes = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) / 100;
-      assertThat(counted.since("out.send.Rpc")).isBetween(100L, 500 + timerFlushes);
+      assertThat(counters.since("out.send.Rpc")).isBetween(100L, 500 + timerFlushes);
     }
   }
 
   @Test
-  void oneTopicTooManyIsRefusedWithTheSettingAndTheRemedy() {
+  void topicAboveTheLimitIsRejectedWithTheRemedy() {
     try (Peer peer = start("kaiku.gossipsub.limits.peer.max-topics = 2")) {
       peer.topic("a").join();
       peer.topic("b").join();

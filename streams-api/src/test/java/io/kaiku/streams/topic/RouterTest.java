@@ -23,7 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the router offers beyond publishing and subscribing, with whole peers on TCP. */
+/** Router features beyond publishing and subscribing, with complete peers over TCP. */
 class RouterTest {
   private static final Bytes HELLO = Bytes.utf8("hello");
 
@@ -36,7 +36,7 @@ class RouterTest {
     system.terminate();
   }
 
-  /** It is connected with these, and looks for nobody else. */
+  /** Starts a peer that connects only to these neighbours. */
   private Peer start(String dataCentre, String settings, Peer... neighbours) {
     Peer peer =
         Peer.builder()
@@ -51,9 +51,9 @@ class RouterTest {
   }
 
   private static ManualSubscriber subscribe(Topic topic) {
-    ManualSubscriber heard = ManualSubscriber.eager();
-    topic.subscribe(Buffer.spilling(), heard);
-    return heard;
+    ManualSubscriber subscriber = ManualSubscriber.eager();
+    topic.subscribe(Buffer.spilling(), subscriber);
+    return subscriber;
   }
 
   private static Topic ready(Peer peer, int others) {
@@ -68,50 +68,53 @@ class RouterTest {
     Peer ap = start("ap", "", us);
     peers.forEach(peer -> subscribe(peer.topic("t")));
     ready(us, 2);
-    Poll.until("eu has heard of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
+    Poll.until("eu knows the data centre of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
 
     Poll.until(
-        "ap answers in time",
+        "ap acknowledges in time",
         () -> {
-          Handed handed = Poll.done(ready(eu, 1).publish(HELLO));
-          return handed.received().equals(List.of(us.id()))
-              && Poll.done(eu.dataCentres(handed)).equals(Set.of("us", "ap"));
+          Handed result = Poll.done(ready(eu, 1).publish(HELLO));
+          return result.received().equals(List.of(us.id()))
+              && Poll.done(eu.dataCentres(result)).equals(Set.of("us", "ap"));
         });
   }
 
   @Test
-  void subscribersOfOneDataCentreThatDoNotKnowOneAnotherAllGetAnEvent() {
+  void unconnectedSubscribersOfOneDataCentreAllReceiveAnEvent() {
     Peer hub = start("eu", "");
-    var heard = Stream.generate(() -> subscribe(start("us", "", hub).topic("t"))).limit(6).toList();
+    var subscriber =
+        Stream.generate(() -> subscribe(start("us", "", hub).topic("t"))).limit(6).toList();
 
     Poll.done(ready(hub, 6).publish(HELLO));
 
-    heard.forEach(one -> Poll.until("it has come", () -> !one.texts().isEmpty()));
+    subscriber.forEach(one -> Poll.until("the message has arrived", () -> !one.texts().isEmpty()));
   }
 
   @Test
   void aBatchArrivesInItsOrder() {
     Peer one = start("", "");
-    ManualSubscriber heard = subscribe(start("", "", one).topic("t"));
+    ManualSubscriber subscriber = subscribe(start("", "", one).topic("t"));
     List<String> texts = IntStream.range(0, 300).mapToObj(Integer::toString).toList();
 
     assertThat(Poll.done(ready(one, 1).publishAll(texts.stream().map(Bytes::utf8).toList())))
         .hasSize(300);
-    Poll.until("all have come", () -> heard.texts().equals(texts));
+    Poll.until("all messages have arrived", () -> subscriber.texts().equals(texts));
   }
 
   @Test
-  void hopByHopNamesAuthorsAndIsForClosedNetworksWithoutListsOfPublishers(@TempDir Path folder) {
-    Keys.createNetworkKey(folder.resolve("key"));
+  void hopByHopKeepsAuthorsAndRequiresAClosedNetworkWithoutPublisherLists(@TempDir Path directory) {
+    Keys.createNetworkKey(directory.resolve("key"));
     String closed =
-        "kaiku.node.network-key-file = " + ConfigUtil.quoteString(folder.resolve("key").toString());
+        "kaiku.node.network-key-file = "
+            + ConfigUtil.quoteString(directory.resolve("key").toString());
     String profile = "\nkaiku.streams.topics.t.signature-policy = hop-by-hop";
     Peer one = start("", closed + profile);
-    ManualSubscriber heard = subscribe(start("", closed, one).topic("t", TopicRules.hopByHop()));
+    ManualSubscriber subscriber =
+        subscribe(start("", closed, one).topic("t", TopicRules.hopByHop()));
 
     Poll.done(ready(one, 1).publishAll(List.of(HELLO, HELLO)));
-    Poll.until("both have come", () -> heard.texts().size() == 2);
-    assertThat(((TopicMessage) heard.events().getFirst()).author()).contains(one.id());
+    Poll.until("both messages have arrived", () -> subscriber.texts().size() == 2);
+    assertThat(((TopicMessage) subscriber.events().getFirst()).author()).contains(one.id());
     assertThat(one.topic("t").signaturePolicy()).isEqualTo("hop-by-hop");
     assertThatThrownBy(() -> start("", profile)).hasMessageContaining("network-key-file");
     assertThatThrownBy(() -> start("", "").topic("t", TopicRules.hopByHop()))
@@ -121,13 +124,13 @@ class RouterTest {
   }
 
   @Test
-  void aMisspeltKeyOfAProfileIsRefused() {
+  void misspelledKeyInATopicProfileIsRejected() {
     assertThatThrownBy(() -> start("", "kaiku.streams.topics.t.score.wieght = 2"))
         .hasMessageContaining("score.wieght");
   }
 
   @Test
-  void aPeerThatIsRatedBadlyLeavesTheMesh() {
+  void peerWithANegativeApplicationScoreIsPruned() {
     Peer one = start("", "");
     Peer other = start("", "", one);
     peers.forEach(peer -> subscribe(peer.topic("t")));
@@ -135,41 +138,41 @@ class RouterTest {
 
     one.router().rate(other.id(), -5);
 
-    Poll.until("it is out", () -> topic.peers().mesh().isEmpty());
+    Poll.until("the peer has left the mesh", () -> topic.peers().mesh().isEmpty());
     assertThat(one.router().scores().get(other.id()).application()).isEqualTo(-5);
   }
 
   @Test
   void aDirectPeerIsDialedAndServedWithoutAMesh() {
     Peer one = start("", "");
-    ManualSubscriber heard = subscribe(one.topic("t"));
+    ManualSubscriber subscriber = subscribe(one.topic("t"));
     Peer other = start("", "kaiku.gossipsub.direct = [\"" + one.addresses().getFirst() + "\"]");
     subscribe(other.topic("t"));
 
     Poll.done(ready(other, 1).publish(HELLO));
-    Poll.until("it has come", () -> !heard.texts().isEmpty());
+    Poll.until("the message has arrived", () -> !subscriber.texts().isEmpty());
     assertThat(other.topic("t").peers().mesh()).isEmpty();
   }
 
   @Test
-  void partsGoToThoseWhoWantThemAndWholeMessagesToTheOthers() {
+  void partsGoToPartialPeersAndWholeMessagesToTheRest() {
     Peer one = start("", "");
     Peer partial = start("", "", one);
     Peer whole = start("", "", one);
-    var got = new CompletableFuture<Parts.Part>();
-    Parts theirs = partial.topic("t").exchangeParts((from, part) -> got.complete(part));
+    var received = new CompletableFuture<Parts.Part>();
+    Parts remote = partial.topic("t").exchangeParts((from, part) -> received.complete(part));
     subscribe(whole.topic("t"));
-    Parts ours = one.topic("t").exchangeParts((from, part) -> {});
+    Parts local = one.topic("t").exchangeParts((from, part) -> {});
     Topic topic = ready(one, 2);
     var part = new Parts.Part(Bytes.utf8("group"), HELLO, Bytes.EMPTY);
 
-    assertThat(ours.send(whole.id(), part)).isFalse();
-    assertThat(ours.send(partial.id(), part)).isTrue();
-    assertThat(Poll.done(got)).isEqualTo(part);
-    Handed handed = Poll.done(topic.publish(HELLO));
-    assertThat(Stream.concat(handed.received().stream(), handed.sent().stream()))
+    assertThat(local.send(whole.id(), part)).isFalse();
+    assertThat(local.send(partial.id(), part)).isTrue();
+    assertThat(Poll.done(received)).isEqualTo(part);
+    Handed result = Poll.done(topic.publish(HELLO));
+    assertThat(Stream.concat(result.received().stream(), result.sent().stream()))
         .containsExactly(whole.id());
-    theirs.close();
-    Poll.until("it wants none any more", () -> ours.peers().isEmpty());
+    remote.close();
+    Poll.until("the peer has stopped exchanging parts", () -> local.peers().isEmpty());
   }
 }

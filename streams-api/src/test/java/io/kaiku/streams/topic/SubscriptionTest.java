@@ -28,20 +28,20 @@ class SubscriptionTest {
   private final MessageBuffer.Held held = new MessageBuffer.Held(8 * 1_000);
   private final List<PubSub.Sink> sinks = new ArrayList<>();
   private long missed;
-  private int left;
+  private int leaveCount;
 
   private static TopicMessage message(String text) {
     return new TopicMessage("t", Bytes.utf8(text), Optional.empty(), PEER, Bytes.utf8(text), 0);
   }
 
-  /** Subscribes to a topic that the test delivers the messages of. */
+  /** Subscribes to a fake topic whose messages the test delivers. */
   private Subscription subscribe(Buffer options, Flow.Subscriber<? super Received> subscriber) {
     Subscription subscription = new Subscription("t", options, held, subscriber, tasks::add);
     subscription.begin(
         sink -> {
           sinks.add(sink);
           return () -> {
-            left++;
+            leaveCount++;
             sinks.remove(sink);
           };
         });
@@ -69,17 +69,17 @@ class SubscriptionTest {
   }
 
   @Test
-  void theOldestGiveWayAndAreToldBeforeWhatFollowsThem() {
+  void dropOldestReportsTheGapBeforeTheRemainingMessages() {
     ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_OLDEST, 3, 10_000, false), slow);
     deliver(0, 10);
     run();
     assertThat(slow.events()).isEmpty();
-    slow.allow(2);
+    slow.request(2);
     run();
     assertThat(slow.events()).containsExactly(new Received.Missed(7), message("m7"));
     deliver(10, 12);
-    slow.allow(10);
+    slow.request(10);
     run();
     assertThat(slow.texts()).containsExactly("m7", "m9", "m10", "m11");
     assertThat(slow.events().get(2)).isEqualTo(new Received.Missed(1));
@@ -87,14 +87,14 @@ class SubscriptionTest {
   }
 
   @Test
-  void theNewestGiveWayAndAreToldWhereTheyAreMissing() {
+  void dropNewestReportsEachGapAtItsPosition() {
     ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_NEWEST, 3, 10_000, false), slow);
     deliver(0, 5);
-    slow.allow(1);
+    slow.request(1);
     run();
     deliver(5, 7);
-    slow.allow(Long.MAX_VALUE);
+    slow.request(Long.MAX_VALUE);
     run();
     deliver(7, 8);
     run();
@@ -110,25 +110,25 @@ class SubscriptionTest {
   }
 
   @Test
-  void failingGivesWhatWasBufferedAndThenTheError() {
+  void failDeliversTheBufferAndThenTheError() {
     ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.FAIL, 2, 10_000, false), slow);
     deliver(0, 5);
-    assertThat(left).isOne();
-    slow.allow(1);
+    assertThat(leaveCount).isOne();
+    slow.request(1);
     run();
     assertThat(slow.error()).isNull();
-    slow.allow(5);
+    slow.request(5);
     run();
     assertThat(slow.texts()).isEqualTo(texts(0, 2));
     assertThat(slow.error())
         .isInstanceOf(KaikuException.Overflowed.class)
         .hasMessageContaining("2 events");
-    assertThat(left).isOne();
+    assertThat(leaveCount).isOne();
   }
 
   @Test
-  void backPressureHoldsBeyondTheBufferUpToItsShareAndGivesItBack() {
+  void spillingUsesAtMostItsShareAndReleasesIt() {
     ManualSubscriber slow = new ManualSubscriber(0);
     Subscription subscription =
         subscribe(new Buffer(Overflow.BACKPRESSURE, 2, 10_000, false), slow);
@@ -137,7 +137,7 @@ class SubscriptionTest {
     int inShare = 2_000 / (Buffer.EVENT_BYTES + 2);
     assertThat(subscription.counts().waiting()).isEqualTo(2 + inShare);
     assertThat(held.used()).isEqualTo(inShare * (Buffer.EVENT_BYTES + 2L));
-    slow.allow(Long.MAX_VALUE);
+    slow.request(Long.MAX_VALUE);
     run();
     assertThat(slow.texts()).isEqualTo(texts(0, 2 + inShare));
     assertThat(slow.missed()).isEqualTo(20 - 2 - inShare);
@@ -146,7 +146,7 @@ class SubscriptionTest {
 
   @ParameterizedTest
   @EnumSource(Overflow.class)
-  void whatIsHeldOrBufferedGoesWithTheSubscription(Overflow overflow) {
+  void closeReleasesBufferedAndSpilledMessages(Overflow overflow) {
     ManualSubscriber slow = new ManualSubscriber(0);
     Subscription subscription = subscribe(new Buffer(overflow, 2, 10_000, false), slow);
     deliver(0, 2);
@@ -156,7 +156,7 @@ class SubscriptionTest {
     assertThat(slow.events()).isEmpty();
     assertThat(held.used()).isZero();
     assertThat(subscription.counts().waitingBytes()).isZero();
-    assertThat(left).isOne();
+    assertThat(leaveCount).isOne();
     deliver(2, 4);
     run();
     assertThat(slow.events()).isEmpty();
@@ -174,7 +174,7 @@ class SubscriptionTest {
     for (int i = 0; i < 100; i++) {
       deliver(10 * i, 10 * i + 10);
       if (i % 3 == 0) {
-        slow.allow(i % 13 + 1);
+        slow.request(i % 13 + 1);
       }
       run();
       Subscription.Counts counts = subscription.counts();
@@ -182,7 +182,7 @@ class SubscriptionTest {
           .isEqualTo(counts.delivered() + counts.missed() + counts.waiting());
       assertThat(counts.waitingBytes()).isLessThanOrEqualTo(2_000 + 2_000);
     }
-    slow.allow(Long.MAX_VALUE);
+    slow.request(Long.MAX_VALUE);
     run();
     assertThat(slow.texts().size() + slow.missed()).isEqualTo(1_000);
     assertThat(slow.missed()).isPositive();
@@ -195,12 +195,12 @@ class SubscriptionTest {
     subscribe(new Buffer(Overflow.DROP_OLDEST, 3, 600, false), slow);
     deliver(0, 1);
     deliver("x".repeat(700), false);
-    slow.allow(5);
+    slow.request(5);
     run();
     assertThat(slow.events()).containsExactly(message("m0"), new Received.Missed(1));
   }
 
-  static List<Throwable> whatSubscribersThrow() {
+  static List<Throwable> subscriberFailures() {
     return List.of(new IllegalStateException("on purpose"), new AssertionError("on purpose"));
   }
 
@@ -235,7 +235,7 @@ class SubscriptionTest {
     run();
     deliver(2, 4);
     run();
-    assertThat(left).isOne();
+    assertThat(leaveCount).isOne();
     assertThat(other.texts()).isEqualTo(texts(0, 4));
   }
 
@@ -244,33 +244,33 @@ class SubscriptionTest {
     ManualSubscriber wrong = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.DROP_OLDEST, 1_024, 1 << 24, false), wrong);
     run();
-    wrong.allow(0);
+    wrong.request(0);
     run();
     assertThat(wrong.error()).isInstanceOf(IllegalArgumentException.class);
-    assertThat(left).isOne();
+    assertThat(leaveCount).isOne();
   }
 
   @Test
-  void ownMessagesGoToThoseWhoWantThem() {
-    ManualSubscriber wants = ManualSubscriber.eager();
+  void ownMessagesAreDeliveredOnlyIfEnabled() {
+    ManualSubscriber withOwn = ManualSubscriber.eager();
     ManualSubscriber other = ManualSubscriber.eager();
     subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, false), other);
-    subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, true), wants);
+    subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, true), withOwn);
     deliver("mine", true);
     run();
-    assertThat(wants.texts()).containsExactly("mine");
+    assertThat(withOwn.texts()).containsExactly("mine");
     assertThat(other.texts()).isEmpty();
   }
 
   @Test
-  void theEndDeliversWhatIsBufferedFirst() {
+  void completionFollowsTheBufferedMessages() {
     ManualSubscriber slow = new ManualSubscriber(0);
     subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, false), slow);
     deliver(0, 2);
     sinks.forEach(PubSub.Sink::complete);
     run();
     assertThat(slow.isComplete()).isFalse();
-    slow.allow(2);
+    slow.request(2);
     run();
     assertThat(slow.texts()).isEqualTo(texts(0, 2));
     assertThat(slow.isComplete()).isTrue();

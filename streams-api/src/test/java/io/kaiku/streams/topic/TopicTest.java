@@ -19,10 +19,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Raw topics of three peers in a row on TCP: one hears of another only through the third. */
+/** Raw topics on three peers in a line over TCP, so that messages must be forwarded. */
 class TopicTest {
   private static final Buffer BUFFER = Buffer.of(Overflow.DROP_OLDEST);
-  private static final String APART =
+  private static final String LINE_TOPOLOGY =
       "kaiku.peers.target-degree = 1, kaiku.gossipsub.gossip.flood-publish = on";
 
   private static ActorSystem<Void> system;
@@ -48,46 +48,48 @@ class TopicTest {
     system.terminate();
   }
 
-  /** The outer ones are of two networks and do not meet; who is in the middle is of every one. */
+  /**
+   * The outer peers have different network names, so they cannot connect. The middle peer has none.
+   */
   private static Peer peer(String network) {
     return Peer.builder()
         .system(system)
         .network(network)
-        .config(Poll.ACKNOWLEDGEMENTS + APART)
+        .config(Poll.ACKNOWLEDGEMENTS + LINE_TOPOLOGY)
         .listen("127.0.0.1:0")
         .startBlocking();
   }
 
   private static BlockingQueue<Received> subscribe(Topic topic) {
-    BlockingQueue<Received> got = new LinkedBlockingQueue<>();
-    topic.subscribe(BUFFER, new QueueingSubscriber<>(got));
-    return got;
+    BlockingQueue<Received> queue = new LinkedBlockingQueue<>();
+    topic.subscribe(BUFFER, new QueueingSubscriber<>(queue));
+    return queue;
   }
 
-  private static TopicMessage next(BlockingQueue<Received> got) throws InterruptedException {
-    Received received = got.poll(60, TimeUnit.SECONDS);
+  private static TopicMessage next(BlockingQueue<Received> queue) throws InterruptedException {
+    Received received = queue.poll(60, TimeUnit.SECONDS);
     assertThat(received).isInstanceOf(TopicMessage.class);
     return (TopicMessage) received;
   }
 
   @Test
-  void messagesAreForwardedAndSayWhoWroteThem() throws InterruptedException {
+  void messagesAreForwardedWithTheirAuthor() throws InterruptedException {
     Topic relay = middle.topic("row");
-    BlockingQueue<Received> got = subscribe(right.topic("row"));
+    BlockingQueue<Received> queue = subscribe(right.topic("row"));
     var membership = relay.join();
-    Poll.until("both are known", () -> !relay.peers().mesh().isEmpty());
+    Poll.until("the mesh has formed", () -> !relay.peers().mesh().isEmpty());
 
-    Handed handed = Poll.done(left.topic("row").publish(Bytes.utf8("hello")));
-    TopicMessage message = next(got);
+    Handed result = Poll.done(left.topic("row").publish(Bytes.utf8("hello")));
+    TopicMessage message = next(queue);
 
-    assertThat(handed.received()).containsExactly(middle.id());
-    assertThat(message.id()).isEqualTo(handed.id());
+    assertThat(result.received()).containsExactly(middle.id());
+    assertThat(message.id()).isEqualTo(result.id());
     assertThat(message.author()).contains(left.id());
     assertThat(message.from()).isEqualTo(middle.id());
     assertThat(message.data()).isEqualTo(Bytes.utf8("hello"));
     assertThat(relay.peers().joined()).isTrue();
     membership.close();
-    Poll.until("we have left", () -> !relay.peers().joined());
+    Poll.until("the topic is left", () -> !relay.peers().joined());
   }
 
   @Test
@@ -103,25 +105,25 @@ class TopicTest {
                               case "old" -> Verdict.IGNORE;
                               default -> Verdict.ACCEPT;
                             }));
-    BlockingQueue<Received> here = subscribe(middle.topic("judged", rules));
-    BlockingQueue<Received> beyond = subscribe(right.topic("judged"));
-    Poll.until("both are known", () -> !middle.topic("judged").peers().mesh().isEmpty());
+    BlockingQueue<Received> atMiddle = subscribe(middle.topic("validated", rules));
+    BlockingQueue<Received> atRight = subscribe(right.topic("validated"));
+    Poll.until("the mesh has formed", () -> !middle.topic("validated").peers().mesh().isEmpty());
 
     for (String text : new String[] {"bad", "old", "good"}) {
-      Poll.done(left.topic("judged").publish(Bytes.utf8(text)));
+      Poll.done(left.topic("validated").publish(Bytes.utf8(text)));
     }
 
-    assertThat(next(here).data()).isEqualTo(Bytes.utf8("good"));
-    assertThat(next(beyond).data()).isEqualTo(Bytes.utf8("good"));
-    assertThat(here).isEmpty();
-    assertThat(beyond).isEmpty();
+    assertThat(next(atMiddle).data()).isEqualTo(Bytes.utf8("good"));
+    assertThat(next(atRight).data()).isEqualTo(Bytes.utf8("good"));
+    assertThat(atMiddle).isEmpty();
+    assertThat(atRight).isEmpty();
   }
 
   @Test
-  void anIdentityOfOnesOwnMakesEqualMessagesOne() throws InterruptedException {
+  void customMessageIdDeduplicatesMessages() throws InterruptedException {
     TopicRules byFirstByte =
         TopicRules.unsigned().withIdentity((author, seqno, data) -> data.slice(0, 1));
-    BlockingQueue<Received> got = subscribe(middle.topic("identity", byFirstByte));
+    BlockingQueue<Received> queue = subscribe(middle.topic("identity", byFirstByte));
     Topic from = left.topic("identity", byFirstByte);
 
     Poll.done(from.publish(Bytes.utf8("a1")));
@@ -129,8 +131,8 @@ class TopicTest {
         .failsWithin(60, TimeUnit.SECONDS);
     Poll.done(from.publish(Bytes.utf8("b")));
 
-    assertThat(next(got).data()).isEqualTo(Bytes.utf8("a1"));
-    TopicMessage second = next(got);
+    assertThat(next(queue).data()).isEqualTo(Bytes.utf8("a1"));
+    TopicMessage second = next(queue);
     assertThat(second.data()).isEqualTo(Bytes.utf8("b"));
     assertThat(second.id()).isEqualTo(Bytes.utf8("b"));
     assertThat(second.author()).isEmpty();
@@ -138,43 +140,44 @@ class TopicTest {
 
   @Test
   void aSubscriptionThatItsSubscriberCancelsHasEnded() {
-    CompletableFuture<Flow.Subscription> given = new CompletableFuture<>();
+    CompletableFuture<Flow.Subscription> upstream = new CompletableFuture<>();
     Subscription subscription =
-        left.topic("cancelled").subscribe(BUFFER, new Noting(given, received -> {}));
-    Poll.done(given).cancel();
+        left.topic("cancelled").subscribe(BUFFER, new CallbackSubscriber(upstream, received -> {}));
+    Poll.done(upstream).cancel();
 
     Poll.done(subscription.ended());
-    Poll.until("it has left", () -> !left.topic("cancelled").peers().joined());
+    Poll.until("the topic is left", () -> !left.topic("cancelled").peers().joined());
   }
 
   @Test
   void aSubscriptionWhoseSubscriberThrowsHasFailed() {
-    CompletableFuture<Flow.Subscription> given = new CompletableFuture<>();
+    CompletableFuture<Flow.Subscription> upstream = new CompletableFuture<>();
     Subscription subscription =
         middle
             .topic("throws")
             .subscribe(
                 BUFFER,
-                new Noting(
-                    given,
+                new CallbackSubscriber(
+                    upstream,
                     received -> {
                       throw new AssertionError("on purpose");
                     }));
-    Poll.done(given).request(1);
+    Poll.done(upstream).request(1);
     Poll.done(left.topic("throws").publish(Bytes.utf8("x")));
 
     assertThatThrownBy(() -> Poll.done(subscription.ended()))
         .hasRootCauseMessage("on purpose")
         .hasRootCauseInstanceOf(AssertionError.class);
-    Poll.until("it has left", () -> !middle.topic("throws").peers().joined());
+    Poll.until("the topic is left", () -> !middle.topic("throws").peers().joined());
   }
 
-  /** Leaves its subscription to the test. */
-  private record Noting(CompletableFuture<Flow.Subscription> given, Consumer<Received> next)
+  /** A subscriber that passes its subscription to the test. */
+  private record CallbackSubscriber(
+      CompletableFuture<Flow.Subscription> upstream, Consumer<Received> next)
       implements Flow.Subscriber<Received> {
     @Override
     public void onSubscribe(Flow.Subscription subscription) {
-      given.complete(subscription);
+      upstream.complete(subscription);
     }
 
     @Override
@@ -190,7 +193,7 @@ class TopicTest {
   }
 
   @Test
-  void tellsWhoTakesPart() throws InterruptedException {
+  void listenerIsNotifiedOfTopicPeers() throws InterruptedException {
     BlockingQueue<TopicPeers> seen = new LinkedBlockingQueue<>();
     Topic topic = left.topic("members");
     topic.onPeers(seen::add);
@@ -200,9 +203,9 @@ class TopicTest {
             .subscribe(BUFFER, new QueueingSubscriber<>(new LinkedBlockingQueue<>()));
     topic.join();
 
-    Poll.until("it has come", () -> topic.peers().peers().contains(middle.id()));
+    Poll.until("the peer has subscribed", () -> topic.peers().peers().contains(middle.id()));
     subscription.close();
-    Poll.until("it has gone", () -> topic.peers().peers().isEmpty());
+    Poll.until("the peer has unsubscribed", () -> topic.peers().peers().isEmpty());
     Poll.done(subscription.ended());
     assertThat(seen).anyMatch(state -> state.peers().contains(middle.id()));
   }

@@ -18,7 +18,7 @@ import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
-/** What the stages show to the other side keeps the rules of Reactive Streams. */
+/** Runs the Reactive Streams TCK against the adapters. */
 class GraphStagesTckTest {
   private static ActorSystem<Void> system;
 
@@ -33,31 +33,31 @@ class GraphStagesTckTest {
   }
 
   @TestFactory
-  Stream<DynamicTest> aSinkPublishes() {
-    return TckAdapter.rules(Sinks::new);
+  Stream<DynamicTest> subscriberSinkIsAValidPublisher() {
+    return TckAdapter.rules(SinkVerification::new);
   }
 
   @TestFactory
-  Stream<DynamicTest> aSinkPublishesAside() {
-    return TckAdapter.rules(Asides::new);
+  Stream<DynamicTest> asyncPublisherIsAValidPublisher() {
+    return TckAdapter.rules(AsyncPublisherVerification::new);
   }
 
   @TestFactory
-  Stream<DynamicTest> aSourceSubscribes() {
-    return TckAdapter.rules(Sources::new);
+  Stream<DynamicTest> publisherSourceIsAValidSubscriber() {
+    return TckAdapter.rules(SourceVerification::new);
   }
 
-  /** The elements of a stream, given to whoever subscribes. */
-  public static class Sinks extends FlowPublisherVerification<Long> {
+  /** Verifies {@link SubscriberSink} as a publisher. */
+  public static class SinkVerification extends FlowPublisherVerification<Long> {
 
-    /** Generous, because the processor may be shared. */
-    public Sinks() {
+    /** Uses a long timeout, because the machine may be busy. */
+    public SinkVerification() {
       super(new TestEnvironment(5_000, 50, 10));
     }
 
     @Override
     public Flow.Publisher<Long> createFlowPublisher(long elements) {
-      return into(
+      return publisherOf(
           elements == Long.MAX_VALUE
               ? Source.repeat(1L)
               : Source.fromIterator(
@@ -66,10 +66,10 @@ class GraphStagesTckTest {
 
     @Override
     public Flow.Publisher<Long> createFailedFlowPublisher() {
-      return into(Source.failed(new IllegalStateException("failed")));
+      return publisherOf(Source.failed(new IllegalStateException("failed")));
     }
 
-    private static Flow.Publisher<Long> into(Source<Long, NotUsed> source) {
+    private static Flow.Publisher<Long> publisherOf(Source<Long, NotUsed> source) {
       return subscriber -> {
         java.util.Objects.requireNonNull(subscriber, "subscriber");
         source.runWith(Sink.fromGraph(new SubscriberSink<Long, Long>(subscriber, i -> i)), system);
@@ -77,8 +77,8 @@ class GraphStagesTckTest {
     }
   }
 
-  /** The same on virtual threads. */
-  public static final class Asides extends Sinks {
+  /** Verifies {@link AsyncPublisher} on top of that publisher. */
+  public static final class AsyncPublisherVerification extends SinkVerification {
     @Override
     public Flow.Publisher<Long> createFlowPublisher(long elements) {
       return new AsyncPublisher<>(super.createFlowPublisher(elements), 4);
@@ -90,20 +90,22 @@ class GraphStagesTckTest {
     }
   }
 
-  /** The subscriber inside of a source that is read. */
-  public static final class Sources extends FlowSubscriberBlackboxVerification<Integer> {
+  /** Verifies the subscriber inside a running {@link PublisherSource}. */
+  public static final class SourceVerification extends FlowSubscriberBlackboxVerification<Integer> {
 
-    /** Generous, because the processor may be shared. */
-    public Sources() {
+    /** Uses a long timeout, because the machine may be busy. */
+    public SourceVerification() {
       super(new TestEnvironment(5_000, 50, 10));
     }
 
     @Override
     public Flow.Subscriber<Integer> createFlowSubscriber() {
-      CompletableFuture<Flow.Subscriber<? super Integer>> inside = new CompletableFuture<>();
-      Source.fromGraph(new PublisherSource<Integer, Integer>(inside::complete, 4, i -> i))
+      CompletableFuture<Flow.Subscriber<? super Integer>> subscriberOfSource =
+          new CompletableFuture<>();
+      Source.fromGraph(
+              new PublisherSource<Integer, Integer>(subscriberOfSource::complete, 4, i -> i))
           .runWith(Sink.ignore(), system);
-      return narrow(Poll.done(inside));
+      return narrow(Poll.done(subscriberOfSource));
     }
 
     @Override

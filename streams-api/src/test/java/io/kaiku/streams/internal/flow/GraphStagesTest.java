@@ -36,22 +36,22 @@ class GraphStagesTest {
     system.terminate();
   }
 
-  /** A publisher whose demand the test sees, and that gives what the test tells it to. */
-  private static final class Manual implements Flow.Publisher<Integer>, Flow.Subscription {
-    final AtomicLong asked = new AtomicLong();
+  /** A publisher that records demand, and whose elements the test emits. */
+  private static final class ManualPublisher implements Flow.Publisher<Integer>, Flow.Subscription {
+    final AtomicLong requested = new AtomicLong();
     final CompletableFuture<Flow.Subscriber<? super Integer>> subscriber =
         new CompletableFuture<>();
     final CompletableFuture<Void> cancelled = new CompletableFuture<>();
 
     @Override
-    public void subscribe(Flow.Subscriber<? super Integer> newcomer) {
-      newcomer.onSubscribe(this);
-      subscriber.complete(newcomer);
+    public void subscribe(Flow.Subscriber<? super Integer> target) {
+      target.onSubscribe(this);
+      subscriber.complete(target);
     }
 
     @Override
     public void request(long n) {
-      asked.addAndGet(n);
+      requested.addAndGet(n);
     }
 
     @Override
@@ -60,8 +60,8 @@ class GraphStagesTest {
     }
   }
 
-  private static SinkQueueWithCancel<Integer> pulled(Manual publisher, int ahead) {
-    return Source.fromGraph(new PublisherSource<Integer, Integer>(publisher, ahead, i -> i))
+  private static SinkQueueWithCancel<Integer> pulled(ManualPublisher publisher, int prefetch) {
+    return Source.fromGraph(new PublisherSource<Integer, Integer>(publisher, prefetch, i -> i))
         .runWith(Sink.<Integer>queue(1), system);
   }
 
@@ -69,19 +69,19 @@ class GraphStagesTest {
   void everythingArrivesInOrderBetweenTwoThreads() {
     List<Integer> all = IntStream.range(0, 100_000).boxed().toList();
     SubmissionPublisher<Integer> publisher = new SubmissionPublisher<>();
-    CompletionStage<List<Integer>> got =
+    CompletionStage<List<Integer>> received =
         Source.fromGraph(new PublisherSource<Integer, Integer>(publisher, 8, i -> i))
             .runWith(Sink.seq(), system);
     Poll.until("subscribed", publisher::hasSubscribers);
     all.forEach(publisher::submit);
     publisher.close();
 
-    assertThat(Poll.done(got)).isEqualTo(all);
+    assertThat(Poll.done(received)).isEqualTo(all);
   }
 
   @Test
-  void aSourceAsksForNoMoreThanItMayReadAhead() {
-    Manual publisher = new Manual();
+  void sourceRequestsAtMostItsPrefetch() {
+    ManualPublisher publisher = new ManualPublisher();
     SinkQueueWithCancel<Integer> queue = pulled(publisher, 4);
     var subscriber = Poll.done(publisher.subscriber);
     for (int i = 0; i < 4; i++) {
@@ -89,16 +89,16 @@ class GraphStagesTest {
     }
     assertThat(Poll.done(queue.pull())).contains(0);
     assertThat(Poll.done(queue.pull())).contains(1);
-    Poll.until("more is asked for", () -> publisher.asked.get() > 4);
+    Poll.until("more elements are requested", () -> publisher.requested.get() > 4);
 
-    assertThat(publisher.asked.get()).isLessThanOrEqualTo(4 + 4);
+    assertThat(publisher.requested.get()).isLessThanOrEqualTo(4 + 4);
     queue.cancel();
     Poll.done(publisher.cancelled);
   }
 
   @Test
-  void aPublisherThatGivesUnaskedFailsTheSourceAndIsCancelled() {
-    Manual publisher = new Manual();
+  void publisherThatExceedsDemandFailsTheSourceAndIsCancelled() {
+    ManualPublisher publisher = new ManualPublisher();
     SinkQueueWithCancel<Integer> queue = pulled(publisher, 2);
     var subscriber = Poll.done(publisher.subscriber);
     for (int i = 0; i < 20; i++) {
@@ -112,42 +112,43 @@ class GraphStagesTest {
                 assertThat(publisher.cancelled).isDone();
               }
             })
-        .hasMessageContaining("asked");
+        .hasMessageContaining("requested");
   }
 
   @Test
-  void anErrorFailsTheSourceEvenIfNobodyReads() {
-    Manual publisher = new Manual();
-    CompletionStage<Integer> got =
+  void errorFailsTheSourceWithoutAnyElement() {
+    ManualPublisher publisher = new ManualPublisher();
+    CompletionStage<Integer> received =
         Source.fromGraph(new PublisherSource<Integer, Integer>(publisher, 2, i -> i))
             .runWith(Sink.head(), system);
     Poll.done(publisher.subscriber).onError(new IllegalStateException("broken"));
 
-    assertThatThrownBy(() -> Poll.done(got)).hasMessageContaining("broken");
+    assertThatThrownBy(() -> Poll.done(received)).hasMessageContaining("broken");
   }
 
   @Test
-  void aSinkPullsWhatItsSubscriberAsksFor() {
-    AtomicLong made = new AtomicLong();
+  void sinkPullsOnlyWhatItsSubscriberRequests() {
+    AtomicLong produced = new AtomicLong();
     CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
-    LinkedBlockingQueue<Long> got = new LinkedBlockingQueue<>();
+    LinkedBlockingQueue<Long> received = new LinkedBlockingQueue<>();
     Source.repeat(1)
-        .map(unused -> made.incrementAndGet())
+        .map(unused -> produced.incrementAndGet())
         .runWith(
             Sink.fromGraph(
-                new SubscriberSink<Long, Long>(new Receiving(subscription, got), i -> i)),
+                new SubscriberSink<Long, Long>(
+                    new RecordingSubscriber(subscription, received), i -> i)),
             system);
     Poll.done(subscription).request(3);
-    Poll.until("three are given", () -> got.size() == 3);
+    Poll.until("three elements are delivered", () -> received.size() == 3);
     Poll.done(subscription).request(2);
-    Poll.until("two more are given", () -> got.size() == 5);
+    Poll.until("two more elements are delivered", () -> received.size() == 5);
 
-    assertThat(made.get()).isLessThanOrEqualTo(6);
+    assertThat(produced.get()).isLessThanOrEqualTo(6);
     Poll.done(subscription).cancel();
   }
 
   @Test
-  void bytesAreNotCopiedWhereTheyNeedNotBe() {
+  void conversionsCopyOnlyWhenNecessary() {
     byte[] array = {1, 2, 3, 4};
 
     assertThat(ByteStrings.of(Bytes.wrap(array, 1, 2)).toArray()).containsExactly(2, 3);
@@ -158,17 +159,17 @@ class GraphStagesTest {
         .isEqualTo(Bytes.utf8("abcd"));
   }
 
-  private record Receiving(
-      CompletableFuture<Flow.Subscription> subscription, LinkedBlockingQueue<Long> got)
+  private record RecordingSubscriber(
+      CompletableFuture<Flow.Subscription> subscription, LinkedBlockingQueue<Long> received)
       implements Flow.Subscriber<Long> {
     @Override
-    public void onSubscribe(Flow.Subscription given) {
-      subscription.complete(given);
+    public void onSubscribe(Flow.Subscription offered) {
+      subscription.complete(offered);
     }
 
     @Override
     public void onNext(Long element) {
-      got.add(element);
+      received.add(element);
     }
 
     @Override

@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Protobuf and varints, as wrong as one likes. */
+/** Writes and reads protobuf fields and varints without validation. */
 public final class RawProtobuf {
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
@@ -35,7 +35,7 @@ public final class RawProtobuf {
     return bytes(field, nested.toArray());
   }
 
-  /** A tag alone, of whatever wire type. */
+  /** Appends a tag without a value. */
   public RawProtobuf tag(int field, int wireType) {
     out.writeBytes(varint((long) field << 3 | wireType));
     return this;
@@ -69,7 +69,10 @@ public final class RawProtobuf {
     return RawNoiseHandshake.join(varint(body.length), body);
   }
 
-  /** The first field of this number, which is of bytes; other fields are of bytes or numbers. */
+  /**
+   * Returns the first length-delimited field with this number. The message may contain only varint
+   * and length-delimited fields.
+   */
   public static byte[] field(byte[] message, int number) throws IOException {
     List<byte[]> found = fields(message, number);
     if (found.isEmpty()) {
@@ -78,7 +81,7 @@ public final class RawProtobuf {
     return found.getFirst();
   }
 
-  /** All fields of this number. */
+  /** Returns all length-delimited fields with this number. */
   public static List<byte[]> fields(byte[] message, int number) {
     List<byte[]> found = new ArrayList<>();
     int[] at = {0};

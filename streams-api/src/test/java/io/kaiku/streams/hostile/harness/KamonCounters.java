@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.MetricNames;
@@ -11,25 +11,28 @@ import kamon.tag.Lookups;
 import kamon.tag.TagSet;
 import scala.jdk.javaapi.CollectionConverters;
 
-/** The counters of one peer in Kamon, and those of the transports of this process. */
+/**
+ * Reads the Kamon counters of one peer, and those of this process's transports, relative to a
+ * baseline.
+ */
 public final class KamonCounters {
   private final String peer;
   private final Map<String, Long> before;
 
-  /** What was counted until now does not count. */
+  /** Takes the current values as the baseline. */
   public KamonCounters(PeerId peer) {
     String text = peer.toString();
     this.peer = text.substring(text.length() - 8);
     this.before = now();
   }
 
-  /** Waits until an event was counted. */
-  public void rose(String event) {
-    roseBy(event, 1);
+  /** Waits until an event has been counted. */
+  public void awaitIncrement(String event) {
+    awaitIncrements(event, 1);
   }
 
-  /** Waits until an event was counted so often. */
-  public void roseBy(String event, long times) {
+  /** Waits until an event has been counted at least this many times. */
+  public void awaitIncrements(String event, long times) {
     try {
       Poll.until(event + " is counted " + times + " times", () -> since(event) >= times);
     } catch (AssertionError e) {
@@ -41,7 +44,7 @@ public final class KamonCounters {
     return now().getOrDefault(event, 0L) - before.getOrDefault(event, 0L);
   }
 
-  /** Everything that has changed. */
+  /** Returns the increments of all counters that have changed. */
   public Map<String, Long> all() {
     Map<String, Long> changed = new TreeMap<>();
     now().forEach((event, count) -> changed.put(event, count - before.getOrDefault(event, 0L)));

@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A server of names (RFC 1035) that says what it is told to. */
+/** A DNS server (RFC 1035) on loopback whose responses the test defines. */
 public final class ScriptedDnsServer implements AutoCloseable {
   private static final int HEADER = 12;
   private static final int A = 1;
@@ -25,7 +25,7 @@ public final class ScriptedDnsServer implements AutoCloseable {
   private final Map<String, List<byte[]>> texts = new ConcurrentHashMap<>();
   private final Map<String, byte[]> addresses = new ConcurrentHashMap<>();
   private final Map<String, Boolean> garbage = new ConcurrentHashMap<>();
-  private final AtomicInteger asked = new AtomicInteger();
+  private final AtomicInteger queries = new AtomicInteger();
 
   public ScriptedDnsServer() {
     try {
@@ -40,27 +40,29 @@ public final class ScriptedDnsServer implements AutoCloseable {
     return socket.getLocalPort();
   }
 
-  public int asked() {
-    return asked.get();
+  public int queries() {
+    return queries.get();
   }
 
-  /** Records of {@code _dnsaddr.name}. */
-  public void text(String name, List<String> records) {
+  /** Sets the TXT records of {@code _dnsaddr.name}. */
+  public void addDnsaddr(String name, List<String> records) {
     List<byte[]> encoded = new ArrayList<>();
     records.forEach(text -> encoded.add(text.getBytes(StandardCharsets.UTF_8)));
     texts.put("_dnsaddr." + name, encoded);
   }
 
-  public void address(String name, byte[] address) {
+  public void addAddress(String name, byte[] address) {
     addresses.put(name, address);
   }
 
-  public void garbage(String name) {
+  public void addMalformed(String name) {
     garbage.put(name, true);
   }
 
-  /** A name for so many names for so many addresses, all different. */
-  public void fan(String name, int names, int addressesOfEach, int port) {
+  /**
+   * Makes a name resolve to several names, each of which resolves to several distinct addresses.
+   */
+  public void addFanOut(String name, int names, int addressesOfEach, int port) {
     List<String> first = new ArrayList<>();
     for (int i = 0; i < names; i++) {
       String inner = "n" + i + "." + name;
@@ -69,16 +71,16 @@ public final class ScriptedDnsServer implements AutoCloseable {
       for (int j = 1; j <= addressesOfEach; j++) {
         second.add("dnsaddr=/ip4/127.9." + i + "." + j + "/tcp/" + port);
       }
-      text(inner, second);
+      addDnsaddr(inner, second);
     }
-    text(name, first);
+    addDnsaddr(name, first);
   }
 
-  /** A name for a name for a name. */
-  public void chain(String name, int length) {
-    text(name, List.of("dnsaddr=/dnsaddr/0." + name));
+  /** Makes a name resolve through a chain of names. */
+  public void addChain(String name, int length) {
+    addDnsaddr(name, List.of("dnsaddr=/dnsaddr/0." + name));
     for (int i = 0; i < length; i++) {
-      text(i + "." + name, List.of("dnsaddr=/dnsaddr/" + (i + 1) + "." + name));
+      addDnsaddr(i + "." + name, List.of("dnsaddr=/dnsaddr/" + (i + 1) + "." + name));
     }
   }
 
@@ -93,16 +95,16 @@ public final class ScriptedDnsServer implements AutoCloseable {
       DatagramPacket packet = new DatagramPacket(buffer, buffer.length);
       try {
         socket.receive(packet);
-        asked.incrementAndGet();
-        byte[] answer = answer(Arrays.copyOf(buffer, packet.getLength()));
-        socket.send(new DatagramPacket(answer, answer.length, packet.getSocketAddress()));
+        queries.incrementAndGet();
+        byte[] response = response(Arrays.copyOf(buffer, packet.getLength()));
+        socket.send(new DatagramPacket(response, response.length, packet.getSocketAddress()));
       } catch (IOException closed) {
         return;
       }
     }
   }
 
-  private byte[] answer(byte[] query) {
+  private byte[] response(byte[] query) {
     int at = HEADER;
     StringBuilder name = new StringBuilder();
     while (query[at] != 0) {
@@ -112,8 +114,8 @@ public final class ScriptedDnsServer implements AutoCloseable {
     }
     int type = ByteBuffer.wrap(query, at + 1, 2).getShort();
     byte[] question = Arrays.copyOfRange(query, HEADER, at + 5);
-    String asking = name.toString();
-    if (garbage.containsKey(asking)) {
+    String queriedName = name.toString();
+    if (garbage.containsKey(queriedName)) {
       byte[] noise = new byte[300];
       Arrays.fill(noise, (byte) 0xff);
       return RawNoiseHandshake.join(Arrays.copyOf(query, 2), noise);
@@ -121,26 +123,26 @@ public final class ScriptedDnsServer implements AutoCloseable {
     List<byte[]> records = new ArrayList<>();
     if (type == TXT) {
       texts
-          .getOrDefault(asking, List.of())
+          .getOrDefault(queriedName, List.of())
           .forEach(
               text -> records.add(RawNoiseHandshake.join(new byte[] {(byte) text.length}, text)));
-    } else if (type == A && addresses.containsKey(asking)) {
-      records.add(addresses.getOrDefault(asking, new byte[4]));
+    } else if (type == A && addresses.containsKey(queriedName)) {
+      records.add(addresses.getOrDefault(queriedName, new byte[4]));
     }
-    return RawNoiseHandshake.join(header(query, records.size()), question, answers(type, records));
+    return RawNoiseHandshake.join(header(query, records.size()), question, handlers(type, records));
   }
 
-  private static byte[] header(byte[] query, int answers) {
-    int code = answers == 0 ? 3 : 0;
+  private static byte[] header(byte[] query, int handlers) {
+    int code = handlers == 0 ? 3 : 0;
     return ByteBuffer.allocate(HEADER)
         .put(query, 0, 2)
         .putShort((short) (0x8180 | code))
         .putShort((short) 1)
-        .putShort((short) answers)
+        .putShort((short) handlers)
         .array();
   }
 
-  private static byte[] answers(int type, List<byte[]> records) {
+  private static byte[] handlers(int type, List<byte[]> records) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     for (byte[] record : records) {
       out.writeBytes(

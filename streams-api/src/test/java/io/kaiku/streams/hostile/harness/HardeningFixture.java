@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -31,8 +31,8 @@ import org.apache.pekko.stream.javadsl.SourceQueueWithComplete;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A peer that is attacked, and a well-behaved one that has been talking to it since before: over
- * one substream, and on a topic.
+ * A victim peer, and a well-behaved bystander that exchanges traffic with it over one substream and
+ * one topic.
  */
 public final class HardeningFixture implements AutoCloseable {
   public static final String ECHO = "/hostile/echo";
@@ -45,7 +45,7 @@ public final class HardeningFixture implements AutoCloseable {
 
   /**
    * Settings under which no connection or substream times out during a test, however slow the
-   * machine is. A test of a timeout starts its own scene, and shortens only that timeout.
+   * machine is. A test of a timeout starts its own fixture, and shortens only that timeout.
    */
   public static final String NO_TIMEOUTS =
       """
@@ -54,121 +54,130 @@ public final class HardeningFixture implements AutoCloseable {
       kaiku.node.identify-deadline = 2s
       """;
 
-  private static final int TOKEN = 4_096;
+  private static final int ECHO_BYTES = 4_096;
 
   public final Peer victim;
-  public final Peer friend;
+  public final Peer bystander;
   private final SourceQueueWithComplete<ByteString> sent;
   private final SinkQueueWithCancel<ByteString> echoed;
   private final Queue<Received> atVictim = new ConcurrentLinkedQueue<>();
-  private final Queue<Received> atFriend = new ConcurrentLinkedQueue<>();
+  private final Queue<Received> atBystander = new ConcurrentLinkedQueue<>();
   private final SplittableRandom random = new SplittableRandom(7);
   private long round;
 
-  private HardeningFixture(Peer victim, Peer friend) {
+  private HardeningFixture(Peer victim, Peer bystander) {
     this.victim = victim;
-    this.friend = friend;
+    this.bystander = bystander;
     victim.handle(ECHO, peer -> Flow.of(ByteString.class));
-    Poll.done(friend.connect(victim.addresses().getFirst()));
+    Poll.done(bystander.connect(victim.addresses().getFirst()));
     var ends =
         Source.<ByteString>queue(16, OverflowStrategy.backpressure())
-            .via(friend.flow(victim.id(), ECHO))
+            .via(bystander.flow(victim.id(), ECHO))
             .toMat(Sink.<ByteString>queue(), Keep.both())
-            .run(friend.system());
+            .run(bystander.system());
     sent = ends.first();
     echoed = ends.second();
     subscribe(victim.topic(TOPIC), atVictim);
-    subscribe(friend.topic(TOPIC), atFriend);
+    subscribe(bystander.topic(TOPIC), atBystander);
     Poll.done(victim.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
-    Poll.done(friend.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
-    talk();
+    Poll.done(bystander.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
+    exchangeTraffic();
   }
 
   public static HardeningFixture start(String settings) {
     Peer victim = Peer.builder().listen("127.0.0.1:0").config(settings).startBlocking();
-    Peer friend = Peer.builder().listen("127.0.0.1:0").startBlocking();
-    return new HardeningFixture(victim, friend);
+    Peer bystander = Peer.builder().listen("127.0.0.1:0").startBlocking();
+    return new HardeningFixture(victim, bystander);
   }
 
   public Multiaddr address() {
     return victim.addresses().getFirst();
   }
 
-  public HostilePeer intruder() throws IOException {
+  public HostilePeer connectAttacker() throws IOException {
     return HostilePeer.dial(address());
   }
 
-  public KamonCounters counting() {
+  public KamonCounters newCounters() {
     return new KamonCounters(victim.id());
   }
 
-  /** Something that somebody bad does. */
+  /** The hostile part of a test. */
   @FunctionalInterface
   public interface Attack {
     void run() throws Exception;
   }
 
-  /** Lets the friend and the victim talk all the while; nothing may be lost or end. */
+  /**
+   * Runs an attack while the bystander exchanges traffic with the victim, and checks that none is
+   * lost.
+   */
   public void during(Attack attack) {
-    AtomicBoolean over = new AtomicBoolean();
+    AtomicBoolean finished = new AtomicBoolean();
     AtomicLong rounds = new AtomicLong();
-    CompletableFuture<Void> talking = new CompletableFuture<>();
+    CompletableFuture<Void> traffic = new CompletableFuture<>();
     Thread.ofVirtual()
         .start(
             () -> {
               try {
                 do {
-                  talk();
+                  exchangeTraffic();
                   rounds.incrementAndGet();
-                } while (!over.get());
-                talking.complete(null);
-              } catch (Throwable disturbed) {
-                talking.completeExceptionally(disturbed);
+                } while (!finished.get());
+                traffic.complete(null);
+              } catch (Throwable failure) {
+                traffic.completeExceptionally(failure);
               }
             });
     try {
       attack.run();
       long before = rounds.get();
       Poll.until(
-          "they still talk", () -> rounds.get() > before + 1 || talking.isCompletedExceptionally());
+          "the traffic continues",
+          () -> rounds.get() > before + 1 || traffic.isCompletedExceptionally());
     } catch (Exception e) {
       throw new AssertionError(e);
     } finally {
-      over.set(true);
+      finished.set(true);
     }
-    Poll.done(talking);
+    Poll.done(traffic);
     assertThat(rounds).hasPositiveValue();
   }
 
-  /** Lets somebody use the topic; what the friend and the victim get of it is not looked at. */
-  public void quietly(Attack attack) throws Exception {
+  /**
+   * Runs an action that publishes to the topic, and then discards the events that both peers
+   * received.
+   */
+  public void withUncheckedTopic(Attack attack) throws Exception {
     attack.run();
     Bytes last = Bytes.utf8("the last one");
     Poll.done(victim.topic(TOPIC).publish(last));
-    Poll.until("the friend has had everything", () -> atFriend.stream().anyMatch(is(last)));
-    atFriend.clear();
+    Poll.until(
+        "the bystander has all events", () -> atBystander.stream().anyMatch(hasPayload(last)));
+    atBystander.clear();
     atVictim.clear();
   }
 
-  /** Waits until the friend has an event, one that nobody looks at. */
-  public void awaitAtFriend(Bytes event) {
-    Poll.until("the friend has it", () -> atFriend.stream().anyMatch(is(event)));
-    atFriend.clear();
+  /** Waits until the bystander has received an event, and discards it. */
+  public void awaitAtBystander(Bytes event) {
+    Poll.until(
+        "the bystander has the event", () -> atBystander.stream().anyMatch(hasPayload(event)));
+    atBystander.clear();
   }
 
-  private static Predicate<Received> is(Bytes data) {
+  private static Predicate<Received> hasPayload(Bytes data) {
     return event -> event instanceof TopicMessage message && message.data().equals(data);
   }
 
-  /** A newcomer that behaves is let in and answered. */
-  public void welcomes() throws IOException {
-    try (HostilePeer newcomer = intruder()) {
-      pings(newcomer);
+  /** Checks that a new, well-behaved peer can connect and ping. */
+  public void assertAcceptsNewPeer() throws IOException {
+    try (HostilePeer newcomer = connectAttacker()) {
+      assertPingWorks(newcomer);
     }
   }
 
-  /** Pings, as an honest peer would. */
-  public static void pings(HostilePeer peer) throws IOException {
+  /** Sends one valid ping, and checks the response. */
+  public static void assertPingWorks(HostilePeer peer) throws IOException {
     byte[] ping = new byte[32];
     ping[7] = 7;
     HostileStream stream = peer.open(PING).write(ping);
@@ -177,26 +186,26 @@ public final class HardeningFixture implements AutoCloseable {
     assertThat(stream.readToEnd()).isEmpty();
   }
 
-  /** One round: an echo over the old substream and an event each way. */
-  private synchronized void talk() {
-    byte[] token = new byte[TOKEN];
+  /** Exchanges one echo over the existing substream, and one event in each direction. */
+  private synchronized void exchangeTraffic() {
+    byte[] token = new byte[ECHO_BYTES];
     random.nextBytes(token);
     Poll.done(sent.offer(ByteString.fromArray(token)));
     ByteString back = ByteString.emptyByteString();
-    while (back.size() < TOKEN) {
+    while (back.size() < ECHO_BYTES) {
       back = back.concat(Poll.done(echoed.pull()).orElseThrow());
     }
     assertThat(Arrays.equals(back.toArray(), token)).isTrue();
     round++;
-    exchange(friend, atVictim, "from friend " + round);
-    exchange(victim, atFriend, "from victim " + round);
+    exchange(bystander, atVictim, "from bystander " + round);
+    exchange(victim, atBystander, "from victim " + round);
   }
 
   private static void exchange(Peer from, Queue<Received> at, String text) {
     Poll.done(from.topic(TOPIC).publish(Bytes.utf8(text)));
     Poll.until("arrival: " + text, () -> !at.isEmpty());
-    Received got = at.remove();
-    assertThat(got)
+    Received actual = at.remove();
+    assertThat(actual)
         .isInstanceOfSatisfying(
             TopicMessage.class, message -> assertThat(message.data().utf8()).isEqualTo(text));
   }
@@ -207,7 +216,7 @@ public final class HardeningFixture implements AutoCloseable {
 
   @Override
   public void close() {
-    friend.close();
+    bystander.close();
     victim.close();
   }
 }

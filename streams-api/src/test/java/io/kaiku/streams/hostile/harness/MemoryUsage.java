@@ -1,14 +1,14 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.streams.testing.Poll;
 import java.lang.management.BufferPoolMXBean;
 import java.lang.management.ManagementFactory;
 
-/** The memory of this process that is really in use. */
+/** Measures the live memory of this process. */
 public final class MemoryUsage {
   private MemoryUsage() {}
 
-  /** Bytes of the heap that survive a collection, and of direct buffers. */
+  /** Returns the bytes in use on the heap after a collection, plus those in direct buffers. */
   public static long used() {
     System.gc();
     return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed()
@@ -21,7 +21,7 @@ public final class MemoryUsage {
    * Waits until at most {@code slack} bytes more are in use than before. A single reading would
    * also count the buffers that are still in flight.
    */
-  public static void isBackTo(long before, long slack) {
+  public static void awaitWithin(long before, long slack) {
     Poll.until("memory use is within " + slack + " bytes", () -> used() - before <= slack);
   }
 }

@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
@@ -22,29 +22,29 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A peer that can do anything on an encrypted and multiplexed connection. A thread of its own reads
- * what comes and answers as an honest peer would, unless it is told otherwise.
+ * A test peer that can send arbitrary frames on a Noise and Yamux connection. Its reader thread
+ * responds like a correct peer unless the test disables that.
  */
 public final class HostilePeer implements AutoCloseable {
   private static final int MAX_PLAIN = 65_519;
 
-  /** What a bad peer does on a substream that the other side has opened for a protocol. */
+  /** Serves a substream that the victim has opened. */
   @FunctionalInterface
-  public interface Answer {
-    void to(HostileStream stream) throws IOException;
+  public interface StreamHandler {
+    void handle(HostileStream stream) throws IOException;
   }
 
   /**
    * How a connection ended.
    *
-   * @param code of the go-away, if there was one
+   * @param code the code of the GoAway frame, if one was received
    */
   public record End(OptionalInt code) {}
 
-  /** The other side ended the connection or the substream meanwhile. */
-  public static final class GoneException extends RuntimeException {
-    GoneException(String why) {
-      super(why);
+  /** The victim has closed the connection or the substream. */
+  public static final class ClosedException extends RuntimeException {
+    ClosedException(String reason) {
+      super(reason);
     }
   }
 
@@ -52,10 +52,10 @@ public final class HostilePeer implements AutoCloseable {
   public final RawSocket wire;
   public final Collection<RawYamuxFrame> pongs = new ConcurrentLinkedQueue<>();
   private final Map<Integer, HostileStream> streams = new ConcurrentHashMap<>();
-  private final Map<String, Answer> answers = new ConcurrentHashMap<>();
+  private final Map<String, StreamHandler> handlers = new ConcurrentHashMap<>();
   private final AtomicInteger nextId;
-  private final RawNoiseHandshake.Direction sending;
-  private final RawNoiseHandshake.Direction receiving;
+  private final RawNoiseHandshake.CipherState sending;
+  private final RawNoiseHandshake.CipherState receiving;
   private final CompletableFuture<End> ended = new CompletableFuture<>();
   private final AtomicInteger resets = new AtomicInteger();
   private volatile boolean reading = true;
@@ -63,7 +63,7 @@ public final class HostilePeer implements AutoCloseable {
   private volatile OptionalInt goAway = OptionalInt.empty();
 
   private HostilePeer(
-      PeerId id, RawSocket wire, RawNoiseHandshake.Direction[] ciphers, boolean dialed) {
+      PeerId id, RawSocket wire, RawNoiseHandshake.CipherState[] ciphers, boolean dialed) {
     this.id = id;
     this.wire = wire;
     this.sending = ciphers[dialed ? 0 : 1];
@@ -71,7 +71,7 @@ public final class HostilePeer implements AutoCloseable {
     this.nextId = new AtomicInteger(dialed ? 1 : 2);
   }
 
-  /** Connects like an honest peer, with a fresh identity. */
+  /** Connects correctly, with a new identity. */
   public static HostilePeer dial(Multiaddr address) throws IOException {
     return dial(RawSocket.dial(address), identity());
   }
@@ -80,48 +80,48 @@ public final class HostilePeer implements AutoCloseable {
     return dial(wire, identity, Map.of());
   }
 
-  /** Connects, and knows the answers from the first moment. */
-  public static HostilePeer dial(RawSocket wire, Identity identity, Map<String, Answer> answers)
-      throws IOException {
+  /** Connects with handlers that are installed before the first inbound substream. */
+  public static HostilePeer dial(
+      RawSocket wire, Identity identity, Map<String, StreamHandler> handlers) throws IOException {
     HostilePeer peer = secure(wire, identity);
-    peer.answers.putAll(answers);
+    peer.handlers.putAll(handlers);
     peer.sendPlain(RawSocket.line(RawSocket.MULTISTREAM), RawSocket.line(RawSocket.YAMUX));
-    DataInputStream plain = new DataInputStream(peer.new Plain());
+    DataInputStream plain = new DataInputStream(peer.new DecryptedInput());
     for (String expected : List.of(RawSocket.MULTISTREAM, RawSocket.YAMUX)) {
-      String got = RawSocket.readLine(plain);
-      if (!got.equals(expected)) {
-        throw new IOException("expected " + expected + ", not " + got);
+      String actual = RawSocket.readLine(plain);
+      if (!actual.equals(expected)) {
+        throw new IOException("expected " + expected + ", not " + actual);
       }
     }
     peer.begin(plain);
     return peer;
   }
 
-  /** Connects as far as the end of the security handshake. */
+  /** Performs only the security handshake. */
   public static HostilePeer secure(RawSocket wire, Identity identity) throws IOException {
-    wire.agreeOnNoise();
-    RawNoiseHandshake xx = new RawNoiseHandshake();
-    wire.writeMessage(xx.first());
-    xx.readSecond(wire.readMessage());
-    wire.writeMessage(xx.third(xx.payload(identity)));
-    return new HostilePeer(identity.peerId(), wire, xx.split(), true);
+    wire.negotiateNoise();
+    RawNoiseHandshake noise = new RawNoiseHandshake();
+    wire.writeMessage(noise.first());
+    noise.readSecond(wire.readMessage());
+    wire.writeMessage(noise.third(noise.payload(identity)));
+    return new HostilePeer(identity.peerId(), wire, noise.split(), true);
   }
 
   public static Identity identity() {
     return Identity.generate(KeyType.ED25519, new SecureRandom());
   }
 
-  /** Answers a dial. */
+  /** Upgrades an inbound connection. */
   public static HostilePeer accept(RawSocket wire, Identity identity) throws IOException {
     wire.expect(RawSocket.MULTISTREAM);
     wire.expect(RawSocket.NOISE);
     wire.write(RawSocket.line(RawSocket.MULTISTREAM), RawSocket.line(RawSocket.NOISE));
-    RawNoiseHandshake xx = new RawNoiseHandshake();
-    xx.readFirst(wire.readMessage());
-    wire.writeMessage(xx.second(xx.payload(identity)));
-    xx.readThird(wire.readMessage());
-    HostilePeer peer = new HostilePeer(identity.peerId(), wire, xx.split(), false);
-    DataInputStream plain = new DataInputStream(peer.new Plain());
+    RawNoiseHandshake noise = new RawNoiseHandshake();
+    noise.readFirst(wire.readMessage());
+    wire.writeMessage(noise.second(noise.payload(identity)));
+    noise.readThird(wire.readMessage());
+    HostilePeer peer = new HostilePeer(identity.peerId(), wire, noise.split(), false);
+    DataInputStream plain = new DataInputStream(peer.new DecryptedInput());
     RawSocket.readLine(plain);
     RawSocket.readLine(plain);
     peer.sendPlain(RawSocket.line(RawSocket.MULTISTREAM), RawSocket.line(RawSocket.YAMUX));
@@ -129,14 +129,17 @@ public final class HostilePeer implements AutoCloseable {
     return peer;
   }
 
-  /** What it does when the other side opens a substream of this protocol; others get {@code na}. */
-  public HostilePeer answering(String protocol, Answer answer) {
-    answers.put(protocol, answer);
+  /**
+   * Installs the handler for inbound substreams of a protocol. Other protocols are rejected with
+   * {@code na}.
+   */
+  public HostilePeer withHandler(String protocol, StreamHandler handler) {
+    handlers.put(protocol, handler);
     return this;
   }
 
-  /** The answer to identify that consists of these messages. */
-  public static Map<String, Answer> identify(RawProtobuf... messages) {
+  /** Returns a handler that responds to identify with these messages. */
+  public static Map<String, StreamHandler> identify(RawProtobuf... messages) {
     return Map.of(
         "/ipfs/id/1.0.0",
         stream -> {
@@ -147,19 +150,19 @@ public final class HostilePeer implements AutoCloseable {
         });
   }
 
-  /** Opens a substream and agrees on its protocol. */
+  /** Opens a substream and negotiates its protocol. */
   public HostileStream open(String protocol) throws IOException {
     HostileStream stream = propose(protocol);
     for (String expected : List.of(RawSocket.MULTISTREAM, protocol)) {
-      String got = stream.readLine();
-      if (!got.equals(expected)) {
-        throw new IOException("expected " + expected + ", not " + got);
+      String actual = stream.readLine();
+      if (!actual.equals(expected)) {
+        throw new IOException("expected " + expected + ", not " + actual);
       }
     }
     return stream;
   }
 
-  /** Opens a substream with a proposal, and does not wait for the answer. */
+  /** Opens a substream and proposes a protocol, without waiting for the response. */
   public HostileStream propose(String protocol) {
     byte[] proposal =
         RawNoiseHandshake.join(RawSocket.line(RawSocket.MULTISTREAM), RawSocket.line(protocol));
@@ -169,7 +172,7 @@ public final class HostilePeer implements AutoCloseable {
     return stream;
   }
 
-  /** A substream of which the other side has not heard yet. */
+  /** Allocates a substream without sending a frame. */
   public HostileStream substream() {
     HostileStream stream = new HostileStream(this, nextId.getAndAdd(2));
     streams.put(stream.id, stream);
@@ -188,11 +191,11 @@ public final class HostilePeer implements AutoCloseable {
     try {
       sendPlain(out.toByteArray());
     } catch (IOException e) {
-      throw new GoneException("the connection: " + e);
+      throw new ClosedException("the connection: " + e);
     }
   }
 
-  /** Sends frames that are encoded already; false once the other side has closed. */
+  /** Sends encoded frames. Returns false if the victim has closed the connection. */
   public boolean flood(byte[] frames) {
     try {
       sendPlain(frames);
@@ -202,24 +205,24 @@ public final class HostilePeer implements AutoCloseable {
     }
   }
 
-  /** Takes nothing from the socket any more, so that its window closes. */
+  /** Stops reading from the socket, so that the TCP window closes. */
   public void stopReading() {
     reading = false;
   }
 
-  /** Reads, and answers nothing, not even pings. */
-  public void playDead() {
+  /** Keeps reading, but stops responding, even to pings. */
+  public void stopResponding() {
     dead = true;
   }
 
-  public void readOn() {
+  public void resumeReading() {
     reading = true;
     synchronized (this) {
       notifyAll();
     }
   }
 
-  /** How the connection ends, which it must. */
+  /** Waits until the connection is closed. */
   public End awaitEnd() {
     return Poll.done(ended);
   }
@@ -232,20 +235,20 @@ public final class HostilePeer implements AutoCloseable {
     return ended.isDone();
   }
 
-  /** Substreams of ours that the other side has reset. */
+  /** Returns the number of this peer's substreams that the victim has reset. */
   public int resets() {
     return resets.get();
   }
 
-  /** A ping of Yamux and back: everything before it was judged. */
-  public void settle() {
+  /** Completes a Yamux ping, which proves that the victim has processed all earlier frames. */
+  public void awaitProcessed() {
     int value = nextId.get() ^ 0x5e771e;
     send(RawYamuxFrame.ping(RawYamuxFrame.SYN, value));
     Poll.until(
         "the ping is answered",
         () -> isEnded() || pongs.stream().anyMatch(pong -> pong.length() == value));
     if (isEnded()) {
-      throw new GoneException("the connection: " + end());
+      throw new ClosedException("the connection: " + end());
     }
     pongs.clear();
   }
@@ -286,7 +289,7 @@ public final class HostilePeer implements AutoCloseable {
         received(new RawYamuxFrame(0, type, flags, id, length, payload));
       }
     } catch (IOException | RuntimeException closed) {
-      // The end of the connection, however it comes.
+      // Any failure ends the connection.
     }
     ended.complete(new End(goAway));
     streams.values().forEach(stream -> stream.ended(OptionalInt.empty()));
@@ -314,7 +317,7 @@ public final class HostilePeer implements AutoCloseable {
       HostileStream stream = new HostileStream(this, frame.id());
       streams.put(frame.id(), stream);
       send(RawYamuxFrame.update(RawYamuxFrame.ACK, frame.id(), 0));
-      Thread.ofVirtual().start(() -> answer(stream));
+      Thread.ofVirtual().start(() -> serveInbound(stream));
     }
     if (frame.has(RawYamuxFrame.RST) && (frame.id() & 1) == (nextId.get() & 1)) {
       resets.incrementAndGet();
@@ -339,27 +342,27 @@ public final class HostilePeer implements AutoCloseable {
     }
   }
 
-  private void answer(HostileStream stream) {
+  private void serveInbound(HostileStream stream) {
     try {
       stream.readLine();
       stream.write(RawSocket.line(RawSocket.MULTISTREAM));
       while (true) {
         String protocol = stream.readLine();
-        Answer answer = answers.get(protocol);
-        if (answer != null) {
+        StreamHandler handler = handlers.get(protocol);
+        if (handler != null) {
           stream.write(RawSocket.line(protocol));
-          answer.to(stream);
+          handler.handle(stream);
           return;
         }
         stream.write(RawSocket.line("na"));
       }
-    } catch (IOException | RuntimeException over) {
-      // The other side has seen enough of this substream.
+    } catch (IOException | RuntimeException closed) {
+      // The victim has closed the substream.
     }
   }
 
-  /** What was decrypted, as a stream. */
-  private final class Plain extends InputStream {
+  /** The decrypted bytes of the connection. */
+  private final class DecryptedInput extends InputStream {
     private final ArrayDeque<byte[]> records = new ArrayDeque<>();
     private int at;
 
@@ -370,8 +373,8 @@ public final class HostilePeer implements AutoCloseable {
     }
 
     @Override
-    public int read(byte[] into, int from, int most) throws IOException {
-      while (most > 0 && records.isEmpty()) {
+    public int read(byte[] into, int from, int maxBytes) throws IOException {
+      while (maxBytes > 0 && records.isEmpty()) {
         awaitReading();
         byte[] plain = receiving.open(wire.readMessage());
         if (plain.length > 0) {
@@ -379,11 +382,11 @@ public final class HostilePeer implements AutoCloseable {
           at = 0;
         }
       }
-      if (most == 0) {
+      if (maxBytes == 0) {
         return 0;
       }
       byte[] record = records.element();
-      int size = Math.min(most, record.length - at);
+      int size = Math.min(maxBytes, record.length - at);
       System.arraycopy(record, at, into, from, size);
       at += size;
       if (at == record.length) {

@@ -1,14 +1,14 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ServerSocket;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Listens on every address of the loopback network, counts who comes, and shuts the door. */
+/** Accepts connections on all local addresses, counts them, and closes them at once. */
 public final class CountingListener implements AutoCloseable {
   private final ServerSocket listening = new ServerSocket(0, 512);
-  private final AtomicInteger opened = new AtomicInteger();
+  private final AtomicInteger accepted = new AtomicInteger();
 
   public CountingListener() throws IOException {
     Thread.ofVirtual().start(this::run);
@@ -18,8 +18,8 @@ public final class CountingListener implements AutoCloseable {
     return listening.getLocalPort();
   }
 
-  public int opened() {
-    return opened.get();
+  public int accepted() {
+    return accepted.get();
   }
 
   @Override
@@ -35,7 +35,7 @@ public final class CountingListener implements AutoCloseable {
     while (!listening.isClosed()) {
       try {
         listening.accept().close();
-        opened.incrementAndGet();
+        accepted.incrementAndGet();
       } catch (IOException closed) {
         return;
       }

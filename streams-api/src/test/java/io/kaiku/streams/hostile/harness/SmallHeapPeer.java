@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
@@ -12,8 +12,8 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A peer in a process of its own. Prints its address, then for each line that it reads how many
- * bytes of its heap are in use; ends with its input. Not a test.
+ * The victim process of {@code SmallHeapTest}. It prints its address, then prints its memory use
+ * for each input line, and exits at the end of its input.
  */
 public final class SmallHeapPeer {
   /** A protocol whose handler keeps every substream and reads none. */
@@ -21,7 +21,7 @@ public final class SmallHeapPeer {
 
   private SmallHeapPeer() {}
 
-  /** Takes the settings of the peer. */
+  /** Runs a peer with the settings in the first argument. */
   public static void main(String[] args) {
     try {
       run(args[0]);

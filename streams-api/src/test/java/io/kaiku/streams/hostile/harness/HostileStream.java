@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.streams.testing.Poll;
 import java.io.ByteArrayInputStream;
@@ -9,7 +9,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** One end of a substream, in the hands of a bad peer. */
+/** The {@link HostilePeer}'s end of a substream. */
 public final class HostileStream {
   private static final byte[] END = new byte[0];
 
@@ -26,18 +26,18 @@ public final class HostileStream {
     this.id = id;
   }
 
-  /** Sends data, as far as the other side has granted credit. */
+  /** Sends data, and waits for window credit as necessary. */
   public HostileStream write(byte[]... parts) {
     byte[] all = RawNoiseHandshake.join(parts);
     for (int at = 0; at < all.length; ) {
-      int size = take(Math.min(all.length - at, 60_000));
+      int size = acquireCredit(Math.min(all.length - at, 60_000));
       peer.send(RawYamuxFrame.data(0, id, java.util.Arrays.copyOfRange(all, at, at + size)));
       at += size;
     }
     return this;
   }
 
-  /** Sends data, whatever was granted. */
+  /** Sends data regardless of the window. */
   public HostileStream force(byte[] data) {
     peer.send(RawYamuxFrame.data(0, id, data));
     return this;
@@ -72,7 +72,7 @@ public final class HostileStream {
     return out.toByteArray();
   }
 
-  /** A message with its size before it. */
+  /** Reads a length-prefixed message. */
   public byte[] readDelimited() throws IOException {
     int size = 0;
     for (int shift = 0; ; shift += 7) {
@@ -84,7 +84,7 @@ public final class HostileStream {
     }
   }
 
-  /** Everything until the other side finishes. */
+  /** Reads until the victim closes its write side. */
   public byte[] readToEnd() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     while (true) {
@@ -97,7 +97,7 @@ public final class HostileStream {
     }
   }
 
-  /** The code with which the other side resets it, which it must. */
+  /** Waits until the victim resets the substream, and returns the error code. */
   public int awaitReset() {
     Poll.until("substream " + id + " is reset", () -> resetWith.isPresent() || peer.isEnded());
     return resetWith.orElseThrow(
@@ -132,10 +132,10 @@ public final class HostileStream {
     }
   }
 
-  private synchronized int take(int most) {
+  private synchronized int acquireCredit(int maxBytes) {
     while (credit == 0) {
       if (isReset() || peer.isEnded()) {
-        throw new HostilePeer.GoneException("substream " + id + " was reset");
+        throw new HostilePeer.ClosedException("substream " + id + " was reset");
       }
       try {
         wait(100);
@@ -143,7 +143,7 @@ public final class HostileStream {
         throw new AssertionError(e);
       }
     }
-    int size = (int) Math.min(most, credit);
+    int size = (int) Math.min(maxBytes, credit);
     credit -= size;
     return size;
   }
@@ -165,7 +165,7 @@ public final class HostileStream {
     try {
       byte[] next = arrived.poll(60, TimeUnit.SECONDS);
       if (next == null) {
-        throw new AssertionError("nothing came on substream " + id);
+        throw new AssertionError("no data arrived on substream " + id);
       }
       if (next.length == 0) {
         arrived.add(END);

@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
@@ -17,13 +17,13 @@ public final class RawRpc {
 
   private RawRpc() {}
 
-  /** A signed message; the signature of one that is bent does not hold. */
+  /** Returns a signed message, optionally with a corrupted signature. */
   public static RawProtobuf signed(
-      Identity author, String topic, long seqno, byte[] data, boolean bent) {
+      Identity author, String topic, long seqno, byte[] data, boolean corrupted) {
     byte[] signed = message(author.peerId().bytes().toArray(), topic, seqno, data).toArray();
     byte[] signature =
         author.sign(Bytes.utf8("libp2p-pubsub:").concat(Bytes.wrap(signed))).toArray();
-    if (bent) {
+    if (corrupted) {
       signature[5] ^= 1;
     }
     return RawProtobuf.message()
@@ -32,7 +32,7 @@ public final class RawRpc {
         .bytes(6, author.publicKey().encoded().toArray());
   }
 
-  /** A message without a signature. */
+  /** Returns a message without a signature. */
   public static RawProtobuf message(byte[] from, String topic, long seqno, byte[] data) {
     return RawProtobuf.message()
         .bytes(1, from)

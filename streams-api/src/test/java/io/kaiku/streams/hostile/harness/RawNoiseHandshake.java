@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
@@ -24,8 +24,9 @@ import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * Noise_XX_25519_ChaChaPoly_SHA256 with the identity payload of libp2p (specs noise/README.md), on
- * the ciphers of the JDK. Every message can be taken, bent and put back.
+ * Noise_XX_25519_ChaChaPoly_SHA256 with the libp2p identity payload (libp2p specs,
+ * noise/README.md), built on the JDK's ciphers. Each message is exposed so that a test can corrupt
+ * it.
  */
 public final class RawNoiseHandshake {
   private static final byte[] NAME =
@@ -35,26 +36,26 @@ public final class RawNoiseHandshake {
   private static final int KEY = 32;
 
   public final KeyPair ephemeral = keys();
-  public final KeyPair fixed = keys();
+  public final KeyPair staticKeys = keys();
   private final byte[] transcript = NAME.clone();
-  private byte[] chain = NAME.clone();
+  private byte[] chainingKey = NAME.clone();
   private byte[] hash;
   private byte[] key = new byte[0];
   private long nonce;
   private byte[] remoteEphemeral = new byte[0];
-  private byte[] remoteFixed = new byte[0];
+  private byte[] remoteStatic = new byte[0];
 
   public RawNoiseHandshake() {
     hash = transcript;
-    mix(new byte[0]);
+    mixHash(new byte[0]);
   }
 
-  /** One direction after the handshake. */
-  public static final class Direction {
+  /** The cipher for one direction after the handshake. */
+  public static final class CipherState {
     private final byte[] key;
     private long nonce;
 
-    private Direction(byte[] key) {
+    private CipherState(byte[] key) {
       this.key = key;
     }
 
@@ -67,108 +68,111 @@ public final class RawNoiseHandshake {
     }
   }
 
-  /** The identity payload of an honest peer. */
+  /** Returns a valid identity payload. */
   public byte[] payload(Identity identity) {
     return payload(identity.publicKey().encoded().toArray(), signature(identity, SIGNED));
   }
 
-  /** An identity payload of these two fields. */
+  /** Returns an identity payload with these two fields. */
   public static byte[] payload(byte[] encodedKey, byte[] signature) {
     return RawProtobuf.message().bytes(1, encodedKey).bytes(2, signature).toArray();
   }
 
-  /** What an identity signs our static key with, over a prefix. */
+  /** Returns an identity's signature of a prefix followed by the static key. */
   public byte[] signature(Identity identity, String prefix) {
-    return identity.sign(Bytes.utf8(prefix).concat(Bytes.wrap(raw(fixed)))).toArray();
+    return identity.sign(Bytes.utf8(prefix).concat(Bytes.wrap(raw(staticKeys)))).toArray();
   }
 
-  /** The first message of an initiator. */
+  /** Writes the initiator's first message. */
   public byte[] first() {
     byte[] e = raw(ephemeral);
-    mix(e);
-    mix(new byte[0]);
+    mixHash(e);
+    mixHash(new byte[0]);
     return e;
   }
 
-  /** Takes the second message; returns its payload. */
+  /** Reads the second message, and returns its payload. */
   public byte[] readSecond(byte[] message) {
     remoteEphemeral = Arrays.copyOf(message, KEY);
-    mix(remoteEphemeral);
+    mixHash(remoteEphemeral);
     mixKey(dh(ephemeral, remoteEphemeral));
-    remoteFixed = open(Arrays.copyOfRange(message, KEY, 2 * KEY + TAG));
-    mixKey(dh(ephemeral, remoteFixed));
+    remoteStatic = open(Arrays.copyOfRange(message, KEY, 2 * KEY + TAG));
+    mixKey(dh(ephemeral, remoteStatic));
     return open(Arrays.copyOfRange(message, 2 * KEY + TAG, message.length));
   }
 
-  /** The third message. */
+  /** Writes the third message. */
   public byte[] third(byte[] payload) {
-    byte[] s = seal(raw(fixed));
-    mixKey(dh(fixed, remoteEphemeral));
+    byte[] s = seal(raw(staticKeys));
+    mixKey(dh(staticKeys, remoteEphemeral));
     return join(s, seal(payload));
   }
 
-  /** A third message whose static key is a point of low order, so that everybody knows the key. */
+  /**
+   * Writes a third message whose static key is a low-order point, which makes the shared secret
+   * zero.
+   */
   public byte[] thirdOfLowOrder(byte[] point, byte[] payload) {
     byte[] s = seal(point);
     mixKey(new byte[KEY]);
     return join(s, seal(payload));
   }
 
-  /** Takes the first message of another initiator. */
+  /** Reads the first message as the responder. */
   public void readFirst(byte[] message) {
     remoteEphemeral = Arrays.copyOf(message, KEY);
-    mix(remoteEphemeral);
-    mix(new byte[0]);
+    mixHash(remoteEphemeral);
+    mixHash(new byte[0]);
   }
 
-  /** The second message, of a responder. */
+  /** Writes the responder's message. */
   public byte[] second(byte[] payload) {
     byte[] e = raw(ephemeral);
-    mix(e);
+    mixHash(e);
     mixKey(dh(ephemeral, remoteEphemeral));
-    byte[] s = seal(raw(fixed));
-    mixKey(dh(fixed, remoteEphemeral));
+    byte[] s = seal(raw(staticKeys));
+    mixKey(dh(staticKeys, remoteEphemeral));
     return join(e, s, seal(payload));
   }
 
-  /** Takes the third message. */
+  /** Reads the third message. */
   public void readThird(byte[] message) {
-    remoteFixed = open(Arrays.copyOf(message, KEY + TAG));
-    mixKey(dh(ephemeral, remoteFixed));
+    remoteStatic = open(Arrays.copyOf(message, KEY + TAG));
+    mixKey(dh(ephemeral, remoteStatic));
     open(Arrays.copyOfRange(message, KEY + TAG, message.length));
   }
 
-  /** The ciphers of the initiator and of the responder, in this order. */
-  public Direction[] split() {
-    byte[][] keys = derive(chain, new byte[0]);
-    return new Direction[] {new Direction(keys[0]), new Direction(keys[1])};
+  /** Returns the sending ciphers of the initiator and the responder, in this order. */
+  public CipherState[] split() {
+    byte[][] keys = derive(chainingKey, new byte[0]);
+    return new CipherState[] {new CipherState(keys[0]), new CipherState(keys[1])};
   }
 
   private byte[] seal(byte[] plain) {
     byte[] sealed = aead(Cipher.ENCRYPT_MODE, key, nonce++, hash, plain, 0, plain.length);
-    mix(sealed);
+    mixHash(sealed);
     return sealed;
   }
 
   private byte[] open(byte[] sealed) {
     byte[] plain = aead(Cipher.DECRYPT_MODE, key, nonce++, hash, sealed, 0, sealed.length);
-    mix(sealed);
+    mixHash(sealed);
     return plain;
   }
 
-  private void mix(byte[] data) {
+  private void mixHash(byte[] data) {
     hash = sha256(join(hash, data));
   }
 
   private void mixKey(byte[] secret) {
-    byte[][] keys = derive(chain, secret);
-    chain = keys[0];
+    byte[][] keys = derive(chainingKey, secret);
+    chainingKey = keys[0];
     key = keys[1];
     nonce = 0;
   }
 
-  private static byte[][] derive(byte[] chain, byte[] input) {
-    byte[] temporary = hmac(chain, input);
+  private static byte[][] derive(byte[] chainingKey, byte[] input) {
+    byte[] temporary = hmac(chainingKey, input);
     byte[] first = hmac(temporary, new byte[] {1});
     return new byte[][] {first, hmac(temporary, join(first, new byte[] {2}))};
   }
@@ -253,7 +257,7 @@ public final class RawNoiseHandshake {
     return out.toByteArray();
   }
 
-  /** The key in the identity payload of another peer. */
+  /** Returns the public key in an identity payload. */
   public static PublicKey keyOf(byte[] payload) throws IOException {
     try {
       return PublicKey.decode(Bytes.wrap(RawProtobuf.field(payload, 1)));

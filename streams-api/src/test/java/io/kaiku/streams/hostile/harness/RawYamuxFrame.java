@@ -1,15 +1,15 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import java.nio.ByteBuffer;
 
 /**
- * A frame of Yamux; nothing in it need be right.
+ * A Yamux frame whose fields are not validated.
  *
- * @param type 0 data, 1 window update, 2 ping, 3 go-away
+ * @param type 0 data, 1 window update, 2 ping, 3 GoAway
  * @param flags 1 SYN, 2 ACK, 4 FIN, 8 RST
- * @param length what the header says, whatever the payload is
+ * @param length the value in the header, which may differ from the size of the payload
  */
-@SuppressWarnings("ArrayRecordComponent") // nobody compares frames
+@SuppressWarnings("ArrayRecordComponent") // Frames are never compared.
 public record RawYamuxFrame(int version, int type, int flags, int id, int length, byte[] payload) {
   public static final int DATA = 0;
   public static final int UPDATE = 1;
@@ -39,8 +39,8 @@ public record RawYamuxFrame(int version, int type, int flags, int id, int length
     return new RawYamuxFrame(0, GO_AWAY, 0, 0, code, new byte[0]);
   }
 
-  /** A header whose payload does not follow. */
-  public static RawYamuxFrame bare(int type, int flags, int id, int length) {
+  /** Returns a frame without the payload that its header announces. */
+  public static RawYamuxFrame headerOnly(int type, int flags, int id, int length) {
     return new RawYamuxFrame(0, type, flags, id, length, new byte[0]);
   }
 

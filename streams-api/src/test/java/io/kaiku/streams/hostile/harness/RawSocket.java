@@ -1,4 +1,4 @@
-package io.kaiku.streams.hostile.bad;
+package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -12,13 +12,13 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
-/** A blocking socket to a peer, below every protocol. */
+/** A blocking TCP socket to a peer, with helpers for multistream-select and Noise framing. */
 public final class RawSocket implements AutoCloseable {
   public static final String MULTISTREAM = "/multistream/1.0.0";
   public static final String NOISE = "/noise";
   public static final String YAMUX = "/yamux/1.0.0";
 
-  private static final int MS = 60_000;
+  private static final int TIMEOUT_MS = 60_000;
 
   public final Socket socket;
   public final DataInputStream in;
@@ -27,7 +27,7 @@ public final class RawSocket implements AutoCloseable {
   public RawSocket(Socket socket) throws IOException {
     this.socket = socket;
     socket.setTcpNoDelay(true);
-    socket.setSoTimeout(MS);
+    socket.setSoTimeout(TIMEOUT_MS);
     in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
     out = socket.getOutputStream();
   }
@@ -37,9 +37,9 @@ public final class RawSocket implements AutoCloseable {
   }
 
   /**
-   * Dials from an address of the loopback network.
+   * Connects from a given loopback address.
    *
-   * @param receiveBuffer of the socket, in bytes; 0: as the system has it
+   * @param receiveBuffer the socket's receive buffer in bytes, or 0 for the system default
    */
   public static RawSocket dialFrom(
       @org.jspecify.annotations.Nullable InetAddress source, Multiaddr address, int receiveBuffer)
@@ -51,7 +51,7 @@ public final class RawSocket implements AutoCloseable {
     if (source != null) {
       socket.bind(new InetSocketAddress(source, 0));
     }
-    socket.connect(socketOf(address), MS);
+    socket.connect(socketOf(address), TIMEOUT_MS);
     return new RawSocket(socket);
   }
 
@@ -66,7 +66,7 @@ public final class RawSocket implements AutoCloseable {
     return this;
   }
 
-  /** A line of multistream-select. */
+  /** Encodes a multistream-select line. */
   public static byte[] line(String text) {
     return RawProtobuf.delimited((text + "\n").getBytes(StandardCharsets.UTF_8));
   }
@@ -80,7 +80,7 @@ public final class RawSocket implements AutoCloseable {
     for (int shift = 0; ; shift += 7) {
       int next = from.read();
       if (next < 0) {
-        throw new java.io.EOFException("instead of a line");
+        throw new java.io.EOFException("end of stream before a line");
       }
       size |= (next & 0x7f) << shift;
       if (next < 0x80) {
@@ -105,8 +105,8 @@ public final class RawSocket implements AutoCloseable {
     return new byte[] {(byte) (value >>> 8), (byte) value};
   }
 
-  /** Agrees on Noise, as one that dials. */
-  public RawSocket agreeOnNoise() throws IOException {
+  /** Negotiates Noise as the initiator. */
+  public RawSocket negotiateNoise() throws IOException {
     write(line(MULTISTREAM), line(NOISE));
     expect(MULTISTREAM);
     expect(NOISE);
@@ -114,13 +114,13 @@ public final class RawSocket implements AutoCloseable {
   }
 
   public void expect(String expected) throws IOException {
-    String got = readLine();
-    if (!got.equals(expected)) {
-      throw new IOException("expected " + expected + ", not " + got);
+    String actual = readLine();
+    if (!actual.equals(expected)) {
+      throw new IOException("expected " + expected + ", not " + actual);
     }
   }
 
-  /** Reads until the peer closes; returns what came. */
+  /** Reads until the peer closes the connection, and returns the bytes. */
   public byte[] readToEnd() throws IOException {
     try {
       return in.readAllBytes();
