@@ -12,7 +12,7 @@
   <packaging>pom</packaging>
 
   <name>Kaiku actors</name>
-  <description>The peer itself: an aggregator of small artifacts.</description>
+  <description>Aggregates the modules of the libp2p stack and its runtime.</description>
 
   <modules>
     <module>bom</module>
@@ -24,5 +24,6 @@
     <module>node</module>
     <module>discovery</module>
     <module>nat</module>
+    <module>overlay</module>
   </modules>
 </project>

@@ -11,7 +11,7 @@
   <artifactId>kaiku-streams-api</artifactId>
 
   <name>Kaiku streams-api</name>
-  <description>What users compile against: Peer, substreams, topics and EventBus.</description>
+  <description>The public API: EventBus, Peer, substreams and topics.</description>
 
   <properties>
     <module.name>io.kaiku.streams</module.name>
@@ -42,6 +42,10 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-gossipsub</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-overlay</artifactId>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

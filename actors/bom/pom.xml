@@ -8,7 +8,7 @@
   <packaging>pom</packaging>
 
   <name>Kaiku BOM</name>
-  <description>Every version that Kaiku uses, once. Netty stands first: it is pinned over what Pekko brings.</description>
+  <description>The versions of Kaiku and its dependencies. Netty is listed first, so that its version overrides the one in Pekko's BOM.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -99,6 +99,11 @@
       <dependency>
         <groupId>io.kaiku</groupId>
         <artifactId>kaiku-gossipsub</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-overlay</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

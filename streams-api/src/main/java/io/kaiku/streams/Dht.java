@@ -32,29 +32,43 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A table of who is where and who has what, which all servers of the network hold together: anybody
- * finds peers, values and providers in it, with nobody in charge. Thread-safe; stages fail with
- * {@link KaikuException}.
+ * A Kademlia distributed hash table, in which peers find other peers, values and content providers
+ * without a central server.
+ *
+ * <pre>{@code
+ * Peer peer = Peer.builder().seeds("seed.example.org:4001").dht().startBlocking();
+ *
+ * Bytes key = Dht.contentKey("thumbnail-service");
+ * peer.dht().provide(key);
+ * peer.dht().findProviders(key, 10).runForeach(System.out::println, peer.system());
+ * }</pre>
+ *
+ * <p>An operation waits up to 10 seconds for the first DHT server to be connected. Lookups above
+ * the concurrency limit are queued, and each may take 60 seconds once it has started. If no server
+ * responds, the operation fails with {@link KaikuException.Unanswered}. This class is thread-safe,
+ * and no method blocks.
+ *
+ * @see Peer#dht()
  */
 public final class Dht {
-  /** How long to wait for a first server that can be asked. */
-  private static final long READY_S = 10;
+  /** How long an operation waits for the first DHT server. */
+  private static final long READY_TIMEOUT_SECONDS = 10;
 
-  /** How long a lookup may take once it has begun. */
-  private static final long MOST_S = 60;
+  /** How long a lookup may take once it has started. */
+  private static final long LOOKUP_TIMEOUT_SECONDS = 60;
 
   /**
-   * Lookups that run at a time, more among many servers: a server answers 32 questions of one peer
-   * at a time.
+   * The concurrency limit is the size of the routing table, within these bounds. A server handles
+   * 32 requests of one peer at a time, so a lower limit protects small networks.
    */
-  private static final int FEW_LOOKUPS = 32;
+  private static final int MIN_CONCURRENT_LOOKUPS = 32;
 
-  private static final int MANY_LOOKUPS = 256;
+  private static final int MAX_CONCURRENT_LOOKUPS = 256;
 
-  /** So many different places of one peer are told. */
-  private static final int MAX_CLAIMS = 16;
+  /** The maximum number of different address lists that are emitted for one peer. */
+  private static final int MAX_ADDRESS_SETS = 16;
 
-  /** Peers that must have a value, unless there are fewer of them. */
+  /** The number of peers that must return a value before a lookup ends early. */
   private static final int QUORUM = 3;
 
   /** The quorum for IPNS records, as the IPFS DHT specification recommends. */
@@ -65,46 +79,50 @@ public final class Dht {
   private final KademliaModule module;
   private final PeerHandle handle;
   private final Consumer<Step> watcher;
-  private final Turns turns;
+  private final LookupLimiter limiter;
 
   /**
    * One step of a lookup.
    *
-   * @param peer who was asked
-   * @param what became of it
-   * @param closer how many peers its answer names
+   * @param peer the server that was queried
+   * @param what the state of the query
+   * @param closer the number of closer peers in its response
    */
   public record Step(PeerId peer, What what, int closer) {
-    /** What became of it. */
+    /** The state of a query. */
     public enum What {
-      /** It is being asked. */
+      /** The request was sent. */
       ASKED,
-      /** It has answered. */
+      /** The server responded. */
       ANSWERED,
-      /** It did not answer. */
+      /** The request failed or timed out. */
       FAILED
     }
   }
 
   Dht(KademliaModule module, PeerHandle handle) {
-    this(module, handle, step -> {}, new Turns(module));
+    this(module, handle, step -> {}, new LookupLimiter(module));
   }
 
-  private Dht(KademliaModule module, PeerHandle handle, Consumer<Step> watcher, Turns turns) {
+  private Dht(
+      KademliaModule module, PeerHandle handle, Consumer<Step> watcher, LookupLimiter limiter) {
     this.module = module;
     this.handle = handle;
     this.watcher = watcher;
-    this.turns = turns;
-  }
-
-  /** The same, whose lookups are told of step by step; the watcher must not block. */
-  public Dht watchedBy(Consumer<Step> newWatcher) {
-    return new Dht(module, handle, newWatcher, turns);
+    this.limiter = limiter;
   }
 
   /**
-   * The key of something that has a name: the multihash of its SHA-256, as IPFS has it of content.
-   * Every text is hashed, even a CID; {@link #contentKey} decodes CIDs.
+   * Returns a view of this DHT that reports each step of its lookups. The watcher runs in the
+   * lookup's actor, so it must not block. If it throws, the lookup fails.
+   */
+  public Dht watchedBy(Consumer<Step> newWatcher) {
+    return new Dht(module, handle, newWatcher, limiter);
+  }
+
+  /**
+   * Returns the content key for a name: the SHA-256 multihash of its UTF-8 bytes. Every text is
+   * hashed, even a CID; {@link #contentKey} decodes CIDs.
    */
   public static Bytes keyOf(String name) {
     return Bytes.wrap(new byte[] {0x12, 0x20}).concat(Sha256.of(Bytes.utf8(name)));
@@ -128,28 +146,29 @@ public final class Dht {
   }
 
   /**
-   * Where a peer can be dialed, as somebody says so; the search ends with the stream. If nobody
-   * near it knows, what the peer has itself stored in the DHT is sought.
+   * Looks up the addresses of a peer. If none of the closest servers knows them, it looks for a
+   * signed record that the peer has stored in the DHT. Each run of the source is a new lookup, and
+   * cancelling the stream ends it.
    */
   public Source<Located, NotUsed> findPeer(PeerId peer) {
-    var known =
+    var reported =
         search(
             Lookup.Goal.closestPeers(peer.bytes()),
-            MAX_CLAIMS,
+            MAX_ADDRESS_SETS,
             event ->
                 event instanceof Lookup.Event.PeerFound(Contact contact)
                         && !contact.addresses().isEmpty()
                     ? contact
                     : null);
     return module.storesPeerRecords()
-        ? known.orElse(Source.lazySource(() -> findRecord(peer)))
-        : known;
+        ? reported.orElse(Source.lazySource(() -> findRecord(peer)))
+        : reported;
   }
 
   private Source<Located, NotUsed> findRecord(PeerId peer) {
     return search(
         Lookup.Goal.value(Validators.peerRecordKey(peer), QUORUM),
-        MAX_CLAIMS,
+        MAX_ADDRESS_SETS,
         event -> event instanceof Lookup.Event.Value(Bytes record) ? contact(record) : null);
   }
 
@@ -158,43 +177,51 @@ public final class Dht {
       var record = SignedRecord.open(signed).record();
       return new Contact(record.peer(), record.addresses());
     } catch (MalformedException e) {
-      throw new IllegalArgumentException("only valid values are told", e);
+      throw new IllegalArgumentException("a peer record that passed validation is malformed", e);
     }
   }
 
-  /** The peers nearest to a key, the nearest first. */
+  /** Returns the servers closest to a key by XOR distance, the closest first. */
   public CompletionStage<List<PeerId>> nearest(Bytes key) {
     var found = new CompletableFuture<List<PeerId>>();
-    seek(
+    lookUp(
         Lookup.Goal.closestPeers(key),
         found,
         event -> {},
-        ended -> ended.closest().stream().map(Contact::peer).toList());
-    return ApiFutures.translated(found, cause -> unanswered("the search for peers", cause));
+        last -> last.closest().stream().map(Contact::peer).toList());
+    return ApiFutures.translated(
+        found, cause -> lookupFailed("the lookup of the closest peers", cause));
   }
 
-  /** The best value of a key such as {@link #valueKey} returns; empty if there is none. */
+  /**
+   * Returns the best value for a key according to its namespace's validator, or empty if there is
+   * none.
+   *
+   * @param key a key such as {@link #valueKey} returns
+   */
   public CompletionStage<Optional<Bytes>> get(Bytes key) {
     var best = new CompletableFuture<Optional<Bytes>>();
-    Bytes[] newest = {null}; // only for the actor of the lookup
-    seek(
+    Bytes[] bestValue = {null}; // Confined to the lookup's actor.
+    lookUp(
         Lookup.Goal.value(key, key.startsWith(IPNS) ? IPNS_QUORUM : QUORUM),
         best,
         event -> {
           if (event instanceof Lookup.Event.Value(Bytes value)
-              && (newest[0] == null || module.validators().prefers(key, value, newest[0]))) {
-            newest[0] = value;
+              && (bestValue[0] == null || module.validators().prefers(key, value, bestValue[0]))) {
+            bestValue[0] = value;
           }
         },
-        ended -> Optional.ofNullable(newest[0]));
-    return ApiFutures.translated(best, cause -> unanswered("the search for a value", cause));
+        last -> Optional.ofNullable(bestValue[0]));
+    return ApiFutures.translated(best, cause -> lookupFailed("the lookup of a value", cause));
   }
 
   /**
-   * Stores a value with the peers nearest to its key, which drop it after two days.
+   * Stores a value on the servers closest to its key, where it expires after 48 hours.
    *
-   * @return how many have taken it fails with {@link KaikuException.Misconfigured} if its namespace
-   *     is not known here, or it is not valid
+   * @param key a key such as {@link #valueKey} returns
+   * @return a stage with the number of servers that stored the value. It fails with {@link
+   *     KaikuException.Misconfigured} if this peer does not know the key's namespace, or the value
+   *     is invalid.
    */
   public CompletionStage<Integer> put(Bytes key, Bytes value) {
     try {
@@ -202,106 +229,114 @@ public final class Dht {
     } catch (MalformedException e) {
       return CompletableFuture.failedFuture(new KaikuException.Misconfigured("key", e));
     }
-    var taken = new CompletableFuture<Integer>();
-    seek(
+    var stored = new CompletableFuture<Integer>();
+    lookUp(
         Lookup.Goal.store(Message.put(key, value)),
-        taken,
+        stored,
         event -> {},
         Lookup.Event.Finished::stored);
-    return ApiFutures.translated(taken, cause -> unanswered("storing a value", cause));
+    return ApiFutures.translated(stored, cause -> lookupFailed("storing a value", cause));
   }
 
   /**
-   * Says that we have what a key names, now and as long as this peer lives. While this peer has no
-   * address that the DHT accepts, go-libp2p and js-libp2p servers drop the record; it is announced
-   * again as soon as there is one.
+   * Announces this peer as a provider for a key, and repeats that periodically until {@link
+   * #withdraw} is called or the peer stops. While this peer has no address that the DHT accepts,
+   * go-libp2p and js-libp2p servers drop the record; it is announced again as soon as there is one.
    *
-   * @param key such as {@link #contentKey} returns
-   * @return how many servers received the record, without those that dropped it
+   * @param key a key such as {@link #contentKey} returns
+   * @return a stage with the number of servers that received the record and did not drop it
    */
   public CompletionStage<Integer> provide(Bytes key) {
-    var told = new CompletableFuture<Integer>();
+    var stored = new CompletableFuture<Integer>();
     start(
-        told,
-        heard(told, event -> {}, Lookup.Event.Finished::stored),
+        stored,
+        completing(stored, event -> {}, Lookup.Event.Finished::stored),
         id -> new Kademlia.Command.Provide(id, key));
-    return ApiFutures.translated(told, cause -> unanswered("providing", cause));
+    return ApiFutures.translated(stored, cause -> lookupFailed("announcing a provider", cause));
   }
 
-  /** Does not say so again; others forget it within two days. */
+  /**
+   * Stops announcing this peer as a provider for a key. Existing records expire within 48 hours.
+   */
   public void withdraw(Bytes key) {
     handle.protocol(module).tell(new Kademlia.Command.StopProviding(key));
   }
 
   /**
-   * Who has what a key names, as they are found; the search ends with the stream.
+   * Looks up the providers of a key, and emits each as it is found. Each run of the source is a new
+   * lookup, and cancelling the stream ends it.
    *
-   * @param most so many at most
+   * @param limit the maximum number of providers
    */
-  public Source<Located, NotUsed> findProviders(Bytes key, int most) {
+  public Source<Located, NotUsed> findProviders(Bytes key, int limit) {
     return search(
-        Lookup.Goal.providers(key, most),
-        most,
+        Lookup.Goal.providers(key, limit),
+        limit,
         event -> event instanceof Lookup.Event.Provider(Contact contact) ? contact : null);
   }
 
-  /** A lookup for each run, whose finds are told once each. */
+  /** Returns a source that starts a lookup for each run, and emits each distinct result once. */
   private Source<Located, NotUsed> search(
-      Lookup.Goal goal, int most, Function<Lookup.Event, @Nullable Contact> found) {
-    return Source.<Located>queue(most)
+      Lookup.Goal goal, int limit, Function<Lookup.Event, @Nullable Contact> found) {
+    return Source.<Located>queue(limit)
         .watchTermination(
-            (queue, gone) -> {
-              var over = new CompletableFuture<Integer>();
-              Set<Object> told = new HashSet<>(); // only for the actor of the lookup
+            (queue, terminated) -> {
+              var finished = new CompletableFuture<Integer>();
+              Set<Object> emitted = new HashSet<>(); // Confined to the lookup's actor.
               var listener =
-                  heard(
-                      over,
+                  completing(
+                      finished,
                       event -> {
                         Contact contact = found.apply(event);
-                        boolean provides = event instanceof Lookup.Event.Provider;
+                        boolean isProvider = event instanceof Lookup.Event.Provider;
                         if (contact != null
-                            && told.size() < most
-                            && told.add(provides ? contact.peer() : contact)) {
+                            && emitted.size() < limit
+                            && emitted.add(isProvider ? contact.peer() : contact)) {
                           var unused =
                               queue.offer(new Located(contact.peer(), contact.addresses(), "dht"));
                         }
                       },
                       Lookup.Event.Finished::stored);
-              var unusedEnd = gone.whenComplete((done, failure) -> over.complete(0));
-              start(over, listener, id -> new Kademlia.Command.Find(id, goal));
+              var unusedEnd = terminated.whenComplete((done, failure) -> finished.complete(0));
+              start(finished, listener, id -> new Kademlia.Command.Find(id, goal));
               var unused =
-                  over.whenComplete(
-                      (took, failure) -> {
+                  finished.whenComplete(
+                      (count, failure) -> {
                         if (failure == null) {
                           queue.complete();
                         } else {
-                          queue.fail(unanswered("the search", failure));
+                          queue.fail(lookupFailed("the lookup", failure));
                         }
                       });
               return NotUsed.getInstance();
             });
   }
 
-  /** The servers that are known here, by how many leading bits their keys share with ours. */
+  /**
+   * Returns the routing table. The bucket at index {@code i} holds the servers whose keys share
+   * {@code i} leading bits with this peer's key.
+   */
   public CompletionStage<List<List<PeerId>>> table() {
     var table =
         module
             .buckets(handle)
-            .orTimeout(READY_S, TimeUnit.SECONDS)
+            .orTimeout(READY_TIMEOUT_SECONDS, TimeUnit.SECONDS)
             .thenApply(
                 buckets ->
                     buckets.stream()
                         .map(bucket -> bucket.stream().map(Contact::peer).toList())
                         .toList());
-    return ApiFutures.translated(table, cause -> unanswered("the DHT", cause));
+    return ApiFutures.translated(
+        table, cause -> lookupFailed("the request for the routing table", cause));
   }
 
-  private <R> void seek(
+  private <R> void lookUp(
       Lookup.Goal goal,
       CompletableFuture<R> result,
       Consumer<Lookup.Event> listener,
-      Function<Lookup.Event.Finished, R> end) {
-    start(result, heard(result, listener, end), id -> new Kademlia.Command.Find(id, goal));
+      Function<Lookup.Event.Finished, R> toResult) {
+    start(
+        result, completing(result, listener, toResult), id -> new Kademlia.Command.Find(id, goal));
   }
 
   /** Registers the listener of a lookup and sends the command, which takes the request ID. */
@@ -315,102 +350,106 @@ public final class Dht {
   }
 
   /**
-   * Tells the watcher and the listener, until the result is there. It fails if nobody has answered,
-   * for then nobody knows what there is: no server is left, or too much was asked at a time.
+   * Returns a listener that forwards events to the watcher and to {@code listener}, and completes
+   * the result. If no server responded, the result fails instead of being empty, because nothing is
+   * known then: the servers may be gone or overloaded.
    */
-  private <R> Predicate<Lookup.Event> heard(
+  private <R> Predicate<Lookup.Event> completing(
       CompletableFuture<R> result,
       Consumer<Lookup.Event> listener,
-      Function<Lookup.Event.Finished, R> end) {
-    boolean[] answered = {false}; // only for the actor of the lookup
+      Function<Lookup.Event.Finished, R> toResult) {
+    boolean[] responded = {false}; // Confined to the lookup's actor.
     return event -> {
       switch (event) {
         case Lookup.Event.Queried(PeerId peer) ->
             watcher.accept(new Step(peer, Step.What.ASKED, 0));
-        case Lookup.Event.Responded(PeerId peer, Message answer) -> {
-          answered[0] = true;
-          watcher.accept(new Step(peer, Step.What.ANSWERED, answer.closerPeers().size()));
+        case Lookup.Event.Responded(PeerId peer, Message response) -> {
+          responded[0] = true;
+          watcher.accept(new Step(peer, Step.What.ANSWERED, response.closerPeers().size()));
         }
-        case Lookup.Event.Failed(PeerId peer, var why) ->
+        case Lookup.Event.Failed(PeerId peer, var reason) ->
             watcher.accept(new Step(peer, Step.What.FAILED, 0));
         case Lookup.Event.Value(Bytes value) -> {
-          answered[0] = true; // if only by ourselves
+          responded[0] = true; // A value from the local store counts too.
           listener.accept(event);
         }
         case Lookup.Event.Aborted(Throwable cause) -> result.completeExceptionally(cause);
         default -> listener.accept(event);
       }
-      if (event instanceof Lookup.Event.Finished ended) {
-        if (answered[0]) {
-          result.complete(end.apply(ended));
+      if (event instanceof Lookup.Event.Finished last) {
+        if (responded[0]) {
+          result.complete(toResult.apply(last));
         } else {
           result.completeExceptionally(
               new IllegalStateException(
-                  "no server has answered; ask for fewer things at a time, or see whether any"
-                      + " runs"));
+                  "no DHT server responded; check that one is running, or start fewer lookups at"
+                      + " once"));
         }
       }
       return !result.isDone();
     };
   }
 
-  /** Does it once a server can be asked and it has its turn; the result does not stay out. */
-  private void whenReady(CompletableFuture<?> result, Runnable then) {
+  /** Runs the action once a server is connected and a lookup slot is free, or fails the result. */
+  private void whenReady(CompletableFuture<?> result, Runnable action) {
     var unused =
         module
             .ready()
             .toCompletableFuture()
-            .orTimeout(READY_S, TimeUnit.SECONDS)
+            .orTimeout(READY_TIMEOUT_SECONDS, TimeUnit.SECONDS)
             .whenComplete(
-                (done, late) -> {
-                  if (late == null) {
-                    turns.await(result, then);
+                (done, timeout) -> {
+                  if (timeout == null) {
+                    limiter.submit(result, action);
                   } else {
                     result.completeExceptionally(
-                        new IllegalStateException("no server of the DHT is connected"));
+                        new IllegalStateException("no DHT server is connected"));
                   }
                 });
   }
 
-  /** Whoever asks for thousands of things at once gets them, one after the other. */
-  private static final class Turns {
-    private record Waiting(CompletableFuture<?> result, Runnable begin) {}
+  /** Limits the number of concurrent lookups, queues the others, and times out running ones. */
+  private static final class LookupLimiter {
+    private record PendingLookup(CompletableFuture<?> result, Runnable action) {}
 
     private final KademliaModule module;
-    private final Deque<Waiting> waiting = new ArrayDeque<>();
+    private final Deque<PendingLookup> queued = new ArrayDeque<>();
     private int running;
 
-    Turns(KademliaModule module) {
+    LookupLimiter(KademliaModule module) {
       this.module = module;
     }
 
-    void await(CompletableFuture<?> result, Runnable begin) {
-      var one = new Waiting(result, begin);
+    void submit(CompletableFuture<?> result, Runnable action) {
+      var lookup = new PendingLookup(result, action);
       synchronized (this) {
-        if (running >= Math.clamp(module.routingTableSize(), FEW_LOOKUPS, MANY_LOOKUPS)) {
-          waiting.add(one);
+        if (running
+            >= Math.clamp(
+                module.routingTableSize(), MIN_CONCURRENT_LOOKUPS, MAX_CONCURRENT_LOOKUPS)) {
+          queued.add(lookup);
           return;
         }
         running++;
       }
-      start(one);
+      start(lookup);
     }
 
-    private void start(Waiting one) {
-      var unused = one.result.whenComplete((done, failure) -> startNext());
-      CompletableFuture.delayedExecutor(MOST_S, TimeUnit.SECONDS)
+    private void start(PendingLookup lookup) {
+      var unused = lookup.result.whenComplete((done, failure) -> startNext());
+      CompletableFuture.delayedExecutor(LOOKUP_TIMEOUT_SECONDS, TimeUnit.SECONDS)
           .execute(
               () ->
-                  one.result.completeExceptionally(
-                      new IllegalStateException("it was not over after " + MOST_S + " s")));
-      one.begin.run();
+                  lookup.result.completeExceptionally(
+                      new IllegalStateException(
+                          "the lookup timed out after " + LOOKUP_TIMEOUT_SECONDS + " s")));
+      lookup.action.run();
     }
 
     private void startNext() {
-      Waiting next;
+      PendingLookup next;
       synchronized (this) {
         do {
-          next = waiting.poll();
+          next = queued.poll();
         } while (next != null && next.result.isDone());
         running -= next == null ? 1 : 0;
       }
@@ -420,7 +459,7 @@ public final class Dht {
     }
   }
 
-  private static KaikuException unanswered(String what, Throwable cause) {
+  private static KaikuException lookupFailed(String what, Throwable cause) {
     return new KaikuException.Unanswered("kaiku.dht.protocol", what, cause);
   }
 }

@@ -4,10 +4,10 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.PeerHandle;
+import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.internal.flow.Serial;
 import io.kaiku.swarm.peers.KnownAddress;
 import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Peerstore;
@@ -85,7 +85,8 @@ final class RemotePeerView {
   private static final class ChangeNotifier {
     private final Consumer<PeerChange> listener;
     private final AtomicReference<PeerFeed> feed = new AtomicReference<>();
-    private final Serial serial = Serial.onVirtualThreads("kaiku-peers", this::drain);
+    private final SerialExecutor serial =
+        SerialExecutor.onVirtualThreads("kaiku-peers", this::drain);
     private final Map<PeerId, Long> reportedEpochs = new HashMap<>();
 
     ChangeNotifier(Consumer<PeerChange> listener) {

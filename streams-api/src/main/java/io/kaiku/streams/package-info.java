@@ -1,5 +1,6 @@
 /**
- * What users compile against: Peer, substreams, topics and EventBus.
+ * The peer-level API, whose entry point is {@link io.kaiku.streams.Peer}. For typed events, start
+ * with {@link io.kaiku.streams.bus.EventBus}.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

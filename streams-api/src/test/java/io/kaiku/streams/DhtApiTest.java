@@ -79,7 +79,7 @@ class DhtApiTest {
             () ->
                 Poll.done(publisher.dht().put(Bytes.utf8("/other/greeting"), Bytes.utf8("hello"))))
         .hasRootCauseMessage(
-            "values are stored under keys such as /pk/…, in one of the namespaces text, pk,"
+            "the key must have the form /namespace/name, in one of the namespaces text, pk,"
                 + " peer, ipns");
   }
 

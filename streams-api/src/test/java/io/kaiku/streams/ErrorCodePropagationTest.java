@@ -62,7 +62,7 @@ class ErrorCodePropagationTest {
       assertThat(Poll.done(remote.closed())).isEqualTo(new End(End.By.PEER, APPLICATION_CODE, ""));
       assertThatThrownBy(() -> Poll.done(read))
           .hasCauseInstanceOf(SubstreamResetException.class)
-          .hasMessageContaining("cut off by the other peer with 0x10007");
+          .hasMessageContaining("closed by the remote peer with 0x10007");
     }
   }
 
@@ -129,7 +129,7 @@ class ErrorCodePropagationTest {
       Poll.done(server.stop());
 
       assertThat(Poll.done(clientAgain.onDisconnected).sentence())
-          .isEqualTo("cut off by the other peer with SHUTDOWN");
+          .isEqualTo("closed by the remote peer with SHUTDOWN");
     }
   }
 
@@ -145,7 +145,7 @@ class ErrorCodePropagationTest {
                 .startBlocking()) {
       assertThatThrownBy(() -> Poll.done(client.connect(server.addresses().getFirst())))
           .hasCauseInstanceOf(KaikuException.Unreachable.class)
-          .hasMessageContaining("cut off by the other peer with GATED")
+          .hasMessageContaining("closed by the remote peer with GATED")
           .hasMessageContaining("its log names the rule");
     }
   }

@@ -264,7 +264,7 @@ class PeerTest {
             .via(alice.flow(bob.id(), "/test/fails"))
             .runWith(Sink.head(), system);
 
-    assertThatThrownBy(() -> await(answer)).hasMessageContaining("cut off");
+    assertThatThrownBy(() -> await(answer)).hasMessageContaining("closed by the remote peer");
   }
 
   @Test

@@ -4,9 +4,10 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 
 /**
- * What a subscriber of a topic gets, in order.
+ * An element of a subscription: an {@link Event}, a report of {@link Missed} events, or an {@link
+ * Unreadable} event.
  *
- * @param <T> the events of the topic
+ * @param <T> the event type
  */
 public sealed interface Delivery<T> permits Event, Delivery.Missed, Delivery.Unreadable {
 
@@ -14,16 +15,16 @@ public sealed interface Delivery<T> permits Event, Delivery.Missed, Delivery.Unr
    * Events are missing at this position; {@link io.kaiku.streams.topic.Received.Missed} lists the
    * causes.
    *
-   * @param count how many, at least one
+   * @param count the number of missed events, at least one
    */
   record Missed<T>(long count) implements Delivery<T> {}
 
   /**
-   * An event that does not fit the codec of the topic.
+   * An event that the topic's codec could not decode. The subscription continues.
    *
    * @param from the publisher, as in {@link Event#from}
-   * @param bytes as they came
-   * @param why what does not fit
+   * @param bytes the payload
+   * @param why the codec's failure
    */
   record Unreadable<T>(String from, Bytes bytes, KaikuException.CodecFailed why)
       implements Delivery<T> {}

@@ -1,21 +1,35 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.topic.TopicRules;
-import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
 
 /**
- * Events between services, in one data centre or several, without a broker: each service holds a
- * bus, knows one address of another, and publishes and subscribes to typed topics.
+ * A brokerless event bus for services in one or several data centres. Each service runs a bus,
+ * joins the network through the address of any other service, and publishes and subscribes to typed
+ * topics.
  *
- * <p>Thread-safe; nothing blocks but what says so. Stages fail with {@link
- * io.kaiku.streams.KaikuException}. Handlers run on virtual threads.
+ * <pre>{@code
+ * record Order(String id, long cents) {}
+ *
+ * try (EventBus bus =
+ *     EventBus.builder()
+ *         .network("shop")
+ *         .listen("0.0.0.0:4001")
+ *         .seeds("orders.example.org:4001")
+ *         .startBlocking()) {
+ *   EventTopic<Order> orders = bus.topic("orders", Codec.json(Order.class));
+ *   orders.subscribe(event -> System.out.println(event.value()));
+ *   orders.publish(new Order("42", 1_999));
+ * }
+ * }</pre>
+ *
+ * <p>This class is thread-safe. No method blocks unless its documentation says so. Handlers and the
+ * callbacks of returned stages run on virtual threads, so they may block. Stages fail with a {@link
+ * io.kaiku.streams.KaikuException}.
  */
 public final class EventBus implements AutoCloseable {
 
@@ -27,63 +41,60 @@ public final class EventBus implements AutoCloseable {
     this.counters = peer.counters("bus");
   }
 
-  /** Begins to describe a bus. */
+  /** Returns a new builder. */
   public static EventBusBuilder builder() {
     return new EventBusBuilder();
   }
 
-  /** The bus of a peer that runs already, and that is stopped with it. */
+  /** Returns a bus on top of a running peer. Stopping either one stops both. */
   public static EventBus of(Peer peer) {
     return new EventBus(peer);
   }
 
-  /** A topic whose rules are as {@code kaiku.gossipsub.topic} says: signed events. */
+  /**
+   * Returns a topic with the rules that it was given earlier, or else with the defaults, under
+   * which events are signed. This does not subscribe to it.
+   *
+   * @throws io.kaiku.streams.KaikuException.TopicRefused if the name is empty or too long
+   */
   public <T> EventTopic<T> topic(String name, Codec<T> codec) {
-    return new EventTopic<>(peer.topic(name), codec, this);
+    return new EventTopic<>(peer.topic(name), codec, peer, counters);
   }
 
-  /** A topic with rules of its own, which must be the same at all its members. */
+  /**
+   * Returns a topic with the given rules, on which all its members must agree.
+   *
+   * @throws io.kaiku.streams.KaikuException.TopicRefused if the name or the rules are invalid, or
+   *     the topic already has different rules
+   */
   public <T> EventTopic<T> topic(String name, Codec<T> codec, TopicRules rules) {
-    return new EventTopic<>(peer.topic(name, rules), codec, this);
+    return new EventTopic<>(peer.topic(name, rules), codec, peer, counters);
   }
 
-  /** How this bus is called in {@link Event#from} elsewhere. */
+  /** Returns the peer ID of this service, which subscribers see as {@link Event#from}. */
   public String id() {
     return peer.id().toString();
   }
 
-  /** The layer below: PeerIds, substreams, raw topics. */
+  /** Returns the underlying peer, for substreams, raw topics and discovery. */
   public Peer peer() {
     return peer;
   }
 
   /**
-   * Stops in order: sends what was published, and lets handlers take what they were given, within
-   * {@code kaiku.streams.close.handlers}; what is given up is logged. A handler that calls this is
-   * not waited for. Idempotent.
+   * Stops the bus gracefully. Pending events are sent, and handlers finish their buffered events,
+   * within {@code kaiku.streams.close.handlers}. Events that remain then are dropped and logged. A
+   * handler may call this method, and is then not waited for. Idempotent.
+   *
+   * @return a stage that completes when the bus has stopped; it never fails
    */
   public CompletionStage<Done> stop() {
     return peer.stop();
   }
 
-  /** {@link #stop}, and waits for it; see {@link Peer#close}. */
+  /** Calls {@link #stop} and blocks until the bus has stopped, like {@link Peer#close}. */
   @Override
   public void close() {
     peer.close();
-  }
-
-  /**
-   * The data centre of a publisher, or an empty text. Waits on the present thread, within {@link
-   * Peer#dataCentres}' bound and once only, for the card of one that has just connected.
-   */
-  String awaitDataCentre(PeerId publisher) {
-    String known = peer.dataCentre(publisher);
-    return known.isEmpty()
-        ? Blocking.join(peer.dataCentres(List.of(publisher))).stream().findFirst().orElse("")
-        : known;
-  }
-
-  void count(String name) {
-    counters.count(name);
   }
 }

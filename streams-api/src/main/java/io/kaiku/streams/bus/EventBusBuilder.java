@@ -7,8 +7,10 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Collects what a bus is to be. Methods throw {@link
- * io.kaiku.streams.KaikuException.Misconfigured}.
+ * A builder for an {@link EventBus}, created by {@link EventBus#builder()}. Not thread-safe.
+ *
+ * <p>It has the most common options; {@link #peer()} gives access to all others. A malformed
+ * argument causes a {@link io.kaiku.streams.KaikuException.Misconfigured}.
  */
 public final class EventBusBuilder {
 
@@ -17,7 +19,8 @@ public final class EventBusBuilder {
   EventBusBuilder() {}
 
   /**
-   * The name of the network: services of one network find one another, and refuse those of others.
+   * Sets the network name. Services with different network names reject each other. The name
+   * prevents mistakes; for access control use {@link #networkKeyFile} or {@link #membersFile}.
    */
   public EventBusBuilder network(String name) {
     peer.network(name);
@@ -25,9 +28,10 @@ public final class EventBusBuilder {
   }
 
   /**
-   * The file with the key of a private network, which all services of the bus share: others cannot
-   * connect. It is read again when it changes; {@link io.kaiku.streams.Keys#createNetworkKey} makes
-   * one.
+   * Makes the network private: only services with the pre-shared key in this file can connect. The
+   * file is reloaded when it changes.
+   *
+   * @see io.kaiku.streams.Keys#createNetworkKey
    */
   public EventBusBuilder networkKeyFile(Path file) {
     peer.networkKeyFile(file);
@@ -35,44 +39,54 @@ public final class EventBusBuilder {
   }
 
   /**
-   * The file with the PeerIds of all services of the bus, one a line: others cannot connect. It is
-   * read again when it changes.
+   * Allows connections only with the services listed in this file, one peer ID per line. The file
+   * is reloaded when it changes.
    */
   public EventBusBuilder membersFile(Path file) {
     peer.membersFile(file);
     return this;
   }
 
-  /** Where this service runs; others see it with each event. */
+  /**
+   * Sets the label of this service's data centre, which subscribers see as {@link
+   * Event#dataCentre}. The bus uses it to reduce the traffic between data centres.
+   */
   public EventBusBuilder dataCentre(String label) {
     peer.dataCentre(label);
     return this;
   }
 
-  /** Where to listen: {@code host:port} or multiaddrs. */
+  /** Sets the listen addresses, each as {@code host:port} or a multiaddr. */
   public EventBusBuilder listen(String... addresses) {
     peer.listen(addresses);
     return this;
   }
 
-  /** Other services to begin with, one is enough: {@code host:port} or multiaddrs. */
+  /**
+   * Adds seeds: other services through which this one joins the network, each as {@code host:port}
+   * or a multiaddr. One reachable seed is enough.
+   */
   public EventBusBuilder seeds(String... addresses) {
     peer.seeds(addresses);
     return this;
   }
 
-  /** The file of the private key, made at the first start: who this service is for others. */
+  /**
+   * Sets the file of the private key, which gives this service a stable ID. It is created at the
+   * first start.
+   */
   public EventBusBuilder keyFile(Path file) {
     peer.keyFile(file);
     return this;
   }
 
   /**
-   * The folder in which this service keeps its key and the services that it knows, so that it finds
-   * them after a restart even if no seed is left. Needs {@code com.h2database:h2-mvstore}.
+   * Sets the data directory, in which this service stores its key and the services that it knows,
+   * so that it can rejoin after a restart even if no seed is left. This needs the optional
+   * dependency {@code com.h2database:h2-mvstore}.
    */
-  public EventBusBuilder dataFolder(Path folder) {
-    peer.dataFolder(folder);
+  public EventBusBuilder dataFolder(Path directory) {
+    peer.dataFolder(directory);
     return this;
   }
 
@@ -85,7 +99,7 @@ public final class EventBusBuilder {
     return this;
   }
 
-  /** Settings of the peer below. */
+  /** Returns the builder of the underlying peer. Changes to it apply to this bus. */
   public PeerBuilder peer() {
     return peer;
   }
@@ -93,14 +107,18 @@ public final class EventBusBuilder {
   /**
    * Starts the bus.
    *
-   * @return the bus, listening, whether a seed was reached yet or not; fails with {@link
-   *     io.kaiku.streams.KaikuException}
+   * @return a stage that completes when the bus is listening, without waiting for its seeds, or
+   *     fails as described at {@link PeerBuilder#start}
    */
   public CompletionStage<EventBus> start() {
     return peer.start().thenApply(EventBus::of);
   }
 
-  /** {@link #start}, and waits for it. */
+  /**
+   * Starts the bus, and blocks until it is listening.
+   *
+   * @throws io.kaiku.streams.KaikuException if {@link #start} fails
+   */
   public EventBus startBlocking() {
     return Blocking.join(start());
   }

@@ -1,22 +1,31 @@
 package io.kaiku.streams.bus;
 
 /**
- * Takes the events of a topic, one at a time and in order, on virtual threads, so it may block.
- * What it throws is logged and counted; the subscription goes on.
+ * A callback for the events of a topic.
+ *
+ * <p>It is called for one event at a time, in order, on virtual threads, so it may block. Its
+ * exceptions are logged and counted, and the subscription continues with the next event.
  *
  * <p>The interrupt flag and the MDC are cleared after each event; other thread-locals are not. A
- * handler with a backlog gives way to other callbacks between two events, after every 10 ms.
+ * handler with a backlog yields its carrier thread between two events every 10 ms, so that other
+ * callbacks can run.
  *
- * @param <T> the events
+ * @param <T> the event type
  */
 @FunctionalInterface
 public interface EventHandler<T> {
-  /** Takes an event. */
+  /** Handles an event. */
   void on(Event<T> event) throws Exception;
 
-  /** Called where events are missing because this handler or the validator was too slow. */
+  /**
+   * Reports that events were dropped at this position, because this handler or the validator was
+   * too slow. Does nothing by default.
+   */
   default void missed(long count) throws Exception {}
 
-  /** Told of an event that does not fit the codec. */
+  /**
+   * Reports an event that the codec could not decode. Does nothing by default. The first such event
+   * is logged in any case.
+   */
   default void unreadable(Delivery.Unreadable<T> event) throws Exception {}
 }

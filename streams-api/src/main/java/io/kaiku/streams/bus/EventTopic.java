@@ -2,20 +2,18 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
-import io.kaiku.streams.topic.Overflow;
-import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.Topic;
-import io.kaiku.streams.topic.TopicMessage;
 import io.kaiku.streams.topic.TopicPeers;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -25,194 +23,182 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
+import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * A topic of typed events. On the wire an event is what the codec makes of it and nothing else, so
- * that peers of other languages read it. Delivery is best effort; events of one publisher come in
- * the order in which they came to us. Thread-safe; nothing blocks but {@link #publish}.
+ * A topic of typed events, obtained from {@link EventBus#topic}.
  *
- * @param <T> the events
+ * <pre>{@code
+ * EventTopic<Order> orders = bus.topic("orders", Codec.json(Order.class));
+ * orders.subscribe(event -> ship(event.value()));
+ * orders.publish(new Order("42", 1_999)).thenAccept(System.out::println);
+ * }</pre>
+ *
+ * <p>Delivery is best effort, and events are not stored for services that subscribe later. The
+ * events of one publisher are delivered in the order in which they arrived at this service. The
+ * payload on the wire is exactly the codec's output, so peers in other languages can take part.
+ *
+ * <p>This class is thread-safe, and only {@link #publish} blocks.
+ *
+ * @param <T> the event type
  */
 public final class EventTopic<T> {
+  /** The number of events that a source prefetches from its buffer. */
+  private static final int PREFETCH = 4;
 
-  /** Events that a source reads ahead of its buffer. */
-  private static final int AHEAD = 4;
-
-  /** Events that a sink has under way. */
-  private static final int PUBLISHING = 1_024;
-
-  private static final Duration READY = Duration.ofMinutes(1);
+  private static final int SINK_MAX_IN_FLIGHT = 1_024;
+  private static final Duration DEFAULT_READY_TIMEOUT = Duration.ofMinutes(1);
 
   private final Topic topic;
   private final Codec<T> codec;
-  private final EventBus bus;
+  private final Peer peer;
+  private final Counters counters;
 
-  EventTopic(Topic topic, Codec<T> codec, EventBus bus) {
+  EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
     this.codec = codec;
-    this.bus = bus;
+    this.peer = peer;
+    this.counters = counters;
   }
 
-  /** Its name. */
+  /** Returns the name of the topic. */
   public String name() {
     return topic.name();
   }
 
-  /** The topic below: raw bytes and PeerIds. */
+  /** Returns the underlying topic, with raw payloads and peer IDs. */
   public Topic raw() {
     return topic;
   }
 
   /**
-   * Publishes an event, to subscribers of this service and of others. An event that nobody else is
-   * there for is kept for 10 s for the first who comes. While too many events are under way it
-   * blocks, up to {@code kaiku.streams.publish.max-block}.
+   * Publishes an event to the subscribers in this service and in others. The event is encoded and
+   * signed on the calling thread. If no other service subscribes, the stage succeeds and the event
+   * is kept for 10 seconds for the first that does.
    *
-   * @return who has it; fails with {@link KaikuException}, which is logged if nobody looks at it
+   * <p>While too many events are in flight, this method blocks for up to {@code
+   * kaiku.streams.publish.max-block}, so a plain loop cannot overrun the network. A failure is
+   * logged if the caller ignores the stage.
+   *
+   * @return a stage that completes with the recipients. It fails with {@link
+   *     KaikuException.CodecFailed}, or as described at {@link Topic#publish}.
    */
   public CompletionStage<Published> publish(T event) {
     return publish(event, topic::publish);
   }
 
-  /** Publishes what streams in; fails with the first event that cannot be published. */
+  /**
+   * Returns a sink that publishes its elements, with back-pressure at 1,024 events in flight. It
+   * fails with the first event that cannot be published.
+   */
   public Sink<T, CompletionStage<Done>> sink() {
     return org.apache.pekko.stream.javadsl.Flow.<T>create()
-        .mapAsync(PUBLISHING, event -> publish(event, topic::publishInTurn))
-        .toMat(Sink.ignore(), org.apache.pekko.stream.javadsl.Keep.right());
+        .mapAsync(SINK_MAX_IN_FLIGHT, event -> publish(event, topic::publishInTurn))
+        .toMat(Sink.ignore(), Keep.right());
   }
 
   private CompletionStage<Published> publish(
-      T event, Function<Bytes, CompletionStage<Handed>> publish) {
+      T event, Function<Bytes, CompletionStage<Handed>> publishPayload) {
     long startNanos = System.nanoTime();
-    CompletionStage<Published> published;
+    ObservedFuture<Published> result = new ObservedFuture<>();
     try {
-      published =
-          publish.apply(codec.encode(event)).thenCompose(handed -> published(handed, startNanos));
+      var unused =
+          publishPayload
+              .apply(codec.encode(event))
+              .whenComplete(
+                  (handed, failure) -> {
+                    if (failure == null) {
+                      complete(result, handed, startNanos);
+                    } else {
+                      result.fail(failure, topic::complain);
+                    }
+                  });
     } catch (RuntimeException e) {
-      published =
-          CompletableFuture.failedFuture(new KaikuException.CodecFailed(name(), "this peer", e));
+      result.fail(new KaikuException.CodecFailed(name(), "this peer", e), topic::complain);
     }
-    return ObservedFuture.of(published, topic::complain);
+    return result;
   }
 
-  /** Subscribes with a buffer of the configured size and {@link Overflow#BACKPRESSURE}. */
+  /**
+   * Completes a publish once the data centres of its recipients are resolved, which cannot fail.
+   */
+  private void complete(CompletableFuture<Published> result, Handed handed, long startNanos) {
+    var unused =
+        peer.dataCentres(handed)
+            .thenAccept(
+                dataCentres ->
+                    result.complete(
+                        new Published(
+                            toStrings(handed.received()),
+                            toStrings(handed.sent()),
+                            dataCentres,
+                            TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos))));
+  }
+
+  private static List<String> toStrings(List<PeerId> peers) {
+    return peers.stream().map(PeerId::toString).toList();
+  }
+
+  /**
+   * Subscribes a handler with the default buffer, {@link Buffer#spilling()}. The handler also
+   * receives the events that this service publishes.
+   *
+   * @throws KaikuException.TopicRefused if the service is at its limit of topics
+   */
   public Subscription subscribe(EventHandler<T> handler) {
     return subscribe(Buffer.spilling(), handler);
   }
 
-  /** Subscribes a handler. */
+  /**
+   * Subscribes a handler with the given buffer.
+   *
+   * @throws KaikuException.TopicRefused if the service is at its limit of topics
+   */
   public Subscription subscribe(Buffer buffer, EventHandler<T> handler) {
-    return subscribe(buffer, new HandlerSubscriber<>(name(), handler, bus));
+    return subscribe(buffer, new EventSubscriber.HandlerAdapter<>(name(), handler, counters));
   }
 
-  /** Subscribes, under demand; signals come one at a time on virtual threads. */
+  /**
+   * Subscribes a Reactive Streams subscriber, which receives events according to its demand.
+   * Signals are delivered one at a time on virtual threads. If it throws, its subscription ends.
+   *
+   * @throws KaikuException.TopicRefused if the service is at its limit of topics
+   */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Delivery<T>> subscriber) {
     Objects.requireNonNull(subscriber, "subscriber");
-    return topic.subscribe(buffer, new Decoding(subscriber));
+    return topic.subscribe(
+        buffer, new EventSubscriber<>(name(), codec, peer, counters, subscriber));
   }
 
-  /** A subscription of its own for each subscriber. */
+  /** Returns a publisher that creates a new subscription for each subscriber. */
   public Flow.Publisher<Delivery<T>> publisher(Buffer buffer) {
     return subscriber -> {
       var unused = subscribe(buffer, subscriber);
     };
   }
 
-  /** A subscription of its own for each stream that is run. */
+  /** Returns a source that creates a new subscription each time it is run. */
   public Source<Delivery<T>, NotUsed> source(Buffer buffer) {
     return Source.fromGraph(
         new PublisherSource<Delivery<T>, Delivery<T>>(
-            publisher(buffer), AHEAD, delivery -> delivery));
+            publisher(buffer), PREFETCH, delivery -> delivery));
   }
 
-  /** {@link #ready(int, Duration)} for one peer and a minute. */
+  /** Waits like {@link #ready(int, Duration)} for one peer, with a timeout of one minute. */
   public CompletionStage<TopicPeers> ready() {
-    return ready(1, READY);
+    return ready(1, DEFAULT_READY_TIMEOUT);
   }
 
   /**
-   * Completes when so many connected peers subscribe to the topic and, if we subscribe, our mesh
-   * has as many of them as it needs; fails with {@link KaikuException.NotReady}.
+   * Waits until at least this many connected services subscribe to the topic. If this service
+   * subscribes too, it also waits until its mesh has formed.
+   *
+   * @return a stage that fails with {@link KaikuException.NotReady} after the timeout, or with
+   *     {@link KaikuException.Stopped} if the bus stops first
    */
-  public CompletionStage<TopicPeers> ready(int peers, Duration atMost) {
-    return topic.ready(peers, atMost);
-  }
-
-  private CompletionStage<Published> published(Handed handed, long startNanos) {
-    return bus.peer()
-        .dataCentres(handed)
-        .thenApply(
-            dataCentres ->
-                new Published(
-                    names(handed.received()),
-                    names(handed.sent()),
-                    dataCentres,
-                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos)));
-  }
-
-  private static List<String> names(List<PeerId> peers) {
-    return peers.stream().map(PeerId::toString).toList();
-  }
-
-  /** Decodes on the thread of the subscriber, never on that of the router. */
-  private final class Decoding implements Flow.Subscriber<Received> {
-    private final Flow.Subscriber<? super Delivery<T>> target;
-    private long missed;
-
-    Decoding(Flow.Subscriber<? super Delivery<T>> target) {
-      this.target = target;
-    }
-
-    @Override
-    public void onSubscribe(Flow.Subscription subscription) {
-      target.onSubscribe(subscription);
-    }
-
-    @Override
-    public void onNext(Received received) {
-      target.onNext(
-          switch (received) {
-            case Received.Missed(long count) -> {
-              missed += count;
-              yield new Delivery.Missed<>(count);
-            }
-            case TopicMessage message -> decoded(message);
-          });
-    }
-
-    @Override
-    public void onError(Throwable cause) {
-      target.onError(cause);
-    }
-
-    @Override
-    public void onComplete() {
-      target.onComplete();
-    }
-
-    private Delivery<T> decoded(TopicMessage message) {
-      String from = message.author().map(PeerId::toString).orElse("");
-      T value;
-      try {
-        value = codec.decode(message.data());
-      } catch (RuntimeException e) {
-        // Also of a codec that throws what it should not: who sends bytes ends no subscription.
-        bus.count("event.unreadable");
-        String whose = from.isEmpty() ? "an unknown publisher" : from;
-        return new Delivery.Unreadable<>(
-            from, message.data(), new KaikuException.CodecFailed(name(), whose, e));
-      }
-      long before = missed;
-      missed = 0;
-      return new Event<>(
-          message.topic(),
-          from,
-          message.author().map(bus::awaitDataCentre).orElse(""),
-          Instant.ofEpochMilli(message.receivedAtMs()),
-          value,
-          before);
-    }
+  public CompletionStage<TopicPeers> ready(int peers, Duration timeout) {
+    return topic.ready(peers, timeout);
   }
 }

@@ -6,19 +6,20 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Who has an event, as far as it is known when its stage completes: peers that lag behind are not
- * waited for. This service itself is not among them.
+ * The result of publishing an event, as known when its stage completes. Slow peers are not waited
+ * for, and the publishing service is not listed. An acknowledgement means that a peer has received
+ * the event, not that a handler has processed it.
  *
- * @param received the ids of the peers that have it from this service and have confirmed it; of
- *     each other data centre that is one, which passes it on
- * @param sent the ids of those to which it was sent besides: they run another libp2p, which
- *     confirms nothing, or are late
- * @param dataCentres those that it has reached, also through others
- * @param millis from the call of publish until this was known
+ * @param received the IDs of the direct recipients that acknowledged the event. Each remote data
+ *     centre has one direct recipient, which forwards it.
+ * @param sent the IDs of the other direct recipients: slow peers, and other libp2p implementations,
+ *     which send no acknowledgements
+ * @param dataCentres the data centres that the event reached, directly or through other peers
+ * @param millis the time from the call of {@code publish} to this result
  */
 public record Published(
     List<String> received, List<String> sent, SortedSet<String> dataCentres, long millis) {
-  /** Keeps immutable collections. */
+  /** Copies the collections. */
   public Published {
     received = List.copyOf(received);
     sent = List.copyOf(sent);
@@ -45,16 +46,19 @@ public record Published(
     return received.size() + sent.size();
   }
 
-  /** A sentence for logs, such as "received by 5 peers in ap, eu, us". */
+  /** Returns a summary for logs, such as "received by 5 peers in ap, eu, us". */
   @Override
   public String toString() {
     if (received.isEmpty() && sent.isEmpty()) {
       return "no other peer subscribes to it";
     }
-    String where = dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres);
-    String by = received.isEmpty() ? "" : "received by " + peers(received.size()) + where;
-    String to = sent.isEmpty() ? "" : "sent to " + peers(sent.size());
-    return by.isEmpty() || to.isEmpty() ? by + to : by + ", " + to + " besides";
+    String dataCentreList = dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres);
+    String receivedPart =
+        received.isEmpty() ? "" : "received by " + peers(received.size()) + dataCentreList;
+    String sentPart = sent.isEmpty() ? "" : "sent to " + peers(sent.size());
+    return receivedPart.isEmpty() || sentPart.isEmpty()
+        ? receivedPart + sentPart
+        : receivedPart + ", and also " + sentPart;
   }
 
   private static String peers(int count) {

@@ -1,5 +1,6 @@
 /**
- * Typed events for services that need not know about peers.
+ * A brokerless event bus with typed topics. Its entry point is {@link
+ * io.kaiku.streams.bus.EventBus}.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -1,7 +1,7 @@
 package io.kaiku.streams.datagram;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.internal.flow.Serial;
+import io.kaiku.node.concurrent.SerialExecutor;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Flow;
@@ -16,7 +16,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
   /** The bytes charged for each datagram in addition to its payload. */
   private static final int OVERHEAD_BYTES = 256;
 
-  private final Serial serial = new Serial(Runnable::run, this::deliver);
+  private final SerialExecutor serial = new SerialExecutor(Runnable::run, this::deliver);
   private final Queue<Bytes> queue = new ArrayDeque<>(0);
   private final Runnable onCancel;
   private boolean dropsOldest;

@@ -1,25 +1,31 @@
 package io.kaiku.streams.overlay;
 
+import io.kaiku.overlay.core.MemberStatus;
+import io.kaiku.overlay.core.OverlayView;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The whole overlay at one moment, as one peer knows it: what members say of themselves and of
- * their neighbours. Topics that name their subscribers are left out. Jackson writes it as it is;
- * what is not known is null, an empty text or an empty list. Points in time are in milliseconds
- * since 1970.
+ * A snapshot of the network, aggregated from the reports of its members. Topics with a subscriber
+ * allow-list are omitted.
  *
- * <p>Times between peers are taken from the clocks of both, so hosts need to have theirs
- * synchronised: what these differ by is in every such time. None is below 0.
+ * <p>Jackson can serialise this record directly. An unknown value is null, an empty string or an
+ * empty list. Timestamps are milliseconds since the epoch. A latency between two peers is the
+ * difference of their clocks, and is never negative, so synchronise the clocks of all hosts.
  *
- * @param self who this was seen by
- * @param deliveredPercent how many of the traced events of the last minute have come to the members
- *     that had subscribed, less the share that subscribers missed; rounded down
- * @param p99Ms how long 99 % of these took at most that came from another data centre
- * @param missed how many events subscribers were too slow for in the last minute
- * @param events the newest traced ones, the newest first: a sample that each publisher chooses
- * @param notes what happened since somebody began to watch, the newest first
+ * @param atMs when the snapshot was taken
+ * @param self the ID of the watching peer
+ * @param deliveredPercent the percentage of the last minute's traced events that reached the
+ *     subscribed members, reduced by the share that their subscribers missed, and rounded down
+ * @param p99Ms the 99th percentile latency of the traced events that crossed data centres
+ * @param missed the number of events that subscribers missed in the last minute
+ * @param peers all known peers, at most 1,000
+ * @param topics the totals of each topic, at most 1,000
+ * @param events the 50 most recent traced events, newest first; each publisher selects a sample
+ * @param notes the 200 most recent changes since watching began, newest first
+ * @see OverlayMonitor#watch
  */
 public record Overlay(
     long atMs,
@@ -32,7 +38,7 @@ public record Overlay(
     List<Event> events,
     List<Note> notes) {
 
-  /** Keeps immutable lists. */
+  /** Copies the lists. */
   public Overlay {
     peers = List.copyOf(peers);
     topics = List.copyOf(topics);
@@ -40,18 +46,70 @@ public record Overlay(
     notes = List.copyOf(notes);
   }
 
+  static Overlay of(OverlayView view) {
+    return new Overlay(
+        view.atMs(),
+        view.self(),
+        view.deliveredPercent(),
+        view.p99Ms(),
+        view.missed(),
+        map(view.peers(), Overlay::member),
+        map(
+            view.topics(),
+            t -> new Topic(t.name(), t.peers(), t.published(), t.received(), t.missed())),
+        map(view.events(), Overlay::event),
+        map(view.notes(), n -> new Note(n.atMs(), n.peer(), n.kind(), n.text())));
+  }
+
+  private static Member member(MemberStatus.Member m) {
+    return new Member(
+        m.id(),
+        m.name(),
+        m.dataCentre(),
+        m.version(),
+        m.reports(),
+        m.startedMs(),
+        m.addresses(),
+        m.protocols(),
+        map(m.connections(), Overlay::link),
+        map(m.topics(), Overlay::membership),
+        map(m.limits(), l -> new Limit(l.name(), l.held(), l.most())));
+  }
+
+  private static Link link(MemberStatus.Link l) {
+    return new Link(
+        l.peer(), l.outbound(), l.transport(), l.rttMs(), l.bytesIn(), l.bytesOut(), l.score());
+  }
+
+  private static Membership membership(MemberStatus.Membership t) {
+    return new Membership(
+        t.name(), t.subscribed(), t.mesh(), t.published(), t.received(), t.missed());
+  }
+
+  private static Event event(OverlayView.TracedEvent e) {
+    var arrivals = map(e.arrivals(), a -> new Arrival(a.peer(), a.via(), a.afterMs()));
+    return new Event(e.id(), e.topic(), e.publisher(), e.atMs(), arrivals);
+  }
+
+  private static <T, R> List<R> map(List<T> list, Function<T, R> mapper) {
+    return list.stream().map(mapper).toList();
+  }
+
   /**
-   * One peer.
+   * A peer of the network.
    *
-   * @param id its PeerId
-   * @param name what it is called; if it has no name, the end of its PeerId
-   * @param version what it runs, such as {@code kaiku/0.1.0}
-   * @param reports whether it tells of itself; if not, this is what its neighbours say, who count
-   *     no events of it
-   * @param startedMs when it began
-   * @param connections one for each peer that it is connected to, 100 at most
-   * @param topics those with most events, 50 at most
-   * @param limits what bounds it; empty if it does not say
+   * @param id its peer ID
+   * @param name its display name, or the end of its ID if it has none
+   * @param dataCentre its data centre
+   * @param version its implementation, such as {@code kaiku/0.1.0}
+   * @param reports whether it sends reports. If not, the values come from its neighbours, and its
+   *     event counts are zero.
+   * @param startedMs when it started
+   * @param addresses its advertised addresses
+   * @param protocols the protocol IDs that it supports
+   * @param connections one connection per connected peer, at most 100
+   * @param topics its busiest topics, at most 50
+   * @param limits its resource use; empty if it does not report any
    */
   public record Member(
       String id,
@@ -66,7 +124,7 @@ public record Overlay(
       List<Membership> topics,
       List<Limit> limits) {
 
-    /** Keeps immutable lists. Members of former versions have no limits. */
+    /** Copies the lists. Null limits, as in the JSON of older versions, become an empty list. */
     public Member {
       addresses = List.copyOf(addresses);
       protocols = List.copyOf(protocols);
@@ -77,22 +135,25 @@ public record Overlay(
   }
 
   /**
-   * What a peer may hold.
+   * A peer's use of a limited resource.
    *
    * @param name {@code connections}, {@code substreams}, or {@code memory}, which is in bytes
+   * @param held the amount in use
+   * @param most the limit
    */
   public record Limit(String name, long held, long most) {}
 
   /**
-   * A connection, as one of its ends sees it.
+   * A connection, as seen from one of its ends.
    *
-   * @param peer the other end
+   * @param peer the peer at the other end
    * @param outbound whether this end dialed
-   * @param transport such as {@code tcp}
-   * @param rttMs the smoothed round trip
-   * @param bytesIn received since it is open
-   * @param bytesOut sent since it is open
-   * @param score what gossipsub at this end thinks of the other; below zero it is in no mesh
+   * @param transport the transport, such as {@code tcp}
+   * @param rttMs the smoothed round-trip time
+   * @param bytesIn the bytes received since the connection was opened
+   * @param bytesOut the bytes sent since the connection was opened
+   * @param score this end's gossipsub score for the other; a peer with a negative score is in no
+   *     mesh
    */
   public record Link(
       String peer,
@@ -104,12 +165,14 @@ public record Overlay(
       @Nullable Double score) {}
 
   /**
-   * What one peer has to do with a topic; counts begin with its start.
+   * A peer's state in one topic. The counts are totals since the peer started.
    *
-   * @param mesh with whom it exchanges the events of the topic in full
-   * @param published how many events it published
-   * @param received how many it got of others
-   * @param missed how many its subscribers were too slow for
+   * @param name the topic
+   * @param subscribed whether the peer has joined it
+   * @param mesh the IDs of its mesh peers
+   * @param published the number of events that it published
+   * @param received the number of events that it received from other peers
+   * @param missed the number of events that its subscribers missed
    */
   public record Membership(
       String name,
@@ -119,51 +182,59 @@ public record Overlay(
       long received,
       long missed) {
 
-    /** Keeps an immutable list. */
+    /** Copies the list. */
     public Membership {
       mesh = List.copyOf(mesh);
     }
   }
 
   /**
-   * A topic over all its members.
+   * The totals of a topic over all members.
    *
-   * @param peers how many subscribe to it
-   * @param published the sum of what members count, as are the others
+   * @param name the topic
+   * @param peers the number of subscribed peers
+   * @param published the sum of {@link Membership#published}
+   * @param received the sum of {@link Membership#received}
+   * @param missed the sum of {@link Membership#missed}
    */
   public record Topic(String name, int peers, long published, long received, long missed) {}
 
   /**
-   * A traced event, and to whom it came.
+   * A traced event and its path through the network.
    *
-   * @param id what identifies it in its topic, in hexadecimal digits
-   * @param arrivals each member once, the first at the beginning; with {@link Arrival#via} they are
-   *     a tree whose root is the publisher
+   * @param id the message ID in hexadecimal
+   * @param topic the topic of the event
+   * @param publisher the peer ID of the publisher
+   * @param atMs when it was published
+   * @param arrivals its first arrival at each member, earliest first. Through {@link Arrival#via}
+   *     they form a tree rooted at the publisher.
    */
   public record Event(
       String id, String topic, String publisher, long atMs, List<Arrival> arrivals) {
 
-    /** Keeps an immutable list. */
+    /** Copies the list. */
     public Event {
       arrivals = List.copyOf(arrivals);
     }
   }
 
   /**
-   * An event came to a peer.
+   * The first arrival of a traced event at a peer.
    *
-   * @param via who sent it there first: the publisher, another member that has it, or a peer that
-   *     does not report
-   * @param afterMs how long after it was published
+   * @param peer the receiving peer
+   * @param via the sending peer: the publisher, another member, or a peer that does not report
+   * @param afterMs the time since publication
    */
   public record Arrival(String peer, String via, double afterMs) {}
 
   /**
-   * Something that happened, in plain language.
+   * A change in the network.
    *
-   * @param peer to whom
+   * @param atMs when the watcher noticed it
+   * @param peer the affected peer
    * @param kind {@code joined}, {@code left}, {@code lost}, {@code connected}, {@code disconnected}
    *     or {@code missed}
+   * @param text a sentence for display
    */
   public record Note(long atMs, String peer, String kind, String text) {}
 }

@@ -1,35 +1,13 @@
 package io.kaiku.streams.overlay;
 
-import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.id.PeerId;
-import org.jspecify.annotations.Nullable;
-
 /**
- * A traced event at one member.
+ * The publication or arrival of a traced event at one peer.
  *
- * @param event its id, in hexadecimal digits
- * @param publisher the PeerId of its author
- * @param via the PeerId of who sent it there first; the publisher itself names itself
- * @param atMs when it came, in milliseconds since 1970 and parts of them
+ * @param event the message ID in hexadecimal
+ * @param topic the topic of the event
+ * @param publisher the peer ID of the publisher
+ * @param via the ID of the peer that delivered it first; at the publisher, its own ID
+ * @param atMs the time in milliseconds since the epoch, with a fraction
+ * @see OverlayMonitor#listen
  */
-public record Sighting(String event, String topic, String publisher, String via, double atMs) {
-
-  static Sighting of(Delivered event, double atMs) {
-    return new Sighting(
-        event.id().hex(),
-        event.message().topic(),
-        author(event.message().from()),
-        event.from().toString(),
-        atMs);
-  }
-
-  private static String author(@Nullable Bytes multihash) {
-    try {
-      return multihash == null ? "" : PeerId.fromBytes(multihash).toString();
-    } catch (MalformedException nobody) {
-      return "";
-    }
-  }
-}
+public record Sighting(String event, String topic, String publisher, String via, double atMs) {}

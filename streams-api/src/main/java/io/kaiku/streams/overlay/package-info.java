@@ -1,5 +1,5 @@
 /**
- * The whole overlay, as its members tell one another of themselves.
+ * Monitoring of the whole network from any of its peers.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -3,34 +3,48 @@ package io.kaiku.streams.topic;
 import io.kaiku.streams.KaikuException;
 
 /**
- * How events wait for one subscriber.
+ * The buffer options of one subscription: its capacity, and what happens when it is full.
  *
- * @param overflow what happens when it is full
- * @param events how many it holds; 0: as {@code kaiku.streams.subscription} says
- * @param bytes what they may take, each with its payload and 256 bytes; 0: as configured
- * @param own whether the subscriber also gets what its own peer publishes
+ * <p>A subscriber cannot slow down a gossipsub mesh, so events that it has not yet requested wait
+ * in a bounded buffer. Dropped events are reported to it at their position in the stream.
+ *
+ * <pre>{@code
+ * Buffer.spilling()                                // absorbs bursts; the default
+ * Buffer.of(Overflow.DROP_OLDEST).withEvents(1)    // keeps only the latest event
+ * Buffer.of(Overflow.FAIL).withoutOwn()            // fails instead of losing an event
+ * }</pre>
+ *
+ * @param overflow the policy for a full buffer
+ * @param events the capacity in events, or 0 for {@code kaiku.streams.subscription.events}
+ * @param bytes the capacity in bytes, or 0 for {@code kaiku.streams.subscription.bytes}. Each event
+ *     counts as its payload plus 256 bytes.
+ * @param own whether the subscriber also receives the events that its own peer publishes
  */
 public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
-  /** What an event counts beside its payload, in bytes. */
+  /** The bytes charged for each event in addition to its payload. */
   static final int EVENT_BYTES = 256;
 
-  /** Checks the values. */
+  /**
+   * Validates the capacity.
+   *
+   * @throws KaikuException.Misconfigured if a limit is negative or too small for any event
+   */
   public Buffer {
     if (events < 0 || bytes < 0 || (bytes > 0 && bytes <= EVENT_BYTES)) {
       throw new KaikuException.Misconfigured(
           "subscribe",
-          "a buffer of " + events + " events and " + bytes + " bytes holds nothing",
-          "give positive bounds, or 0 for those of kaiku.streams.subscription");
+          "a buffer of " + events + " events and " + bytes + " bytes cannot hold any event",
+          "use positive limits, or 0 for the defaults in kaiku.streams.subscription");
     }
   }
 
-  /** This buffer with bounds where it has none. */
-  Buffer orElse(int mostEvents, long mostBytes) {
+  /** Returns a copy in which limits of 0 are replaced by the defaults. */
+  Buffer withDefaults(int defaultEvents, long defaultBytes) {
     return new Buffer(
-        overflow, events == 0 ? mostEvents : events, bytes == 0 ? mostBytes : bytes, own);
+        overflow, events == 0 ? defaultEvents : events, bytes == 0 ? defaultBytes : bytes, own);
   }
 
-  /** A buffer of the configured size. */
+  /** Returns a buffer with the configured capacity that includes the peer's own events. */
   public static Buffer of(Overflow overflow) {
     return new Buffer(overflow, 0, 0, true);
   }
@@ -47,17 +61,17 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
     return of(Overflow.BACKPRESSURE);
   }
 
-  /** This buffer for at most so many events. */
-  public Buffer withEvents(int most) {
-    return new Buffer(overflow, most, bytes, own);
+  /** Returns a copy with this capacity in events. */
+  public Buffer withEvents(int limit) {
+    return new Buffer(overflow, limit, bytes, own);
   }
 
-  /** This buffer for at most so many bytes. */
-  public Buffer withBytes(long most) {
-    return new Buffer(overflow, events, most, own);
+  /** Returns a copy with this capacity in bytes. */
+  public Buffer withBytes(long limit) {
+    return new Buffer(overflow, events, limit, own);
   }
 
-  /** This buffer without the events that its own peer publishes. */
+  /** Returns a copy that excludes the events that the subscriber's own peer publishes. */
   public Buffer withoutOwn() {
     return new Buffer(overflow, events, bytes, false);
   }

@@ -7,18 +7,21 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A message that was published.
+ * The result of publishing a message. An acknowledgement means that a peer has received the
+ * message, not that it has validated or processed it.
  *
- * @param id what identifies it in the topic
- * @param received the peers that have confirmed that they have it
- * @param sent the peers to which it was sent besides: they do not confirm, or had not yet
- * @param beyond the data centres that it has reached through others
+ * @param id the message ID
+ * @param received the peers that acknowledged the message
+ * @param sent the other peers to which it was sent: they do not support acknowledgements, or had
+ *     not responded yet
+ * @param beyond the data centres that it reached through other peers
+ * @see Topic#publish
  */
 public record Handed(Bytes id, List<PeerId> received, List<PeerId> sent, List<String> beyond) {
-  /** Keeps immutable lists. */
+  /** Copies the lists. */
   public Handed {
     received = List.copyOf(received);
-    sent = sent instanceof Others ? sent : List.copyOf(sent);
+    sent = sent instanceof LegacyOthers ? sent : List.copyOf(sent);
     beyond = List.copyOf(beyond);
   }
 
@@ -30,7 +33,7 @@ public record Handed(Bytes id, List<PeerId> received, List<PeerId> sent, List<St
    */
   @Deprecated
   public Handed(Bytes id, List<PeerId> peers, List<PeerId> others) {
-    this(id, peers, new Others(others), List.of());
+    this(id, peers, new LegacyOthers(others), List.of());
   }
 
   /**
@@ -40,7 +43,7 @@ public record Handed(Bytes id, List<PeerId> received, List<PeerId> sent, List<St
    */
   @Deprecated
   public List<PeerId> peers() {
-    return sent instanceof Others
+    return sent instanceof LegacyOthers
         ? received
         : Stream.concat(received.stream(), sent.stream()).toList();
   }
@@ -53,14 +56,14 @@ public record Handed(Bytes id, List<PeerId> received, List<PeerId> sent, List<St
    */
   @Deprecated
   public List<PeerId> others() {
-    return sent instanceof Others ? sent : List.of();
+    return sent instanceof LegacyOthers ? sent : List.of();
   }
 
   /** Marks the deprecated constructor's argument, so that the deprecated accessors return it. */
-  private static final class Others extends AbstractList<PeerId> {
+  private static final class LegacyOthers extends AbstractList<PeerId> {
     private final List<PeerId> peers;
 
-    Others(List<PeerId> peers) {
+    LegacyOthers(List<PeerId> peers) {
       this.peers = List.copyOf(peers);
     }
 

@@ -6,38 +6,41 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Messages that wait for one subscriber, with the places where some are missing. Neighbouring
- * places become one, so that it holds at most one more of them than messages.
+ * The messages that await one subscriber's demand, and the gaps between them. Adjacent gaps are
+ * merged, so there is at most one more gap than messages. Not thread-safe.
  */
 final class MessageBuffer {
   private final Buffer options;
-  private final Held held;
+  private final SpillBudget spillBudget;
   private final Deque<Entry> entries = new ArrayDeque<>();
   private int messages;
   private long bytes;
-  private long heldBytes;
+  private long spilledBytes;
   private long missedAtEnd;
   private long missed;
 
-  /** A message and how many are missing before it. */
+  /** A message, and the size of the gap before it. */
   private static final class Entry {
     final TopicMessage message;
-    final boolean isHeld;
+    final boolean spilled;
     long missedBefore;
 
-    Entry(TopicMessage message, boolean isHeld, long missedBefore) {
+    Entry(TopicMessage message, boolean spilled, long missedBefore) {
       this.message = message;
-      this.isHeld = isHeld;
+      this.spilled = spilled;
       this.missedBefore = missedBefore;
     }
   }
 
-  MessageBuffer(Buffer options, Held held) {
+  MessageBuffer(Buffer options, SpillBudget spillBudget) {
     this.options = options;
-    this.held = held;
+    this.spillBudget = spillBudget;
   }
 
-  /** Takes a message or counts it as missing; false: the subscription has failed by it. */
+  /**
+   * Adds a message or records it as missed. Returns false if the policy is {@code FAIL} and the
+   * buffer is full.
+   */
   boolean offer(TopicMessage message) {
     long size = sizeOf(message);
     if (fits(size)) {
@@ -46,8 +49,8 @@ final class MessageBuffer {
     }
     return switch (options.overflow()) {
       case BACKPRESSURE -> {
-        if (held.reserve(size, heldBytes)) {
-          heldBytes += size;
+        if (spillBudget.reserve(size, spilledBytes)) {
+          spilledBytes += size;
           add(message, size, true);
         } else {
           miss(1);
@@ -73,7 +76,7 @@ final class MessageBuffer {
     };
   }
 
-  /** What comes next, or null. */
+  /** Removes and returns the next message or gap, or returns null if there is none. */
   @Nullable Received poll() {
     Entry head = entries.peek();
     if (head == null) {
@@ -109,7 +112,7 @@ final class MessageBuffer {
     return bytes;
   }
 
-  /** How many messages were dropped in all. */
+  /** Returns the total number of dropped messages. */
   long missed() {
     return missed;
   }
@@ -122,8 +125,8 @@ final class MessageBuffer {
     return messages < options.events() && bytes + size <= options.bytes();
   }
 
-  private void add(TopicMessage message, long size, boolean isHeld) {
-    entries.add(new Entry(message, isHeld, missedAtEnd));
+  private void add(TopicMessage message, long size, boolean spilled) {
+    entries.add(new Entry(message, spilled, missedAtEnd));
     missedAtEnd = 0;
     messages++;
     bytes += size;
@@ -152,30 +155,35 @@ final class MessageBuffer {
     long size = sizeOf(oldest.message);
     messages--;
     bytes -= size;
-    if (oldest.isHeld) {
-      heldBytes -= size;
-      held.release(size);
+    if (oldest.spilled) {
+      spilledBytes -= size;
+      spillBudget.release(size);
     }
   }
 
-  /** What subscribers with {@link Overflow#BACKPRESSURE} may hold beyond their buffers. */
-  static final class Held {
+  /**
+   * The budget for messages that {@linkplain Buffer#spilling spilling} subscribers keep beyond
+   * their buffers. All subscribers of a peer share it. Thread-safe.
+   */
+  static final class SpillBudget {
     private final long maxBytes;
     private final AtomicLong used = new AtomicLong();
 
-    /** A store of so many bytes. */
-    Held(long maxBytes) {
+    SpillBudget(long maxBytes) {
       this.maxBytes = maxBytes;
     }
 
-    /** What is held now, in bytes. */
+    /** Returns the bytes in use. */
     long used() {
       return used.get();
     }
 
-    /** Takes room, unless there is not enough or the subscriber has its quarter already. */
-    private boolean reserve(long bytes, long already) {
-      if (already + bytes > maxBytes / 4) {
+    /**
+     * Reserves bytes, unless the budget is exhausted or the subscriber would exceed a quarter of
+     * it.
+     */
+    private boolean reserve(long bytes, long spilledBySubscriber) {
+      if (spilledBySubscriber + bytes > maxBytes / 4) {
         return false;
       }
       if (used.addAndGet(bytes) > maxBytes) {

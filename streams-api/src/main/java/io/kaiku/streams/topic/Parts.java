@@ -4,10 +4,10 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.flow.Serial;
+import io.kaiku.streams.Registration;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -20,26 +20,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The partial messages of a topic (an extension of gossipsub v1.3): peers tell one another which
- * parts of a large message they have, and send only those that are missing. The application is the
- * plug-in: it cuts, checks, remembers and passes on parts. Nothing here is signed, forwarded or
- * repaired. Thread-safe.
+ * An exchange of partial messages in a topic, an extension of gossipsub v1.3. Peers advertise which
+ * parts of a large message they have, and send each other only the missing parts.
+ *
+ * <p>Kaiku only transports the parts. The application splits, validates, stores and forwards them;
+ * they are not signed, forwarded or retransmitted automatically. Up to 8 MiB of parts are queued
+ * for a slow handler, and further ones are dropped and logged. This class is thread-safe.
+ *
+ * @see Topic#exchangeParts
  */
 public final class Parts implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Parts.class);
   private static final int MAX_GROUP_BYTES = 1_024;
 
-  /** What may wait for the handler; beyond it parts are dropped, and logged. */
-  private static final int MAX_WAITING_BYTES = 8 << 20;
+  private static final int MAX_QUEUED_BYTES = 8 << 20;
 
   private static final int OVERHEAD_BYTES = 256;
 
   /**
-   * What one peer tells another of a message.
+   * A partial message.
    *
-   * @param group names the whole message, in at most 1,024 bytes
+   * @param group the ID of the whole message, at most 1,024 bytes
    * @param data some of its parts; may be empty
-   * @param metadata which parts the sender has and wants; may be empty
+   * @param metadata describes which parts the sender has and wants; may be empty
    */
   public record Part(Bytes group, Bytes data, Bytes metadata) {
     private int size() {
@@ -50,10 +53,11 @@ public final class Parts implements AutoCloseable {
   private final String topic;
   private final PubSub pubSub;
   private final BiConsumer<PeerId, Part> handler;
-  private final Queue<Map.Entry<PeerId, Part>> waiting = new ConcurrentLinkedQueue<>();
-  private final Semaphore room = new Semaphore(MAX_WAITING_BYTES);
-  private final Serial serial = Serial.onVirtualThreads("kaiku-parts", this::drain);
-  private final LogThrottle complaints = new LogThrottle();
+  private final Queue<Map.Entry<PeerId, Part>> queue = new ConcurrentLinkedQueue<>();
+  private final Semaphore bufferPermits = new Semaphore(MAX_QUEUED_BYTES);
+  private final SerialExecutor deliveryTask =
+      SerialExecutor.onVirtualThreads("kaiku-parts", this::drain);
+  private final LogThrottle lossLog = new LogThrottle();
   private final Registration registration;
 
   /**
@@ -69,70 +73,77 @@ public final class Parts implements AutoCloseable {
     this.topic = topic;
     this.pubSub = pubSub;
     this.handler = handler;
-    this.registration = exchange.apply(this::take);
+    this.registration = exchange.apply(this::onPart);
   }
 
-  /** The connected peers that exchange parts; {@link Topic#onPeers} tells when they change. */
+  /** Returns the connected peers that exchange parts. {@link Topic#onPeers} signals changes. */
   public List<PeerId> peers() {
     return pubSub.state(topic).partialPeers();
   }
 
   /**
-   * Sends to one of {@link #peers}, at best effort.
+   * Sends a part to one of the {@link #peers}, with best effort.
    *
-   * @return false if it is none of them, or 1,024 parts wait for the router
-   * @throws KaikuException.PublishRefused if it is larger than a message of the topic may be
+   * @return false if the recipient is not one of them, or 1,024 parts are already queued for the
+   *     router
+   * @throws KaikuException.PublishRefused if the part exceeds the topic's maximum message size, or
+   *     its group ID is too long
    */
-  public boolean send(PeerId to, Part part) {
-    int most = pubSub.topicConfig(topic).maxDataBytes();
-    if (part.size() > most || part.group.size() > MAX_GROUP_BYTES) {
+  public boolean send(PeerId recipient, Part part) {
+    int maxBytes = pubSub.topicConfig(topic).maxDataBytes();
+    if (part.size() > maxBytes || part.group.size() > MAX_GROUP_BYTES) {
       throw new KaikuException.PublishRefused(
           topic,
-          "a part has at most "
-              + most
-              + " bytes, its group "
+          "send a smaller part: the limit is "
+              + maxBytes
+              + " bytes in total and "
               + MAX_GROUP_BYTES
-              + ": cut it smaller");
+              + " for the group ID");
     }
-    return peers().contains(to)
-        && pubSub.sendPart(to, new Extension.Partial(topic, part.group, part.data, part.metadata));
+    return peers().contains(recipient)
+        && pubSub.sendPart(
+            recipient, new Extension.Partial(topic, part.group, part.data, part.metadata));
   }
 
-  /** Whole messages are exchanged again. */
+  /** Ends the exchange, after which whole messages are exchanged again. Idempotent. */
   @Override
   public void close() {
     registration.close();
   }
 
-  private void take(PeerId from, Extension.Partial partial) {
+  private void onPart(PeerId from, Extension.Partial partial) {
     var part =
         new Part(partial.group().compact(), partial.data().compact(), partial.metadata().compact());
-    if (room.tryAcquire(part.size() + OVERHEAD_BYTES)) {
-      waiting.add(Map.entry(from, part));
-      serial.wake();
+    if (bufferPermits.tryAcquire(part.size() + OVERHEAD_BYTES)) {
+      queue.add(Map.entry(from, part));
+      deliveryTask.wake();
     } else {
-      complain("is too slow", null);
+      warnLost("is too slow", null);
     }
   }
 
   private void drain() {
-    for (var next = waiting.poll(); next != null; next = waiting.poll()) {
-      room.release(next.getValue().size() + OVERHEAD_BYTES);
+    for (var next = queue.poll(); next != null; next = queue.poll()) {
+      bufferPermits.release(next.getValue().size() + OVERHEAD_BYTES);
       try {
         handler.accept(next.getKey(), next.getValue());
       } catch (RuntimeException | Error thrown) {
-        complain("has failed", thrown);
+        warnLost("threw", thrown);
       }
-      serial.afterCallback();
+      deliveryTask.afterCallback();
     }
   }
 
-  private void complain(String what, @Nullable Throwable cause) {
-    long count = complaints.record(1, System.nanoTime() / 1_000_000);
+  private void warnLost(String problem, @Nullable Throwable cause) {
+    long count = lossLog.record(1, System.nanoTime() / 1_000_000);
     if (count > 0) {
       LOG.atWarn()
           .setCause(cause)
-          .log("the handler of parts of {} {}: {} are lost", topic, what, count);
+          .log(
+              "the partial message handler of topic {} {}; {} parts were lost",
+              topic,
+              problem,
+              count);
     }
   }
 }

@@ -1,6 +1,9 @@
 package io.kaiku.streams.topic;
 
-/** What a subscriber of a topic gets, in order. */
+/**
+ * An element of a subscription: either a {@link TopicMessage}, or a report of {@link Missed}
+ * messages.
+ */
 public sealed interface Received permits TopicMessage, Received.Missed {
 
   /**
@@ -8,7 +11,7 @@ public sealed interface Received permits TopicMessage, Received.Missed {
    * because validation could not keep up. In the second case the count is an upper bound: it may
    * include invalid messages, and messages that another peer still delivers later.
    *
-   * @param count how many, at least one
+   * @param count the number of missed messages, at least one
    */
   record Missed(long count) implements Received {}
 }

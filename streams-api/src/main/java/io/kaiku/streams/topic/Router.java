@@ -5,7 +5,7 @@ import io.kaiku.gossipsub.core.Score;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Map;
 
-/** The gossipsub router of a peer, as far as it is not about one topic. Thread-safe. */
+/** The state of a peer's gossipsub router that is not specific to a topic. Thread-safe. */
 public final class Router {
   private final PubSub pubSub;
 
@@ -13,21 +13,28 @@ public final class Router {
     this.pubSub = pubSub;
   }
 
-  /** The scores of connected peers at the last heartbeat; who is missing has zero. */
+  /**
+   * Returns the scores of connected peers at the last heartbeat. Peers with a score of zero are
+   * omitted.
+   */
   public Map<PeerId, Score> scores() {
     return pubSub.scores();
   }
 
   /**
-   * Adds what the application thinks of a peer to its score, until it is rated anew; zero takes it
-   * back. Below zero a peer is in no mesh, and below {@code
-   * kaiku.gossipsub.score.thresholds.graylist} its messages are not read.
+   * Sets the application-specific score of a peer (P5 in gossipsub v1.1), which is added to its
+   * total until it is set again. Zero removes it.
+   *
+   * <p>A peer with a negative total is pruned from all meshes. Below {@code
+   * kaiku.gossipsub.score.thresholds.graylist}, its messages are ignored.
+   *
+   * @throws IllegalArgumentException if the score is not finite
    */
   public void rate(PeerId peer, double score) {
     pubSub.setAppScore(peer, score);
   }
 
-  /** How many copies have come of messages that were here already. */
+  /** Returns the number of duplicate messages received since the peer started. */
   public long duplicates() {
     return pubSub.duplicates();
   }

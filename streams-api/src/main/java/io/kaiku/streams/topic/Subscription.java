@@ -1,11 +1,12 @@
 package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.TopicCounters;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.flow.Serial;
+import io.kaiku.streams.Registration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -17,67 +18,72 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A subscription to a topic: the router puts events into its buffer and goes on, and a virtual
- * thread gives them to the subscriber under its demand. Closing it drops what waits and ends it.
- * Thread-safe.
+ * An active subscription to a topic.
+ *
+ * <p>The router adds messages to the subscription's {@link Buffer} without waiting, and a virtual
+ * thread delivers them according to the subscriber's demand. A slow subscriber therefore affects no
+ * other subscriber or peer. This class is thread-safe.
  */
 public final class Subscription implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Subscription.class);
 
   private final String topic;
   private final Buffer options;
-  private final Flow.Subscriber<? super Received> target;
-  private final Serial serial;
+  private final Flow.Subscriber<? super Received> subscriber;
+  private final SerialExecutor deliveryTask;
   private final MessageBuffer buffer;
+  private final TopicCounters.@Nullable Counts topicCounts;
   private final Object lock = new Object();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
-  private final LogThrottle complaints = new LogThrottle();
+  private final LogThrottle lossLog = new LogThrottle();
   private final LogThrottle closeLog = new LogThrottle();
   private long demand;
   private long offered;
   private long delivered;
-  private boolean over;
+  private boolean terminated;
   private boolean closing;
   private volatile boolean peerClosing;
   private @Nullable Throwable failure;
-  private Registration membership = () -> {};
-  private volatile @Nullable Thread running;
+  private Registration joinRegistration = () -> {};
+  private volatile @Nullable Thread deliveryThread;
 
-  /** Only for the thread that drains. */
+  /** Confined to the delivery task. */
   private boolean subscribed;
 
   /**
-   * What became of the events since the subscription began.
+   * The counters of a subscription since it started.
    *
-   * @param offered how many there were: delivered, missed or waiting
-   * @param delivered given to the subscriber
-   * @param missed dropped, whether the subscriber was told yet or not
-   * @param waiting in its buffer
-   * @param waitingBytes the same in bytes
+   * @param offered the total of delivered, missed and waiting events
+   * @param delivered the events passed to the subscriber
+   * @param missed the events that were dropped, whether or not the subscriber has been notified yet
+   * @param waiting the events in the buffer
+   * @param waitingBytes their size, with 256 bytes of overhead for each
    */
   public record Counts(long offered, long delivered, long missed, int waiting, long waitingBytes) {}
 
   /**
-   * A subscription that begins with {@link #begin}.
+   * Creates a subscription, which is inactive until {@link #start}.
    *
-   * @param options with positive bounds
-   * @param held what subscribers hold beyond their buffers
+   * @param options a buffer whose limits are both positive
+   * @param topicCounts the topic's counters for metrics, or null if it has no metrics
    * @param executor runs the subscriber, on one thread at a time
    */
   Subscription(
       String topic,
       Buffer options,
-      MessageBuffer.Held held,
-      Flow.Subscriber<? super Received> target,
+      MessageBuffer.SpillBudget spillBudget,
+      TopicCounters.@Nullable Counts topicCounts,
+      Flow.Subscriber<? super Received> subscriber,
       Executor executor) {
     this.topic = topic;
     this.options = options;
-    this.target = target;
-    this.serial = new Serial(executor, this::drain);
-    this.buffer = new MessageBuffer(options, held);
+    this.topicCounts = topicCounts;
+    this.subscriber = subscriber;
+    this.deliveryTask = new SerialExecutor(executor, this::drain);
+    this.buffer = new MessageBuffer(options, spillBudget);
   }
 
-  /** How it goes. */
+  /** Returns a consistent snapshot of the counters. */
   public Counts counts() {
     synchronized (lock) {
       return new Counts(offered, delivered, buffer.missed(), buffer.messages(), buffer.bytes());
@@ -85,13 +91,18 @@ public final class Subscription implements AutoCloseable {
   }
 
   /**
-   * Completes when the subscriber has heard its last, exceptionally if it overflowed or has thrown.
+   * Returns a stage that completes after the last signal to the subscriber. It fails with {@link
+   * KaikuException.Overflowed} after an overflow under {@link Overflow#FAIL}, or with the exception
+   * that the subscriber threw.
    */
   public CompletionStage<Done> ended() {
     return ended.copy();
   }
 
-  /** Ends it. Idempotent. */
+  /**
+   * Discards the buffered events, and completes the subscriber. The peer leaves the topic if this
+   * was its last use. Does not wait for a running callback. Idempotent.
+   */
   @Override
   public void close() {
     finish(null, true);
@@ -106,38 +117,41 @@ public final class Subscription implements AutoCloseable {
       buffer.miss(waiting);
       buffer.clear();
     }
+    if (topicCounts != null) {
+      topicCounts.addMissed(waiting);
+    }
     close();
     return waiting;
   }
 
   /**
-   * Joins the topic and tells the subscriber so.
+   * Joins the topic, and schedules {@code onSubscribe}.
    *
-   * @param join gives the messages to a sink until its registration is closed
+   * @param join registers a sink with the router
    */
-  void begin(Function<PubSub.Sink, Registration> join) {
+  void start(Function<PubSub.Sink, Registration> join) {
     Registration joined = join.apply(sink());
-    boolean late;
+    boolean alreadyClosed;
     synchronized (lock) {
-      membership = joined;
-      late = closing || over;
+      joinRegistration = joined;
+      alreadyClosed = closing || terminated;
     }
-    if (late) {
+    if (alreadyClosed) {
       leave();
     }
-    serial.wake();
+    deliveryTask.wake();
   }
 
   String topic() {
     return topic;
   }
 
-  /** Whether the subscriber is running on this thread now. */
+  /** Returns whether the subscriber was last called on this thread. */
   boolean runsOn(Thread thread) {
-    return thread.equals(running);
+    return thread.equals(deliveryThread);
   }
 
-  /** What the router gives its messages to. */
+  /** Returns the sink that the router calls. */
   private PubSub.Sink sink() {
     return new PubSub.Sink() {
       @Override
@@ -151,12 +165,12 @@ public final class Subscription implements AutoCloseable {
       @Override
       public void missed(long count) {
         synchronized (lock) {
-          if (!over && !closing) {
+          if (!terminated && !closing) {
             offered += count;
             buffer.miss(count);
           }
         }
-        serial.wake();
+        deliveryTask.wake();
       }
 
       @Override
@@ -165,7 +179,7 @@ public final class Subscription implements AutoCloseable {
           closing = true;
           peerClosing = true;
         }
-        serial.wake();
+        deliveryTask.wake();
       }
     };
   }
@@ -174,7 +188,7 @@ public final class Subscription implements AutoCloseable {
     long missed;
     boolean fits;
     synchronized (lock) {
-      if (over || closing) {
+      if (terminated || closing) {
         return 0;
       }
       long before = buffer.missed();
@@ -186,9 +200,9 @@ public final class Subscription implements AutoCloseable {
       finish(new KaikuException.Overflowed(topic, options.events(), options.bytes()), false);
       return 0;
     }
-    serial.wake();
+    deliveryTask.wake();
     if (missed > 0) {
-      complain(missed, nowMs);
+      warnMissed(missed, nowMs);
     }
     return missed;
   }
@@ -205,16 +219,16 @@ public final class Subscription implements AutoCloseable {
     return 1;
   }
 
-  /** The first loss is told at once, others once a minute. */
-  private void complain(long missed, long nowMs) {
-    long count = complaints.record(missed, nowMs);
+  /** Logs the first loss at once, and further losses at most once a minute. */
+  private void warnMissed(long missed, long nowMs) {
+    long count = lossLog.record(missed, nowMs);
     if (count > 0) {
       LOG.atWarn()
           .addKeyValue("topic", topic)
           .log(
-              "a subscriber of {} is too slow and misses events, {} since this was last said: its"
-                  + " buffer of {} events and {} bytes is full ({}); make its handler faster, or"
-                  + " the buffer larger",
+              "a subscriber of {} is too slow and missed {} events since the last warning: its"
+                  + " buffer of {} events and {} bytes is full ({}); make the handler faster or the"
+                  + " buffer larger",
               topic,
               count,
               options.events(),
@@ -223,71 +237,74 @@ public final class Subscription implements AutoCloseable {
     }
   }
 
-  /** No more is taken, and what waits is still given to the subscriber or not. */
-  private void finish(@Nullable Throwable cause, boolean drop) {
+  /**
+   * Stops accepting messages. The subscriber terminates after the buffered ones, unless they are
+   * discarded.
+   */
+  private void finish(@Nullable Throwable cause, boolean discardBuffer) {
     synchronized (lock) {
       if (!closing) {
         closing = true;
         failure = cause;
       }
-      if (drop) {
+      if (discardBuffer) {
         buffer.clear();
       }
     }
     leave();
-    serial.wake();
+    deliveryTask.wake();
   }
 
   private void leave() {
     Registration joined;
     synchronized (lock) {
-      joined = membership;
-      membership = () -> {};
+      joined = joinRegistration;
+      joinRegistration = () -> {};
     }
     joined.close();
   }
 
   private void request(long n) {
     if (n <= 0) {
-      finish(new IllegalArgumentException("a demand of " + n + " is not positive"), true);
+      finish(new IllegalArgumentException("rule 3.9: demand must be positive, not " + n), true);
       return;
     }
     synchronized (lock) {
       demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
     }
-    serial.wake();
+    deliveryTask.wake();
   }
 
   private void cancel(@Nullable Throwable cause) {
     synchronized (lock) {
-      if (!over) {
-        over = true;
+      if (!terminated) {
+        terminated = true;
         failure = cause;
         buffer.clear();
       }
     }
     leave();
-    serial.wake();
+    deliveryTask.wake();
   }
 
   private void drain() {
-    running = Thread.currentThread();
+    deliveryThread = Thread.currentThread();
     try {
       deliver();
     } catch (RuntimeException | Error thrown) {
       LOG.atWarn()
           .addKeyValue("topic", topic)
           .setCause(thrown)
-          .log("a subscriber of {} failed; its subscription ends", topic);
+          .log("a subscriber of topic {} threw; its subscription ends", topic);
       cancel(thrown);
     }
-    tellEnd();
+    completeEnded();
   }
 
-  private void tellEnd() {
+  private void completeEnded() {
     Throwable cause;
     synchronized (lock) {
-      if (!over) {
+      if (!terminated) {
         return;
       }
       cause = failure;
@@ -302,7 +319,7 @@ public final class Subscription implements AutoCloseable {
   private void deliver() {
     if (!subscribed) {
       subscribed = true;
-      target.onSubscribe(
+      subscriber.onSubscribe(
           new Flow.Subscription() {
             @Override
             public void request(long n) {
@@ -316,33 +333,38 @@ public final class Subscription implements AutoCloseable {
           });
     }
     for (Received next = next(); next != null; next = next()) {
-      target.onNext(next);
-      serial.afterCallback();
+      subscriber.onNext(next);
+      deliveryTask.afterCallback();
     }
     Throwable cause;
     synchronized (lock) {
-      if (over || !closing || !buffer.isEmpty()) {
+      if (terminated || !closing || !buffer.isEmpty()) {
         return;
       }
-      over = true;
+      terminated = true;
       cause = failure;
     }
     if (cause == null) {
-      target.onComplete();
+      subscriber.onComplete();
     } else {
-      target.onError(cause);
+      subscriber.onError(cause);
     }
   }
 
   private @Nullable Received next() {
     synchronized (lock) {
-      if (over || demand == 0) {
+      if (terminated || demand == 0) {
         return null;
       }
       Received next = buffer.poll();
       if (next != null) {
         demand = demand == Long.MAX_VALUE ? demand : demand - 1;
-        delivered += next instanceof TopicMessage ? 1 : 0;
+      }
+      if (next instanceof TopicMessage) {
+        delivered++;
+        if (topicCounts != null) {
+          topicCounts.addDelivered(1);
+        }
       }
       return next;
     }

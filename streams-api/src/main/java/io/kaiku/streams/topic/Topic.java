@@ -23,6 +23,7 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -31,175 +32,142 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A topic as a peer sees it: raw bytes, to and from PeerIds. Delivery is best effort; messages of
- * one author come in the order in which they came to us. Thread-safe; nothing blocks but {@link
- * #publish}.
+ * A gossipsub topic with raw byte payloads. For typed events, use {@code EventTopic}.
+ *
+ * <pre>{@code
+ * Topic topic = peer.topic("news");
+ * topic.source(Buffer.spilling()).runForeach(System.out::println, peer.system());
+ * topic.publish(Bytes.utf8("hello"));
+ * }</pre>
+ *
+ * <p>Delivery is best effort. The messages of one author are delivered in the order in which they
+ * arrived at this peer, which may differ from the order of publication if they took different
+ * paths.
+ *
+ * <p>This class is thread-safe, and only {@link #publish} blocks. Methods that join the topic throw
+ * {@link KaikuException.TopicRefused} if the peer is at its limit of topics.
  */
 public final class Topic {
-
-  /** Messages that a source reads ahead of its buffer. */
-  private static final int AHEAD = 4;
-
   private static final Logger LOG = LoggerFactory.getLogger(Topic.class);
 
+  /** The number of messages that a source prefetches from its buffer. */
+  private static final int PREFETCH = 4;
+
+  /** Makes {@link PubSub#publish} queue a message instead of blocking. */
+  private static final long NEVER_BLOCK = -1;
+
   private final String name;
-  private final Topics topics;
+  private final TopicManager manager;
+  private final TopicRegistry registry;
   private final PubSub pubSub;
-  private final LogThrottle complaints = new LogThrottle();
-  private final TopicMetrics tally;
+  private final long maxBlockMs;
+  private final LogThrottle failureLog = new LogThrottle();
+
+  /** Null if the defaults of {@code kaiku.gossipsub.topic} apply. */
   private final @Nullable TopicRules rules;
 
-  /**
-   * A topic of a peer.
-   *
-   * @param rules null: as {@code kaiku.gossipsub.topic} says
-   */
-  Topic(String name, Topics topics, @Nullable TopicRules rules) {
+  Topic(String name, TopicManager manager, @Nullable TopicRules rules) {
     this.name = name;
-    this.topics = topics;
-    this.pubSub = topics.pubSub();
+    this.manager = manager;
+    this.registry = manager.registry();
+    this.pubSub = manager.pubSub();
+    this.maxBlockMs = manager.maxBlockMs();
     this.rules = rules;
-    this.tally = topics.tally(checked(() -> pubSub.checkName(name)));
+    manager.exportMetrics(checked(() -> pubSub.checkName(name)));
   }
 
-  @Nullable TopicRules rules() {
-    return rules;
-  }
-
-  /** Its name. */
+  /** Returns the name of the topic. */
   public String name() {
     return name;
   }
 
   /**
-   * Publishes, joined or not: to the subscribers of this peer that want its own messages, and to
-   * all peers that subscribe. While too much is under way it blocks, up to {@code
-   * kaiku.streams.publish.max-block}.
+   * Publishes a message to the local and remote subscribers. This peer need not have joined the
+   * topic. If no remote peer subscribes, the stage succeeds and the message is kept for 10 seconds
+   * for the first that does.
    *
-   * @return who has it; fails with {@link KaikuException.BacklogFull}, {@link
-   *     KaikuException.PublishRefused} or {@link KaikuException.Stopped}. A failure that nobody
-   *     looks at is logged. {@code BacklogFull} also reports a message that was dropped from the
-   *     send queue of every remote peer; local subscribers have received it in that case.
+   * <p>While the publish queue is full, this method blocks for up to {@code
+   * kaiku.streams.publish.max-block}. A failure is logged if the caller ignores the stage.
+   *
+   * @return a stage that completes with the recipients once every responsive peer has acknowledged
+   *     the message. It fails with {@link KaikuException.PublishRefused}, {@link
+   *     KaikuException.Stopped} or {@link KaikuException.BacklogFull}. The last also reports a
+   *     message that was dropped from the send queue of every remote peer; local subscribers have
+   *     received it in that case.
    */
   public CompletionStage<Handed> publish(Bytes data) {
-    return publish(data, topics.maxBlockMs());
-  }
-
-  /** {@link #publish} that never blocks: callers bound how many messages they have under way. */
-  public CompletionStage<Handed> publishInTurn(Bytes data) {
-    return publish(data, -1);
+    return publish(() -> pubSub.publish(name, data, maxBlockMs));
   }
 
   /**
-   * {@link #publishInTurn} of an event whose way is to be seen in {@link
-   * io.kaiku.streams.overlay.Overlay#events}, if somebody watches the overlay.
+   * Publishes like {@link #publish}, but never blocks. If the publish queue is full, the message
+   * waits outside it, so the caller must limit the number of incomplete stages.
+   */
+  public CompletionStage<Handed> publishInTurn(Bytes data) {
+    return publish(() -> pubSub.publish(name, data, NEVER_BLOCK));
+  }
+
+  /**
+   * Publishes like {@link #publishInTurn}, and requests a trace. If the overlay is being watched,
+   * the path of the message appears in {@code Overlay.events()}. Unsigned messages are not traced.
    */
   public CompletionStage<Handed> publishTraced(Bytes data) {
-    return handed(inUse(true, () -> pubSub.publishTraced(name, data)));
+    return publish(() -> pubSub.publishTraced(name, data));
   }
 
   /**
-   * {@link #publishInTurn} of several messages, which leave together and in their order.
+   * Publishes several messages like {@link #publishInTurn}. They are passed to the router together
+   * and in order, but each is signed and delivered separately.
    *
-   * @return who has each; fails if one of them does, which does not stop the others
+   * @return a stage with the result of each message. It fails if any message fails, which does not
+   *     stop the others.
    */
   public CompletionStage<List<Handed>> publishAll(List<Bytes> batch) {
-    Supplier<CompletionStage<List<Handed>>> publish =
+    Supplier<CompletionStage<List<Handed>>> publishBatch =
         () -> {
-          var each =
+          var results =
               pubSub.publishAll(name, batch).stream()
-                  .map(one -> handed(one).toCompletableFuture())
+                  .map(CompletionStage::toCompletableFuture)
                   .toList();
-          return CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
-              .thenApply(done -> each.stream().map(CompletableFuture::join).toList());
+          return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
+              .thenApply(done -> results.stream().map(result -> toHanded(result.join())).toList());
         };
-    return ObservedFuture.of(inUse(true, publish), this::complain);
+    return publish(publishBatch, Function.identity());
+  }
+
+  private CompletionStage<Handed> publish(Supplier<CompletionStage<PublishResult>> operation) {
+    return publish(operation, Topic::toHanded);
+  }
+
+  /** The router completes its stage on a new virtual thread, where user callbacks may run. */
+  private <T, R> CompletionStage<R> publish(
+      Supplier<CompletionStage<T>> operation, Function<T, R> convert) {
+    ObservedFuture<R> result = new ObservedFuture<>();
+    whileInUse(
+        true,
+        operation,
+        (value, failure) -> {
+          if (failure == null) {
+            result.complete(convert.apply(value));
+          } else {
+            result.fail(publishFailure(ApiFutures.cause(failure)), this::complain);
+          }
+        });
+    return result;
   }
 
   /**
-   * Joins the topic and exchanges partial messages with the peers that do so, too. Between them and
-   * us no whole messages go any more.
-   *
-   * @param handler called on a virtual thread, one part at a time
+   * Logs a publish failure that the caller has ignored, at most once a minute. Kaiku calls this
+   * method itself; applications have no need to.
    */
-  public Parts exchangeParts(BiConsumer<PeerId, Parts.Part> handler) {
-    return checked(
-        () ->
-            new Parts(
-                name, pubSub, handler, taker -> holding(() -> pubSub.exchangeParts(name, taker))));
-  }
-
-  /**
-   * How its messages are authenticated: {@code strict-sign}, {@code strict-no-sign} or {@code
-   * hop-by-hop}.
-   */
-  public String signaturePolicy() {
-    var unused = topics.registry().register(this);
-    return pubSub.topicConfig(name).policy().toString();
-  }
-
-  private CompletionStage<Handed> publish(Bytes data, long maxBlockMs) {
-    return handed(inUse(true, () -> pubSub.publish(name, data, maxBlockMs)));
-  }
-
-  /** Keeps the topic in use, and so its rules applied, until the operation completes. */
-  private <T> CompletionStage<T> inUse(boolean publishing, Supplier<CompletionStage<T>> operation) {
-    Registration use;
-    try {
-      use = topics.registry().use(this, publishing);
-    } catch (KaikuException.TopicRefused otherRules) {
-      return CompletableFuture.failedStage(otherRules);
-    }
-    try {
-      return operation.get().whenComplete((result, failure) -> use.close());
-    } catch (RuntimeException e) {
-      use.close();
-      throw e;
-    }
-  }
-
-  /** Keeps the topic in use until the registration that {@code open} returns is closed. */
-  private io.kaiku.node.protocol.Registration holding(
-      Supplier<io.kaiku.node.protocol.Registration> open) {
-    Registration use = topics.registry().use(this, false);
-    try {
-      var opened = open.get();
-      return () -> {
-        opened.close();
-        use.close();
-      };
-    } catch (RuntimeException e) {
-      use.close();
-      throw e;
-    }
-  }
-
-  io.kaiku.node.protocol.Registration joinWith(PubSub.@Nullable Sink sink) {
-    return holding(() -> pubSub.join(name, sink));
-  }
-
-  private CompletionStage<Handed> handed(CompletionStage<PublishResult> published) {
-    return ObservedFuture.of(
-        ApiFutures.mapped(
-            published.thenApply(
-                done -> {
-                  tally.published();
-                  return new Handed(
-                      done.id(), done.acknowledged(), done.sent(), done.remoteDataCentres());
-                }),
-            this::refused),
-        this::complain);
-  }
-
-  /** Tells of a failure that nobody looks at, once a minute. */
   public void complain(Throwable cause) {
-    long count = complaints.record(1, System.nanoTime() / 1_000_000);
+    long count = failureLog.record(1, System.nanoTime() / 1_000_000);
     if (count > 0) {
       LOG.atWarn()
           .addKeyValue("topic", name)
           .log(
-              "{} events of topic {} were not published, and nobody looked at the stage that says"
-                  + " so. The last one: {}",
+              "{} events of topic {} were not published, and the caller ignored the result. The"
+                  + " latest failure: {}",
               count,
               name,
               cause.getMessage());
@@ -207,58 +175,113 @@ public final class Topic {
   }
 
   /**
-   * Joins the topic and gives its messages to a subscriber, under its demand, on virtual threads
-   * and one signal at a time, so it may block.
+   * Joins the topic, and delivers its messages to a subscriber according to its demand. Signals are
+   * delivered one at a time on virtual threads, so the subscriber may block. If it throws, its
+   * subscription ends.
+   *
+   * @param buffer the capacity and overflow policy for messages that await demand
    */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
     Objects.requireNonNull(subscriber, "subscriber");
-    return checked(() -> topics.subscribe(this, tally, buffer, subscriber));
+    return checked(() -> manager.subscribe(this, buffer, subscriber));
   }
 
-  /** A subscription of its own for each subscriber. */
+  /** Returns a publisher that {@linkplain #subscribe subscribes} anew for each subscriber. */
   public Flow.Publisher<Received> publisher(Buffer buffer) {
     return subscriber -> {
       var unused = subscribe(buffer, subscriber);
     };
   }
 
-  /** A subscription of its own for each stream that is run. */
+  /** Returns a source that {@linkplain #subscribe subscribes} anew each time it is run. */
   public Source<Received, NotUsed> source(Buffer buffer) {
-    return Source.fromGraph(new PublisherSource<>(publisher(buffer), AHEAD, received -> received));
+    return Source.fromGraph(
+        new PublisherSource<>(publisher(buffer), PREFETCH, received -> received));
   }
 
-  /** Takes part in the topic without a subscriber, until the registration is closed. */
+  /**
+   * Joins the topic without a subscriber, until the registration is closed. The peer then takes
+   * part in the mesh and forwards messages.
+   */
   public Registration join() {
-    return checked(() -> joinWith(null)::close);
+    return checked(() -> joinWith(null));
+  }
+
+  /**
+   * Joins the topic, and exchanges partial messages with the peers that do so too. Whole messages
+   * are no longer exchanged with those peers.
+   *
+   * @param handler receives one part at a time, on a virtual thread
+   * @throws KaikuException.TopicRefused if an exchange is already open for this topic
+   */
+  public Parts exchangeParts(BiConsumer<PeerId, Parts.Part> handler) {
+    return checked(
+        () ->
+            new Parts(
+                name,
+                pubSub,
+                handler,
+                receiver -> keepInUse(() -> pubSub.exchangeParts(name, receiver)::close)));
   }
 
   /** Returns the current peers of the topic, whether or not this peer uses it. */
   public TopicPeers peers() {
-    return checked(() -> peers(pubSub.state(name)));
+    return checked(() -> toTopicPeers(pubSub.state(name)));
   }
 
   /**
-   * Tells who takes part, now and after each change, until the registration is closed; on a virtual
-   * thread, skipping states that are outdated by then.
+   * Passes the peers of the topic to a listener, now and after each change, until the registration
+   * is closed. The listener runs on a virtual thread and may block; it then skips outdated states.
    */
-  public Registration onPeers(Consumer<TopicPeers> observer) {
+  public Registration onPeers(Consumer<TopicPeers> listener) {
     return checked(
-        () -> holding(() -> pubSub.watch(name, state -> observer.accept(peers(state))))::close);
+        () ->
+            keepInUse(
+                () -> pubSub.watch(name, state -> listener.accept(toTopicPeers(state)))::close));
   }
 
   /**
-   * Completes when so many connected peers subscribe to the topic and, if we joined it, our mesh
-   * has as many of them as it needs; fails with {@link KaikuException.NotReady}, or {@link
-   * KaikuException.Stopped} when the peer stops before.
+   * Waits until at least this many connected peers subscribe to the topic. If this peer has joined
+   * the topic, it also waits until that many are in its mesh, up to the mesh's lower bound.
+   *
+   * @return a stage that fails with {@link KaikuException.NotReady} after the timeout, or with
+   *     {@link KaikuException.Stopped} if the peer stops first
    */
-  public CompletionStage<TopicPeers> ready(int peers, Duration atMost) {
+  public CompletionStage<TopicPeers> ready(int peers, Duration timeout) {
+    CompletableFuture<TopicPeers> ready = new CompletableFuture<>();
+    whileInUse(
+        false,
+        () -> checked(() -> pubSub.ready(name, peers, Math.max(1, timeout.toMillis()))),
+        (state, failure) -> {
+          if (failure == null) {
+            ready.complete(toTopicPeers(state));
+          } else {
+            ready.completeExceptionally(failure);
+          }
+        });
     return ApiFutures.translated(
-        checked(() -> inUse(false, () -> pubSub.ready(name, peers, Math.max(1, atMost.toMillis()))))
-            .thenApply(Topic::peers),
+        ready,
         cause ->
-            cause instanceof TimeoutException late
-                ? new KaikuException.NotReady(name, atMost.toMillis(), late)
+            cause instanceof TimeoutException expired
+                ? new KaikuException.NotReady(name, timeout.toMillis(), expired)
                 : new KaikuException.Stopped("waiting for peers of " + name));
+  }
+
+  /**
+   * Returns how messages are authenticated: {@code strict-sign}, {@code strict-no-sign} or {@code
+   * hop-by-hop}.
+   */
+  public String signaturePolicy() {
+    var unused = registry.register(this);
+    return pubSub.topicConfig(name).policy().toString();
+  }
+
+  @Nullable TopicRules rules() {
+    return rules;
+  }
+
+  Registration joinWith(PubSub.@Nullable Sink sink) {
+    return keepInUse(() -> pubSub.join(name, sink)::close);
   }
 
   /** Installs the validator of this topic's rules, if there is one. */
@@ -269,48 +292,108 @@ public final class Topic {
     }
     return pubSub.registerValidator(
             name,
-            asked ->
+            request ->
                 validator
                     .judge(
                         TopicMessage.of(
-                            asked.id(), asked.message(), asked.from(), System.currentTimeMillis()))
-                    .thenApply(Topic::verdict))
+                            request.id(),
+                            request.message(),
+                            request.from(),
+                            System.currentTimeMillis()))
+                    .thenApply(Topic::toValidationResult))
         ::close;
   }
 
-  /** What the layer below refuses is a setting of the topic; it says the remedy after a colon. */
+  /**
+   * Runs an action, and translates the router's rejections to {@link KaikuException.TopicRefused}.
+   * Their messages have the remedy after the last colon.
+   */
   <T> T checked(Supplier<T> action) {
     try {
       return action.get();
     } catch (IllegalArgumentException | IllegalStateException | ConfigException e) {
-      String why = String.valueOf(e.getMessage());
-      int colon = why.lastIndexOf(": ");
+      String message = String.valueOf(e.getMessage());
+      int colon = message.lastIndexOf(": ");
       throw new KaikuException.TopicRefused(
           name,
-          colon < 0 ? why : why.substring(0, colon),
-          colon < 0 ? "change its rules or the buffer" : why.substring(colon + 2));
+          colon < 0 ? message : message.substring(0, colon),
+          colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2));
     }
   }
 
-  private KaikuException refused(Throwable cause) {
-    String why = String.valueOf(cause.getMessage());
+  /**
+   * Keeps the topic in use, and so its rules applied, until the operation completes. A conflict
+   * with the topic's current rules is passed to the callback as a failure.
+   */
+  @SuppressWarnings("NullAway") // As in whenComplete, a failure has a null value.
+  private <T> void whileInUse(
+      boolean publishing,
+      Supplier<CompletionStage<T>> operation,
+      BiConsumer<T, @Nullable Throwable> onComplete) {
+    Registration use;
+    try {
+      use = registry.use(this, publishing);
+    } catch (KaikuException.TopicRefused conflict) {
+      onComplete.accept(null, conflict);
+      return;
+    }
+    try {
+      var unused =
+          operation
+              .get()
+              .handle(
+                  (value, failure) -> {
+                    use.close();
+                    onComplete.accept(value, failure);
+                    return value;
+                  });
+    } catch (RuntimeException e) {
+      use.close();
+      throw e;
+    }
+  }
+
+  /** Keeps the topic in use until the registration that {@code open} returns is closed. */
+  private Registration keepInUse(Supplier<Registration> open) {
+    Registration use = registry.use(this, false);
+    try {
+      Registration opened = open.get();
+      return () -> {
+        opened.close();
+        use.close();
+      };
+    } catch (RuntimeException e) {
+      use.close();
+      throw e;
+    }
+  }
+
+  private KaikuException publishFailure(Throwable cause) {
+    String reason = String.valueOf(cause.getMessage());
     return switch (cause) {
-      case PublishException.QueueFull many -> new KaikuException.BacklogFull(name, why);
+      case KaikuException known -> known;
+      case PublishException.QueueFull full -> new KaikuException.BacklogFull(name, reason);
       case PublishException.Lost lost ->
           new KaikuException.BacklogFull(
               name,
-              why,
-              "find out what keeps the subscribers or their network busy, and publish it again");
-      case PublishException.Stopping stop -> new KaikuException.Stopped("a publish to " + name);
-      default -> new KaikuException.PublishRefused(name, why);
+              reason,
+              "check the subscribers and the network for overload, and publish it again");
+      case PublishException.Stopping stopping ->
+          new KaikuException.Stopped("publishing to " + name);
+      default -> new KaikuException.PublishRefused(name, reason);
     };
   }
 
-  private static TopicPeers peers(TopicState state) {
+  private static Handed toHanded(PublishResult result) {
+    return new Handed(
+        result.id(), result.acknowledged(), result.sent(), result.remoteDataCentres());
+  }
+
+  private static TopicPeers toTopicPeers(TopicState state) {
     return new TopicPeers(state.joined(), state.peers(), state.meshPeers());
   }
 
-  private static GossipsubCommand.ValidationResult verdict(Verdict verdict) {
+  private static GossipsubCommand.ValidationResult toValidationResult(Verdict verdict) {
     return switch (verdict) {
       case ACCEPT -> GossipsubCommand.ValidationResult.ACCEPT;
       case REJECT -> GossipsubCommand.ValidationResult.REJECT;

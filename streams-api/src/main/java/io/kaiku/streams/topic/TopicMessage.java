@@ -8,19 +8,21 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message of a topic.
+ * A message received on a topic.
  *
- * @param id what identifies it in the topic
+ * @param topic the name of the topic
+ * @param id the message ID
  * @param author the publisher: verified in signed topics, unverified in hop-by-hop topics, and
  *     empty in unsigned ones
- * @param from the peer that sent it to us first; our own PeerId for what we published
- * @param data the payload, as it was on the wire
- * @param receivedAtMs when it was let through, in milliseconds since 1970
+ * @param from the peer from which the message was first received, which need not be its author; for
+ *     a local message, this peer
+ * @param data the payload
+ * @param receivedAtMs when the router accepted it, in milliseconds since the epoch
  */
 public record TopicMessage(
     String topic, Bytes id, Optional<PeerId> author, PeerId from, Bytes data, long receivedAtMs)
     implements Received {
-  /** What the router has let through, or asks about. */
+  /** Converts a message that the router delivers or submits for validation. */
   static TopicMessage of(Bytes id, GossipMessage message, PeerId from, long nowMs) {
     return new TopicMessage(
         message.topic(), id, authorOf(message.from()), from, message.data(), nowMs);
@@ -29,7 +31,7 @@ public record TopicMessage(
   private static Optional<PeerId> authorOf(@Nullable Bytes author) {
     try {
       return author == null ? Optional.empty() : Optional.of(PeerId.fromBytes(author));
-    } catch (MalformedException nobody) {
+    } catch (MalformedException e) {
       return Optional.empty();
     }
   }

@@ -1,56 +1,79 @@
 package io.kaiku.streams.topic;
 
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.TopicCounters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
-import io.kaiku.streams.topic.Subscription.Counts;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
-import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
-/** How many events one topic has had, for metrics, which look at it each second. */
+/**
+ * Exports the metrics of a peer's first 100 topics; more would overload the backend. Thread-safe.
+ */
 final class TopicMetrics {
-  private final Set<Subscription> open = ConcurrentHashMap.newKeySet();
-  private final LongAdder published = new LongAdder();
-  private final LongAdder delivered = new LongAdder();
-  private final LongAdder missed = new LongAdder();
+  private static final int MAX_TOPICS = 100;
 
-  /** Begins to show it, until each of what is returned is run. */
-  List<Runnable> show(String peer, String topic) {
-    return List.of(
-        show(peer, topic, "published", published::sum),
-        show(peer, topic, "delivered", () -> delivered.sum() + sum(Counts::delivered)),
-        show(peer, topic, "missed", () -> missed.sum() + sum(Counts::missed)),
-        Metrics.gauge(
-            MetricNames.TOPIC_WAITING,
-            Map.of("peer", peer, "topic", topic),
-            () -> sum(Counts::waiting)));
+  /** The counters of an exported topic, and the open subscriptions whose backlog is measured. */
+  record Exported(TopicCounters.Counts counts, Set<Subscription> subscriptions) {
+    private long waiting() {
+      return subscriptions.stream().mapToLong(open -> open.counts().waiting()).sum();
+    }
   }
 
-  private static Runnable show(String peer, String topic, String event, LongSupplier number) {
-    var tags = Map.of("peer", peer, "topic", topic, "event", event);
-    return Metrics.sampledCounter(MetricNames.TOPIC_EVENTS, tags, number);
+  private final PubSub pubSub;
+  private final String peerTag;
+  private final Map<String, Exported> topics = new HashMap<>();
+
+  /** Each element removes a metric when it is run. */
+  private final List<Runnable> removers = new ArrayList<>();
+
+  TopicMetrics(PubSub pubSub, String peerTag) {
+    this.pubSub = pubSub;
+    this.peerTag = peerTag;
   }
 
-  private long sum(ToLongFunction<Counts> figure) {
-    return open.stream().mapToLong(one -> figure.applyAsLong(one.counts())).sum();
+  /** Starts exporting a topic, unless it is exported already or the limit is reached. */
+  synchronized void export(String topic) {
+    if (topics.containsKey(topic)
+        || topics.size() >= MAX_TOPICS
+        || topic.equals(PubSub.OVERLAY_TOPIC)) {
+      return;
+    }
+    var exported = new Exported(pubSub.counters().pin(topic), ConcurrentHashMap.newKeySet());
+    topics.put(topic, exported);
+    addCounter(topic, "published", exported.counts::succeeded);
+    addCounter(topic, "delivered", exported.counts::delivered);
+    addCounter(topic, "missed", exported.counts::missed);
+    addGauge(MetricNames.TOPIC_WAITING, topic, exported::waiting);
+    for (String name : List.of(MetricNames.TOPIC_PEERS, "gossipsub.peers.total")) {
+      addGauge(name, topic, () -> pubSub.state(topic).peers().size());
+    }
+    for (String name : List.of(MetricNames.TOPIC_MESH, "gossipsub.mesh.peers.total")) {
+      addGauge(name, topic, () -> pubSub.state(topic).meshPeers().size());
+    }
   }
 
-  void published() {
-    published.increment();
+  /** Returns the state of a topic, or null if it is not exported. */
+  synchronized @Nullable Exported get(String topic) {
+    return topics.get(topic);
   }
 
-  void begun(Subscription subscription) {
-    open.add(subscription);
+  synchronized void removeAll() {
+    removers.forEach(Runnable::run);
   }
 
-  void ended(Subscription subscription) {
-    Counts counts = subscription.counts();
-    delivered.add(counts.delivered());
-    missed.add(counts.missed());
-    open.remove(subscription);
+  private void addCounter(String topic, String event, LongSupplier value) {
+    var tags = Map.of("peer", peerTag, "topic", topic, "event", event);
+    removers.add(Metrics.sampledCounter(MetricNames.TOPIC_EVENTS, tags, value));
+  }
+
+  private void addGauge(String name, String topic, LongSupplier value) {
+    removers.add(Metrics.gauge(name, Map.of("peer", peerTag, "topic", topic), value));
   }
 }

@@ -4,14 +4,14 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * Who takes part in a topic at one moment.
+ * A snapshot of the peers of a topic.
  *
- * @param joined whether we do
- * @param peers connected peers that do
- * @param mesh those of them with whom we exchange its messages in full
+ * @param joined whether this peer has joined the topic
+ * @param peers the connected peers that subscribe to it
+ * @param mesh those of them in this peer's mesh, with which it exchanges full messages
  */
 public record TopicPeers(boolean joined, List<PeerId> peers, List<PeerId> mesh) {
-  /** Keeps immutable lists. */
+  /** Copies the lists. */
   public TopicPeers {
     peers = List.copyOf(peers);
     mesh = List.copyOf(mesh);

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides how long a peer retains a topic, and keeps its rules applied for that long. Thread-safe.
  *
- * <p>A topic is in use while it has a subscription, a registration or an unanswered publish. When
+ * <p>A topic is in use while it has a subscription, a registration or an incomplete publish. When
  * its last use ends it is released at once, unless it has rules or was published to. Those topics,
  * and topics that were only looked up, stay in one of two LRU sets of {@code max-topics} entries
  * each: with rules or without, so that no number of plain topics displaces any rules. A {@link
@@ -109,7 +109,7 @@ final class TopicRegistry {
       idlePlain.remove(entry);
     } else if (!known.isSameAs(wanted)) {
       throw new KaikuException.TopicRefused(
-          topic.name(), "it has other rules already", "give the same TopicRules, or none");
+          topic.name(), "it already has different rules", "pass the same TopicRules, or none");
     }
     return entry;
   }

@@ -12,7 +12,23 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 
-/** What all peers of a topic must agree on, and who judges its messages here. */
+/**
+ * The options of a topic: its signature policy, message IDs, size limit, validator and access
+ * lists. Immutable. All peers of a topic must agree on everything except the validator.
+ *
+ * <pre>{@code
+ * TopicRules rules =
+ *     TopicRules.signed()
+ *         .withMaxBytes(4096)
+ *         .withValidator(
+ *             message ->
+ *                 CompletableFuture.completedStage(
+ *                     message.data().isEmpty() ? Verdict.REJECT : Verdict.ACCEPT));
+ * Topic orders = peer.topic("orders", rules);
+ * }</pre>
+ *
+ * <p>Settings under {@code kaiku.streams.topics} override these rules.
+ */
 public final class TopicRules {
 
   private final TopicConfig config;
@@ -25,22 +41,26 @@ public final class TopicRules {
     this.validator = validator;
   }
 
-  /** Each message is signed by its author and identified by author and number (StrictSign). */
+  /**
+   * Returns rules under which the author signs each message, and its ID is the author and a
+   * sequence number (libp2p's {@code StrictSign}). This is the default.
+   */
   public static TopicRules signed() {
     return new TopicRules(TopicConfig.signed(), Optional.empty(), ConfigFactory.empty());
   }
 
   /**
-   * No message says who wrote it; it is identified by the SHA-256 of its payload (StrictNoSign).
+   * Returns rules under which messages have no author or signature (libp2p's {@code StrictNoSign}).
+   * The ID is the SHA-256 of the payload, so equal payloads are duplicates.
    */
   public static TopicRules unsigned() {
     return new TopicRules(TopicConfig.unsigned(), Optional.empty(), ConfigFactory.empty());
   }
 
   /**
-   * Each message names its author, and nobody signs or verifies it: any member can write in the
-   * name of any other. Refused unless the network has a key or a list of members, and together with
-   * {@link #withPublishers}.
+   * Returns rules under which messages name their author but are not signed. This saves CPU time,
+   * but any member can impersonate any other. It requires a network key or a members file, and
+   * cannot be combined with {@link #withPublishers}.
    */
   public static TopicRules hopByHop() {
     return new TopicRules(
@@ -50,8 +70,10 @@ public final class TopicRules {
   }
 
   /**
-   * These rules with keys of {@code kaiku.gossipsub.topic}, such as {@code "max-pending = 100,
-   * score.weight = 2"}.
+   * Returns a copy with overrides for keys of {@code kaiku.gossipsub.topic}, such as {@code
+   * "max-pending = 100, score.weight = 2"}.
+   *
+   * @throws KaikuException.Misconfigured if the text is not valid HOCON
    */
   public TopicRules withSettings(String hocon) {
     try {
@@ -62,7 +84,7 @@ public final class TopicRules {
     }
   }
 
-  /** These rules with another identity of messages. */
+  /** Returns a copy with a custom message ID function. */
   public TopicRules withIdentity(MessageIdentity identity) {
     return new TopicRules(
         config.withMessageId(
@@ -88,23 +110,27 @@ public final class TopicRules {
     }
   }
 
-  /** These rules with a validator. */
-  public TopicRules withValidator(Validator judge) {
-    return new TopicRules(config, Optional.of(judge), settings);
+  /**
+   * Returns a copy with a validator, which decides whether each message is delivered and forwarded.
+   */
+  public TopicRules withValidator(Validator newValidator) {
+    return new TopicRules(config, Optional.of(newValidator), settings);
   }
 
   /**
-   * These rules with only certain publishers: what others have written is not taken. Messages must
-   * be signed. All peers of the topic should name the same.
+   * Returns a copy that accepts messages only from these authors. All peers of the topic should use
+   * the same list.
+   *
+   * @throws KaikuException.Misconfigured if these rules do not sign messages
    */
   public TopicRules withPublishers(Set<PeerId> publishers) {
     return with("publishers", () -> config.access().withPublishers(publishers));
   }
 
   /**
-   * These rules with only certain subscribers: others are not sent messages, and of all peers only
-   * subscribers and named publishers are told that this one subscribes. All peers of the topic
-   * should name the same, themselves included.
+   * Returns a copy that sends messages only to these peers. This peer announces its subscription
+   * only to them and to the listed publishers. All peers of the topic should use the same list,
+   * which must include themselves.
    */
   public TopicRules withSubscribers(Set<PeerId> subscribers) {
     return with("subscribers", () -> config.access().withSubscribers(subscribers));
@@ -118,7 +144,7 @@ public final class TopicRules {
     }
   }
 
-  /** Whether nobody can tell these rules from others. */
+  /** Returns whether both rules have equal options and the same validator. */
   boolean isSameAs(TopicRules other) {
     return config.equals(other.config)
         && validator.equals(other.validator)

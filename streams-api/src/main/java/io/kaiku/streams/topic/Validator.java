@@ -3,14 +3,16 @@ package io.kaiku.streams.topic;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Judges the messages of a topic before they are delivered and forwarded; their signatures hold
- * already.
+ * An application-level message validator (gossipsub v1.1, "Extended Validators"). It runs after
+ * signature verification, and before a message is delivered or forwarded.
+ *
+ * @see TopicRules#withValidator
  */
 @FunctionalInterface
 public interface Validator {
   /**
-   * Judges one message, on a virtual thread, so it may block; several are judged at a time. A
-   * failure counts as {@link Verdict#IGNORE}; a verdict that takes more than 30 s comes too late.
+   * Validates a message. It is called concurrently on virtual threads, and may block. An exception
+   * or a failed stage counts as {@link Verdict#IGNORE}. Validation times out after 30 seconds.
    *
    * <p>The messages of one author are delivered and forwarded in arrival order, so a slow
    * validation delays the later messages of that author. It times out early if those messages fill

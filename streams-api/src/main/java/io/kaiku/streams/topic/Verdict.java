@@ -1,11 +1,11 @@
 package io.kaiku.streams.topic;
 
-/** What becomes of a message (gossipsub v1.1, "Extended Validators"). */
+/** The result of a {@link Validator} (gossipsub v1.1, "Extended Validators"). */
 public enum Verdict {
-  /** It is delivered and forwarded. */
+  /** The message is valid. It is delivered and forwarded. */
   ACCEPT,
-  /** It is dropped, and whoever sent it should have known. */
+  /** The message is invalid. It is dropped, and the peer that sent it is penalised. */
   REJECT,
-  /** It is dropped, and nobody is to blame. */
+  /** The message is dropped without a penalty. */
   IGNORE
 }

@@ -1,5 +1,5 @@
 /**
- * Topics as peers see them: raw bytes, PeerIds, rules and validators.
+ * Gossipsub topics with raw payloads, and their rules, validators and subscription buffers.
  *
  * <p><b>Partly API:</b> {@code Buffer}, {@code Handed}, {@code MessageIdentity}, {@code Overflow},
  * {@code Parts}, {@code Received}, {@code Router}, {@code Subscription}, {@code Topic}, {@code

@@ -57,7 +57,16 @@ class ActorCrashTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"gossipsub", "identify", "ping", "peers", "swarm", "swarm/remote-*", "peerstore"})
+      strings = {
+        "gossipsub",
+        "identify",
+        "identify/identify",
+        "identify/ping",
+        "peers",
+        "swarm",
+        "swarm/remote-*",
+        "peerstore"
+      })
   void meshRecoversAndOtherTrafficContinues(String victim) throws Exception {
     Set<String> atAlice = ConcurrentHashMap.newKeySet();
     Set<String> atBob = ConcurrentHashMap.newKeySet();

@@ -155,7 +155,10 @@ class EventBusTest {
 
   @Test
   void publishFailsOnAFullQueueIfItMayNotBlock() throws IOException {
-    String small = "kaiku.gossipsub.publish.max-waiting = 2, kaiku.streams.publish.max-block = 0";
+    // The two queued events never leave, so the close must not wait for them.
+    String small =
+        "kaiku.gossipsub.publish.max-waiting = 2, kaiku.streams { publish.max-block = 0,"
+            + " close.handlers = 0 }";
     try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         EventBus busy =
             TestBuses.start(system, "eu", small, "127.0.0.1:" + silent.getLocalPort())) {
@@ -283,7 +286,8 @@ class EventBusTest {
   /** The subscriber advertises peer exchange, but never sends its metadata. */
   @Test
   void publishThatAwaitsADataCentreCompletesWhenTheBusStops() throws Exception {
-    EventBus shortLived = bus("eu", "kaiku.streams.publish.labels = 1h");
+    EventBus shortLived =
+        bus("eu", "kaiku.streams.publish.labels = 1h, kaiku.node.shutdown.flush = 100ms");
     CountDownLatch acknowledged = new CountDownLatch(1);
     String ackProtocol = "/kaiku/meshsub/1.1.0";
     Map<String, HostilePeer.StreamHandler> handlers =

@@ -64,7 +64,7 @@ class WebSocketBusTest {
         .isInstanceOfSatisfying(
             KaikuException.Misconfigured.class,
             e -> assertThat(e.setting()).isEqualTo("kaiku.netty.websocket.certificate-file"))
-        .hasMessageContaining("name its PEM file");
+        .hasMessageContaining("set the path of its PEM file");
   }
 
   private static EventBusBuilder bus(String... listen) {

@@ -90,7 +90,7 @@ class GossipsubHardeningTest {
   }
 
   @ParameterizedTest(name = "{0}")
-  @MethodSource("framesThatAreTooMuch")
+  @MethodSource("malformedFrames")
   void malformedFrameResetsTheSubstream(String name, byte[] frame) throws IOException {
     KamonCounters counters = fixture.newCounters();
     try (HostilePeer attacker = fixture.connectAttacker()) {

@@ -106,7 +106,7 @@ class YamuxHardeningTest {
   }
 
   @ParameterizedTest(name = "{0}")
-  @MethodSource("framesThatNoPeerSends")
+  @MethodSource("invalidFrames")
   void invalidFrameClosesTheConnection(String name, RawYamuxFrame frame) throws IOException {
     KamonCounters counters = fixture.newCounters();
     try (HostilePeer attacker = fixture.connectAttacker()) {

@@ -26,31 +26,31 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Four peers in a row, each connected to the next only; the first one watches. */
+/** Four peers in a line, each connected only to its neighbours. The first one watches. */
 class OverlayMonitorTest {
   private static final String TOPIC = "orders";
 
-  private final Queue<Received> atTheEnd = new ConcurrentLinkedQueue<>();
-  private final AtomicReference<Overlay> seen = new AtomicReference<>();
+  private final Queue<Received> atLastPeer = new ConcurrentLinkedQueue<>();
+  private final AtomicReference<Overlay> latest = new AtomicReference<>();
   private ActorSystem<Void> system;
-  private List<Peer> row;
+  private List<Peer> line;
 
   @BeforeEach
   void start() {
     system = ActorSystem.create(Behaviors.empty(), "overlay");
-    row = new ArrayList<>();
+    line = new ArrayList<>();
     for (String name : List.of("eu-1", "eu-2", "us-1", "ap-1")) {
       Peer peer = start(name, "");
-      if (!row.isEmpty()) {
-        Poll.done(peer.connect(row.getLast().addresses().getFirst()));
+      if (!line.isEmpty()) {
+        Poll.done(peer.connect(line.getLast().addresses().getFirst()));
       }
-      row.add(peer);
+      line.add(peer);
     }
   }
 
   @AfterEach
   void stop() {
-    row.forEach(Peer::close);
+    line.forEach(Peer::close);
     system.terminate();
   }
 
@@ -65,17 +65,18 @@ class OverlayMonitorTest {
   }
 
   @Test
-  void showsEveryMemberToWhoWatchesAndSendsNothingBefore() {
+  void watcherSeesEveryMemberAndNothingIsSentBeforeIt() {
     Queue<Received> sent = new ConcurrentLinkedQueue<>();
-    row.get(1)
+    line.get(1)
         .topic("kaiku.overlay")
         .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(sent));
     subscribeAll();
-    Poll.until("the last has heard of the first", () -> publish() && !atTheEnd.isEmpty());
+    Poll.until("events reach the last peer", () -> publish() && !atLastPeer.isEmpty());
     assertThat(sent).isEmpty();
 
-    row.getFirst().overlay().watch(seen::set);
-    Overlay overlay = until("all report", now -> now.peers().size() == 4 && allReport(now));
+    line.getFirst().overlay().watch(latest::set);
+    Overlay overlay =
+        until("all report", snapshot -> snapshot.peers().size() == 4 && allReport(snapshot));
     assertThat(sent).isNotEmpty();
     assertThat(overlay.self()).isEqualTo(id(0));
     Overlay.Member last = member(overlay, 3);
@@ -88,7 +89,10 @@ class OverlayMonitorTest {
     assertThat(last.topics().getFirst().mesh()).containsExactly(id(2));
     assertThat(last.connections()).hasSize(1);
 
-    overlay = until("a round trip", now -> member(now, 3).connections().getFirst().rttMs() != null);
+    overlay =
+        until(
+            "a round-trip time is reported",
+            snapshot -> member(snapshot, 3).connections().getFirst().rttMs() != null);
     Overlay.Link link = member(overlay, 3).connections().getFirst();
     assertThat(link.peer()).isEqualTo(id(2));
     assertThat(link.outbound()).isTrue();
@@ -99,14 +103,15 @@ class OverlayMonitorTest {
   }
 
   @Test
-  void followsEventsOnTheirWay() {
+  void tracesThePathOfEvents() {
     subscribeAll();
-    row.getFirst().overlay().watch(seen::set);
-    until("all report", now -> now.peers().size() == 4 && allReport(now));
+    line.getFirst().overlay().watch(latest::set);
+    until("all report", snapshot -> snapshot.peers().size() == 4 && allReport(snapshot));
     Overlay overlay =
         until(
             "events are delivered",
-            now -> publish() && now.deliveredPercent() != null && now.p99Ms() != null);
+            snapshot ->
+                publish() && snapshot.deliveredPercent() != null && snapshot.p99Ms() != null);
 
     assertThat(overlay.deliveredPercent()).isEqualTo(100.0);
     assertThat(overlay.p99Ms()).isBetween(0.0, 10_000.0);
@@ -124,38 +129,38 @@ class OverlayMonitorTest {
     assertThat(topic.received()).isGreaterThanOrEqualTo(topic.published());
   }
 
-  /** One after the other, of which the publisher would choose the first only. */
+  /** Of consecutive events, sampling alone would trace only the first. */
   @Test
-  void followsEachEventOfWhichItIsWished() {
+  void tracesEveryEventOfPublishTraced() {
     subscribeAll();
-    row.getFirst().overlay().watch(seen::set);
-    until("all report", now -> now.peers().size() == 4 && allReport(now));
-    List<String> wished = new ArrayList<>();
+    line.getFirst().overlay().watch(latest::set);
+    until("all report", snapshot -> snapshot.peers().size() == 4 && allReport(snapshot));
+    List<String> requested = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
-      var handed = row.getFirst().topic(TOPIC).publishTraced(Bytes.utf8("an order"));
-      wished.add(Poll.done(handed).id().hex());
+      var result = line.getFirst().topic(TOPIC).publishTraced(Bytes.utf8("an order"));
+      requested.add(Poll.done(result).id().hex());
     }
 
     until(
-        "their ways",
-        now ->
-            now.events().stream()
+        "all paths are traced",
+        snapshot ->
+            snapshot.events().stream()
                 .filter(event -> event.arrivals().size() == 3)
                 .map(Overlay.Event::id)
                 .toList()
-                .containsAll(wished));
+                .containsAll(requested));
   }
 
   @Test
-  void tellsWhatASlowSubscriberMissesAndWhoComesAndGoes() {
-    row.forEach(peer -> peer.topic(TOPIC).join());
+  void reportsMissedEventsAndDepartures() {
+    line.forEach(peer -> peer.topic(TOPIC).join());
     Subscription slow =
-        row.getLast()
+        line.getLast()
             .topic(TOPIC)
-            .subscribe(Buffer.of(Overflow.DROP_NEWEST).withEvents(5), new Stalled());
-    row.getFirst().overlay().watch(seen::set);
-    until("all report", now -> now.peers().size() == 4 && allReport(now));
-    Overlay overlay = until("some are missed", now -> publish() && now.missed() > 0);
+            .subscribe(Buffer.of(Overflow.DROP_NEWEST).withEvents(5), new StalledSubscriber());
+    line.getFirst().overlay().watch(latest::set);
+    until("all report", snapshot -> snapshot.peers().size() == 4 && allReport(snapshot));
+    Overlay overlay = until("some are missed", snapshot -> publish() && snapshot.missed() > 0);
     assertThat(overlay.notes())
         .anySatisfy(
             note -> {
@@ -166,48 +171,50 @@ class OverlayMonitorTest {
     assertThat(member(overlay, 3).topics().getFirst().missed()).isPositive();
 
     slow.close();
-    row.removeLast().close();
-    overlay = until("it is gone", now -> now.peers().size() == 3);
+    line.removeLast().close();
+    overlay = until("the last peer has left", snapshot -> snapshot.peers().size() == 3);
     assertThat(overlay.notes().getFirst().text()).isEqualTo("ap-1 left");
   }
 
   @Test
-  void whoDoesNotReportIsSeenByOthers() {
+  void silentPeerIsDescribedByItsNeighbours() {
     Peer silent = start("us-2", "kaiku.streams.overlay = off");
-    row.add(silent);
-    Poll.done(silent.connect(row.get(2).addresses().getFirst()));
+    line.add(silent);
+    Poll.done(silent.connect(line.get(2).addresses().getFirst()));
     silent.topic(TOPIC).join();
-    row.get(2).topic(TOPIC).join();
-    row.getFirst().overlay().watch(seen::set);
+    line.get(2).topic(TOPIC).join();
+    line.getFirst().overlay().watch(latest::set);
     Overlay overlay =
-        until("it is there", now -> now.peers().size() == 5 && !member(now, 4).topics().isEmpty());
+        until(
+            "the silent peer is listed",
+            snapshot -> snapshot.peers().size() == 5 && !member(snapshot, 4).topics().isEmpty());
     Overlay.Member member = member(overlay, 4);
     assertThat(member.reports()).isFalse();
     assertThat(member.name()).isEqualTo(id(4).substring(id(4).length() - 8));
     assertThat(member.connections()).extracting(Overlay.Link::peer).containsExactly(id(2));
     assertThat(member.connections().getFirst().outbound()).isTrue();
     assertThat(member.topics().getFirst().mesh()).containsExactly(id(2));
-    assertThatThrownBy(() -> silent.overlay().watch(seen::set))
+    assertThatThrownBy(() -> silent.overlay().watch(latest::set))
         .isInstanceOf(KaikuException.Misconfigured.class)
         .hasMessageContaining("kaiku.streams.overlay");
   }
 
   private void subscribeAll() {
-    row.forEach(peer -> peer.topic(TOPIC).join());
-    row.getLast()
+    line.forEach(peer -> peer.topic(TOPIC).join());
+    line.getLast()
         .topic(TOPIC)
-        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(atTheEnd));
+        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(atLastPeer));
   }
 
   /** Publishes an event at the first peer. */
   private boolean publish() {
-    Poll.done(row.getFirst().topic(TOPIC).publish(Bytes.utf8("an order")));
+    Poll.done(line.getFirst().topic(TOPIC).publish(Bytes.utf8("an order")));
     return true;
   }
 
-  private Overlay until(String what, Predicate<Overlay> condition) {
-    Poll.until(what, () -> seen.get() != null && condition.test(seen.get()));
-    return seen.get();
+  private Overlay until(String description, Predicate<Overlay> condition) {
+    Poll.until(description, () -> latest.get() != null && condition.test(latest.get()));
+    return latest.get();
   }
 
   private static boolean allReport(Overlay overlay) {
@@ -215,15 +222,15 @@ class OverlayMonitorTest {
   }
 
   private String id(int peer) {
-    return row.get(peer).id().toString();
+    return line.get(peer).id().toString();
   }
 
   private Overlay.Member member(Overlay overlay, int peer) {
     return overlay.peers().stream().filter(one -> one.id().equals(id(peer))).findFirst().get();
   }
 
-  /** Takes nothing. */
-  private static final class Stalled implements Flow.Subscriber<Received> {
+  /** A subscriber without demand. */
+  private static final class StalledSubscriber implements Flow.Subscriber<Received> {
     @Override
     public void onSubscribe(Flow.Subscription subscription) {}
 

@@ -25,7 +25,7 @@ class SubscriptionTest {
   private static final PeerId PEER = Identity.ed25519(Bytes.wrap(new byte[32])).peerId();
 
   private final Deque<Runnable> tasks = new ArrayDeque<>();
-  private final MessageBuffer.Held held = new MessageBuffer.Held(8 * 1_000);
+  private final MessageBuffer.SpillBudget spillBudget = new MessageBuffer.SpillBudget(8 * 1_000);
   private final List<PubSub.Sink> sinks = new ArrayList<>();
   private long missed;
   private int leaveCount;
@@ -36,8 +36,9 @@ class SubscriptionTest {
 
   /** Subscribes to a fake topic whose messages the test delivers. */
   private Subscription subscribe(Buffer options, Flow.Subscriber<? super Received> subscriber) {
-    Subscription subscription = new Subscription("t", options, held, subscriber, tasks::add);
-    subscription.begin(
+    Subscription subscription =
+        new Subscription("t", options, spillBudget, null, subscriber, tasks::add);
+    subscription.start(
         sink -> {
           sinks.add(sink);
           return () -> {
@@ -136,12 +137,12 @@ class SubscriptionTest {
     run();
     int inShare = 2_000 / (Buffer.EVENT_BYTES + 2);
     assertThat(subscription.counts().waiting()).isEqualTo(2 + inShare);
-    assertThat(held.used()).isEqualTo(inShare * (Buffer.EVENT_BYTES + 2L));
+    assertThat(spillBudget.used()).isEqualTo(inShare * (Buffer.EVENT_BYTES + 2L));
     slow.request(Long.MAX_VALUE);
     run();
     assertThat(slow.texts()).isEqualTo(texts(0, 2 + inShare));
     assertThat(slow.missed()).isEqualTo(20 - 2 - inShare);
-    assertThat(held.used()).isZero();
+    assertThat(spillBudget.used()).isZero();
   }
 
   @ParameterizedTest
@@ -154,7 +155,7 @@ class SubscriptionTest {
     run();
     assertThat(slow.isComplete()).isTrue();
     assertThat(slow.events()).isEmpty();
-    assertThat(held.used()).isZero();
+    assertThat(spillBudget.used()).isZero();
     assertThat(subscription.counts().waitingBytes()).isZero();
     assertThat(leaveCount).isOne();
     deliver(2, 4);
@@ -205,7 +206,7 @@ class SubscriptionTest {
   }
 
   @ParameterizedTest
-  @MethodSource("whatSubscribersThrow")
+  @MethodSource("subscriberFailures")
   void aSubscriberThatThrowsEndsOnlyItself(Throwable thrown) {
     ManualSubscriber other = ManualSubscriber.eager();
     subscribe(

@@ -44,16 +44,6 @@ public final class ApiFutures {
     return translated;
   }
 
-  /**
-   * Like {@link #translated}, but without a change of thread: for a stage that already completes on
-   * a virtual thread of its own.
-   */
-  public static <T> CompletionStage<T> mapped(
-      CompletionStage<T> stage, Function<Throwable, KaikuException> translate) {
-    return stage.exceptionallyCompose(
-        failure -> CompletableFuture.failedStage(translate(failure, translate)));
-  }
-
   private static KaikuException translate(
       Throwable failure, Function<Throwable, KaikuException> translate) {
     Throwable cause = cause(failure);

@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.node.concurrent.SerialExecutor;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
@@ -38,7 +39,8 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
   private static final class AsyncSubscription<T> implements Flow.Subscription {
     private final Flow.Subscriber<? super T> target;
     private final AtomicLong demand = new AtomicLong();
-    private final Serial serial = Serial.onVirtualThreads("kaiku-subscriber", this::deliver);
+    private final SerialExecutor serial =
+        SerialExecutor.onVirtualThreads("kaiku-subscriber", this::deliver);
     private final ReadAhead<T> upstream;
     private volatile boolean terminated;
     private boolean subscribed;

@@ -1,7 +1,6 @@
 package io.kaiku.streams.internal.flow;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -10,38 +9,30 @@ import java.util.function.Consumer;
 
 /**
  * A future that detects ignored failures. If no caller has attached a dependent stage or queried
- * the result one second after a failure, the failure is passed to a fallback, which typically logs
- * it.
+ * the result one second after {@link #fail}, the failure is passed to a fallback, which logs it.
  */
 public final class ObservedFuture<T> extends CompletableFuture<T> {
   private static final Executor AFTER_GRACE_PERIOD = delayedExecutor(1, TimeUnit.SECONDS);
 
   private volatile boolean observed;
 
-  /** Returns a stage with the same outcome that reports an ignored failure to the callback. */
-  public static <T> CompletionStage<T> of(
-      CompletionStage<T> stage, Consumer<Throwable> onUnobservedFailure) {
-    ObservedFuture<T> future = new ObservedFuture<>();
-    var unused =
-        stage.whenComplete(
-            (value, failure) -> {
-              if (failure == null) {
-                future.complete(value);
-                return;
-              }
-              Throwable cause = ApiFutures.cause(failure);
-              future.observed |= future.getNumberOfDependents() > 0;
-              future.completeExceptionally(cause);
-              if (!future.observed) {
-                AFTER_GRACE_PERIOD.execute(
-                    () -> {
-                      if (!future.observed) {
-                        onUnobservedFailure.accept(cause);
-                      }
-                    });
-              }
-            });
-    return future;
+  /**
+   * Fails this future with the unwrapped cause, and reports it to the callback if it is ignored.
+   */
+  public void fail(Throwable failure, Consumer<Throwable> onUnobserved) {
+    Throwable cause = ApiFutures.cause(failure);
+    if (getNumberOfDependents() > 0) {
+      observed = true;
+    }
+    completeExceptionally(cause);
+    if (!observed) {
+      AFTER_GRACE_PERIOD.execute(
+          () -> {
+            if (!observed) {
+              onUnobserved.accept(cause);
+            }
+          });
+    }
   }
 
   /**

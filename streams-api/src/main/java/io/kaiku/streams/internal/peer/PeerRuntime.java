@@ -13,11 +13,12 @@ import io.kaiku.node.StreamThreads;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.overlay.OverlayService;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.overlay.OverlayMonitor;
-import io.kaiku.streams.topic.Topics;
+import io.kaiku.streams.topic.TopicManager;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.PeerLabels;
 import java.util.List;
@@ -51,7 +52,7 @@ public final class PeerRuntime {
   private final SeedDialer directPeers;
 
   private final DataCentreResolver dataCentres;
-  private final Topics topics;
+  private final TopicManager topics;
   private final DatagramProtocols datagrams;
   private final OverlayMonitor overlay;
   private final long closeTimeoutMs;
@@ -113,23 +114,23 @@ public final class PeerRuntime {
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
     pubSub.setDataCentres(dataCentres::remoteDataCentres);
     String peerTag = Metrics.peerTag(handle.id());
-    this.topics = new Topics(pubSub, peerTag, config, counters("bus"));
+    this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"));
     this.datagrams = new DatagramProtocols(handle.swarm(), counters("datagrams"));
-    this.overlay =
-        new OverlayMonitor(
-            handle,
-            pubSub,
-            topics,
+    var labels =
+        new OverlayService.LocalLabels(
             PeerLabels.NONE.withName(options.config.getString("kaiku.node.name")).name(),
             protocols.peerExchange().dataCentre(),
-            protocols.identify().agentVersion(),
-            protocols.peerExchange().directory()::size,
-            config.overlay());
+            protocols.identify().agentVersion());
+    this.overlay =
+        new OverlayMonitor(
+            new OverlayService(handle, pubSub, labels, protocols.peerExchange().directory()::size),
+            topics,
+            config);
     this.directPeers =
         SeedDialer.start(
             handle, config, pubSub.settings().direct().stream().map(List::of).toList());
 
-    metricRemovers.add(topics::hide);
+    metricRemovers.add(topics::removeMetrics);
     metricRemovers.add(new DataCentreMetrics(handle, dataCentres)::close);
     addGauge(
         MetricNames.DHT_SERVERS,
@@ -178,7 +179,7 @@ public final class PeerRuntime {
     return dataCentres;
   }
 
-  public Topics topics() {
+  public TopicManager topics() {
     return topics;
   }
 

@@ -1,10 +1,11 @@
-package io.kaiku.streams.overlay;
+package io.kaiku.overlay.core;
 
+import io.kaiku.overlay.core.OverlayView.Note;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 
-/** What happened, in plain language: the newest notes. Not thread-safe. */
+/** The most recent changes in the network, as sentences for display. Not thread-safe. */
 final class ActivityLog {
   private static final int MAX_NOTES = 200;
   private static final long MINUTE_MS = 60_000;
@@ -12,23 +13,26 @@ final class ActivityLog {
   private final Deque<Entry> entries = new ArrayDeque<>();
 
   /**
-   * A note and what it counts.
+   * A note, with the state that is needed to merge notes about missed events.
    *
-   * @param topic of which events were missed; empty: it counts nothing
+   * @param topic the topic of the missed events; empty for other notes
    */
-  private record Entry(Overlay.Note note, String topic, long missed, long sinceMs) {}
+  private record Entry(Note note, String topic, long missed, long sinceMs) {}
 
-  /** The newest first. */
-  List<Overlay.Note> notes() {
+  /** Returns the notes, newest first. */
+  List<Note> notes() {
     return entries.stream().map(Entry::note).toList();
   }
 
-  /** Something has happened to a peer. */
+  /** Adds a note about a peer. */
   void add(long nowMs, String peer, String kind, String text) {
-    add(new Entry(new Overlay.Note(nowMs, peer, kind, text), "", 0, nowMs));
+    add(new Entry(new Note(nowMs, peer, kind, text), "", 0, nowMs));
   }
 
-  /** A peer has missed events, which are added to those that it missed in the minute before. */
+  /**
+   * Records missed events. It merges them into the note for that peer and topic, if that was
+   * started within the last minute.
+   */
   void missed(long nowMs, String peer, String name, String topic, long count) {
     long missed = count;
     long sinceMs = nowMs;
@@ -42,7 +46,7 @@ final class ActivityLog {
       }
     }
     String text = name + " missed " + missed + (missed == 1 ? " event of " : " events of ") + topic;
-    add(new Entry(new Overlay.Note(nowMs, peer, "missed", text), topic, missed, sinceMs));
+    add(new Entry(new Note(nowMs, peer, "missed", text), topic, missed, sinceMs));
   }
 
   private void add(Entry entry) {

@@ -1,0 +1,139 @@
+package io.kaiku.overlay;
+
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.overlay.core.MemberStatus;
+import io.kaiku.overlay.core.MemberStatus.TraceEvent;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Selects which of this peer's events are traced, and records the traced events that it publishes
+ * or receives. Nothing is traced unless the overlay is watched or there is a listener. Thread-safe.
+ *
+ * <p>The publisher samples, instead of every peer hashing the message ID, because a hash would need
+ * an agreed rate, and one busy topic would then hide all others.
+ */
+final class EventSampler implements PubSub.Tracer {
+  /** After a topic is sampled, other topics have priority for this many intervals. */
+  private static final int TOPIC_INTERVALS = 10;
+
+  /** The sampling interval while there is a listener but no watcher. */
+  private static final long LISTENER_INTERVAL_MS = 1_000;
+
+  private final Deque<TraceEvent> recent = new ArrayDeque<>();
+  private final Set<Consumer<TraceEvent>> listeners = new CopyOnWriteArraySet<>();
+  private final LongSupplier clockMs;
+
+  /**
+   * When topics were last sampled. It has at most one entry per interval, and old ones are purged.
+   */
+  private final Map<String, Long> topicSampledMs = new HashMap<>();
+
+  private long sampledMs;
+
+  /** The minimum time between two sampled events, or 0 if the overlay is not watched. */
+  private volatile long intervalMs;
+
+  EventSampler(LongSupplier clockMs) {
+    this.clockMs = clockMs;
+  }
+
+  /** Samples at most one event per interval from now on. */
+  void start(long newIntervalMs) {
+    intervalMs = newIntervalMs;
+  }
+
+  /** Stops sampling for watchers, and discards the recorded events. */
+  void stop() {
+    intervalMs = 0;
+    synchronized (recent) {
+      recent.clear();
+    }
+  }
+
+  /** Adds a listener, which is called in the router's actor. */
+  Registration listen(Consumer<TraceEvent> listener) {
+    listeners.add(listener);
+    return () -> listeners.remove(listener);
+  }
+
+  /** Discards the events before a time, and returns the others, oldest first. */
+  List<TraceEvent> since(long fromMs) {
+    synchronized (recent) {
+      while (!recent.isEmpty() && recent.element().atMs() < fromMs) {
+        recent.remove();
+      }
+      return List.copyOf(recent);
+    }
+  }
+
+  @Override
+  public synchronized boolean shouldTrace(String topic, boolean requested) {
+    long everyMs = intervalMs > 0 || listeners.isEmpty() ? intervalMs : LISTENER_INTERVAL_MS;
+    if (everyMs == 0 || topic.equals(PubSub.OVERLAY_TOPIC)) {
+      return false;
+    }
+    if (requested) {
+      return true;
+    }
+    long nowMs = clockMs.getAsLong();
+    if (nowMs - sampledMs < everyMs) {
+      return false;
+    }
+    topicSampledMs.values().removeIf(atMs -> nowMs - atMs >= TOPIC_INTERVALS * everyMs);
+    if (topicSampledMs.putIfAbsent(topic, nowMs) != null) {
+      return false;
+    }
+    sampledMs = nowMs;
+    return true;
+  }
+
+  @Override
+  public void onDelivered(Delivered event) {
+    if (intervalMs == 0 && listeners.isEmpty()) {
+      return;
+    }
+    TraceEvent trace =
+        new TraceEvent(
+            event.id().hex(),
+            event.message().topic(),
+            author(event.message().from()),
+            event.from().toString(),
+            wallClockMs());
+    listeners.forEach(listener -> listener.accept(trace));
+    synchronized (recent) {
+      if (recent.size() == MemberStatus.MAX_TRACE_EVENTS) {
+        recent.remove();
+      }
+      recent.add(trace);
+    }
+  }
+
+  private static String author(@Nullable Bytes multihash) {
+    try {
+      return multihash == null ? "" : PeerId.fromBytes(multihash).toString();
+    } catch (MalformedException e) {
+      return "";
+    }
+  }
+
+  /** Returns the milliseconds since the epoch, with their fraction. */
+  private static double wallClockMs() {
+    Instant now = Instant.now();
+    return now.getEpochSecond() * 1e3 + now.getNano() / 1e6;
+  }
+}

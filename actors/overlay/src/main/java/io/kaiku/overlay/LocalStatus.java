@@ -1,0 +1,129 @@
+package io.kaiku.overlay;
+
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.TopicCounters;
+import io.kaiku.gossipsub.actor.TopicState;
+import io.kaiku.gossipsub.core.Score;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.overlay.core.MemberStatus;
+import io.kaiku.overlay.core.MemberStatus.Limit;
+import io.kaiku.overlay.core.MemberStatus.Link;
+import io.kaiku.overlay.core.MemberStatus.Member;
+import io.kaiku.overlay.core.MemberStatus.Membership;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Creates the status reports of this peer. Thread-safe. */
+final class LocalStatus {
+  private static final Comparator<Map.Entry<String, Long>> BUSIEST_FIRST =
+      Map.Entry.<String, Long>comparingByValue()
+          .reversed()
+          .thenComparing(Map.Entry.comparingByKey());
+
+  private final PeerHandle peer;
+  private final PubSub pubSub;
+  private final EventSampler sampler;
+  private final OverlayService.LocalLabels labels;
+  private final long startedMs = System.currentTimeMillis();
+
+  LocalStatus(
+      PeerHandle peer, PubSub pubSub, EventSampler sampler, OverlayService.LocalLabels labels) {
+    this.peer = peer;
+    this.pubSub = pubSub;
+    this.sampler = sampler;
+    this.labels = labels;
+  }
+
+  /**
+   * Returns a report of the current state.
+   *
+   * @param everyMs the time until the next report
+   * @param traceWindowMs the maximum age of the traced events to include
+   */
+  MemberStatus report(long everyMs, long traceWindowMs) {
+    long nowMs = System.currentTimeMillis();
+    Member member =
+        new Member(
+            peer.id().toString(),
+            labels.name(),
+            labels.dataCentre(),
+            labels.agentVersion(),
+            true,
+            startedMs,
+            peer.self().advertisedAddresses().stream().map(Multiaddr::toString).toList(),
+            peer.self().protocols(),
+            links(),
+            topics(),
+            peer.limits().stream()
+                .map(use -> new Limit(use.thing(), use.held(), use.most()))
+                .toList());
+    return new MemberStatus(member, nowMs, everyMs, sampler.since(nowMs - traceWindowMs))
+        .sanitised(member.id());
+  }
+
+  /**
+   * Describes the preferred connection to each peer. It also pings them, because round-trip times
+   * are measured only on demand.
+   */
+  private List<Link> links() {
+    List<Connection> connections =
+        peer.swarm().peers().stream()
+            .flatMap(state -> state.connections().stream().limit(1))
+            .limit(MemberStatus.MAX_CONNECTIONS)
+            .toList();
+    connections.forEach(Connection::ping);
+    return connections.stream().map(this::link).toList();
+  }
+
+  private Link link(Connection connection) {
+    Score score = pubSub.scores().get(connection.remotePeer());
+    Connection.Stats stats = connection.stats();
+    return new Link(
+        connection.remotePeer().toString(),
+        connection.direction() == Direction.OUTBOUND,
+        connection.facts().transport(),
+        stats.rttNanos() < 0 ? null : Math.round(stats.rttNanos() / 1e3) / 1e3,
+        stats.bytesIn(),
+        stats.bytesOut(),
+        score == null ? 0 : Math.floor(10 * score.total()) / 10);
+  }
+
+  /** Describes the topics with the most events. */
+  private List<Membership> topics() {
+    Set<String> names = new HashSet<>(pubSub.counters().publicTopics());
+    names.addAll(pubSub.joinedTopics());
+    names.remove(PubSub.OVERLAY_TOPIC);
+    return names.stream()
+        .map(
+            name ->
+                Map.entry(
+                    name,
+                    pubSub
+                        .counters()
+                        .peek(name)
+                        .events())) // Copied, because the counts change during the sort.
+        .sorted(BUSIEST_FIRST)
+        .limit(MemberStatus.MAX_TOPICS)
+        .map(topic -> membership(topic.getKey()))
+        .toList();
+  }
+
+  private Membership membership(String topic) {
+    TopicState state = pubSub.state(topic);
+    TopicCounters.Counts counts = pubSub.counters().peek(topic);
+    return new Membership(
+        topic,
+        state.joined(),
+        state.meshPeers().stream().map(PeerId::toString).toList(),
+        counts.published(),
+        counts.received(),
+        counts.missed());
+  }
+}

@@ -1,0 +1,277 @@
+package io.kaiku.overlay;
+
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.concurrent.SerialExecutor;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.protocol.PeerState;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.overlay.core.MemberStatus;
+import io.kaiku.overlay.core.MemberStatus.Member;
+import io.kaiku.overlay.core.MemberStatus.TraceEvent;
+import io.kaiku.overlay.core.OverlayAggregator;
+import io.kaiku.overlay.core.OverlayView;
+import io.kaiku.swarm.peers.PeerInfo;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs both roles of the overlay protocol for one peer: it publishes status reports while any peer
+ * is watching, and aggregates reports while there is a local watcher. The owner subscribes to
+ * {@link PubSub#OVERLAY_TOPIC} and passes its messages to {@link #onMessage}. Thread-safe.
+ */
+public final class OverlayService {
+  /** The maximum size of a message on the overlay topic. */
+  public static final int MAX_MESSAGE_BYTES = 60 * 1024;
+
+  private static final Logger LOG = LoggerFactory.getLogger(OverlayService.class);
+
+  /** The message with which a watcher requests reports. */
+  private static final Bytes WATCHING = Bytes.fromHex("00");
+
+  /** The message of a member that stops. All other messages are status reports. */
+  private static final Bytes LEAVING = Bytes.fromHex("01");
+
+  private static final long ANNOUNCE_INTERVAL_MS = 10_000;
+
+  /** How long members keep reporting after the last announcement of a watcher. */
+  private static final long ANNOUNCEMENT_TTL_MS = 30_000;
+
+  private static final long VIEW_INTERVAL_MS = 1_000;
+  private static final long MIN_REPORT_INTERVAL_MS = 2_000;
+
+  /** Scales intervals with the network, so that all members together send 50 messages a second. */
+  private static final long INTERVAL_PER_MEMBER_MS = 20;
+
+  /** The number of reports that repeat a traced event: one may be lost, and one too early. */
+  private static final int TRACE_REPEATS = 3;
+
+  /** The labels under which this peer reports itself. */
+  public record LocalLabels(String name, String dataCentre, String agentVersion) {}
+
+  private final PeerHandle peer;
+  private final PubSub pubSub;
+  private final IntSupplier otherMembers;
+  private final EventSampler sampler;
+  private final LocalStatus localStatus;
+  private final Set<Watcher> watchers = new CopyOnWriteArraySet<>();
+
+  /** The peerstore's entries for neighbours that do not report. */
+  private volatile List<PeerInfo> silentNeighbours = List.of();
+
+  /** Null while there is no local watcher. */
+  private @Nullable OverlayAggregator aggregator;
+
+  private long announcedMs;
+  private long watchedUntilMs;
+  private boolean reporting;
+  private boolean stopped;
+
+  /**
+   * Creates a service, which is inactive until {@link #start}.
+   *
+   * @param otherMembers estimates the number of other peers in the network
+   */
+  public OverlayService(
+      PeerHandle peer, PubSub pubSub, LocalLabels labels, IntSupplier otherMembers) {
+    this.peer = peer;
+    this.pubSub = pubSub;
+    this.otherMembers = otherMembers;
+    this.sampler = new EventSampler(peer.tools().clock()::nowMs);
+    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels);
+  }
+
+  /** Installs the tracer in the router. */
+  public void start() {
+    pubSub.setTracer(sampler);
+  }
+
+  /** Passes a new view to the consumer every second, on a virtual thread. */
+  public Registration watch(Consumer<OverlayView> consumer) {
+    Watcher watcher = new Watcher(consumer);
+    watchers.add(watcher);
+    synchronized (this) {
+      if (aggregator == null) {
+        aggregator = new OverlayAggregator(peer.id().toString(), maxReportBytes(), nowMs());
+        announcedMs = nowMs() - ANNOUNCE_INTERVAL_MS;
+        schedule(0, this::updateView);
+      }
+    }
+    return () -> watchers.remove(watcher);
+  }
+
+  /** Passes each traced event of this peer to the listener, in the router's actor. */
+  public Registration listen(Consumer<TraceEvent> listener) {
+    return sampler.listen(listener);
+  }
+
+  /** Handles a message of the overlay topic, whose signature has been verified. */
+  public synchronized void onMessage(PeerId author, Bytes message) {
+    long nowMs = nowMs();
+    if (message.equals(WATCHING)) {
+      onWatched(nowMs);
+    } else if (aggregator != null && message.equals(LEAVING)) {
+      aggregator.onLeft(author.toString(), nowMs);
+    } else if (aggregator != null) {
+      try {
+        Bytes json = StatusCodec.inflate(message);
+        aggregator.onReport(StatusCodec.parse(author, json), json.size(), nowMs);
+      } catch (MalformedException e) {
+        peer.tools().counters().count("overlay.malformed");
+      }
+    }
+  }
+
+  /** Notifies watchers that this peer is leaving, and stops reporting and watching. */
+  public synchronized void stop() {
+    if (reporting && !stopped) {
+      publish(LEAVING);
+    }
+    stopped = true;
+  }
+
+  /** Returns the budget for all reports. A hostile report can take ten times its size in memory. */
+  private static long maxReportBytes() {
+    return Math.max(1 << 20, Runtime.getRuntime().maxMemory() / 64);
+  }
+
+  private void updateView() {
+    OverlayView view;
+    synchronized (this) {
+      if (aggregator == null || watchers.isEmpty() || stopped) {
+        aggregator = null;
+        return;
+      }
+      long nowMs = nowMs();
+      if (nowMs - announcedMs >= ANNOUNCE_INTERVAL_MS) {
+        announcedMs = nowMs;
+        publish(WATCHING);
+        onWatched(nowMs);
+      }
+      aggregator.onReport(createReport(), 0, nowMs);
+      aggregator.setPeerstoreEntries(silentNeighbours);
+      view = aggregator.view(nowMs);
+      schedule(VIEW_INTERVAL_MS, this::updateView);
+    }
+    watchers.forEach(watcher -> watcher.offer(view));
+    lookUpSilentNeighbours(view);
+  }
+
+  private void lookUpSilentNeighbours(OverlayView view) {
+    Set<String> silent =
+        view.peers().stream()
+            .filter(member -> !member.reports())
+            .map(Member::id)
+            .collect(Collectors.toSet());
+    List<PeerId> neighbours =
+        peer.swarm().peers().stream()
+            .map(PeerState::peer)
+            .filter(id -> silent.contains(id.toString()))
+            .toList();
+    if (!neighbours.isEmpty()) {
+      var unused =
+          peer.peerstore()
+              .ask(
+                  (peerstore, nowMs) ->
+                      neighbours.stream()
+                          .flatMap(id -> peerstore.info(id, nowMs).stream())
+                          .toList())
+              .thenAccept(found -> silentNeighbours = found);
+    }
+  }
+
+  /** Starts or extends reporting. A random first delay spreads the reports of all members. */
+  private void onWatched(long nowMs) {
+    watchedUntilMs = nowMs + ANNOUNCEMENT_TTL_MS;
+    if (!reporting && !stopped) {
+      reporting = true;
+      sampler.start(scaledIntervalMs());
+      schedule(peer.tools().random().nextLong(scaledIntervalMs()), this::report);
+    }
+  }
+
+  private synchronized void report() {
+    if (stopped || nowMs() - watchedUntilMs > 0) {
+      reporting = false;
+      sampler.stop();
+      return;
+    }
+    sampler.start(scaledIntervalMs());
+    if (!pubSub.state(PubSub.OVERLAY_TOPIC).peers().isEmpty()) {
+      publish(StatusCodec.encode(createReport()));
+    }
+    schedule(reportIntervalMs(), this::report);
+  }
+
+  private MemberStatus createReport() {
+    return localStatus.report(reportIntervalMs(), TRACE_REPEATS * reportIntervalMs());
+  }
+
+  private long reportIntervalMs() {
+    return Math.max(MIN_REPORT_INTERVAL_MS, scaledIntervalMs());
+  }
+
+  private long scaledIntervalMs() {
+    return INTERVAL_PER_MEMBER_MS * (1 + otherMembers.getAsInt());
+  }
+
+  /**
+   * Publishes without blocking. Failures are ignored, because the next message supersedes this one.
+   */
+  private void publish(Bytes message) {
+    var unused = pubSub.publish(PubSub.OVERLAY_TOPIC, message, -1);
+  }
+
+  private void schedule(long delayMs, Runnable task) {
+    var unused =
+        peer.tools()
+            .alarms()
+            .in(delayMs, () -> Thread.ofVirtual().name("kaiku-overlay").start(task));
+  }
+
+  private long nowMs() {
+    return peer.tools().clock().nowMs();
+  }
+
+  /** Passes the latest view to one consumer, and skips those that a slow consumer has missed. */
+  private static final class Watcher {
+    private final Consumer<OverlayView> consumer;
+    private final LogThrottle failureLog = new LogThrottle();
+    private final SerialExecutor executor =
+        SerialExecutor.onVirtualThreads("kaiku-overlay", this::deliver);
+    private volatile @Nullable OverlayView latest;
+
+    Watcher(Consumer<OverlayView> consumer) {
+      this.consumer = consumer;
+    }
+
+    void offer(OverlayView view) {
+      latest = view;
+      executor.wake();
+    }
+
+    private void deliver() {
+      OverlayView view = latest;
+      if (view != null) {
+        try {
+          consumer.accept(view);
+        } catch (RuntimeException e) {
+          long count = failureLog.record(1, System.nanoTime() / 1_000_000);
+          if (count > 0) {
+            LOG.warn("an overlay watcher threw {} times", count, e);
+          }
+        }
+      }
+    }
+  }
+}

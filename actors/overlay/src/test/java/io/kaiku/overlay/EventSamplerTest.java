@@ -1,0 +1,45 @@
+package io.kaiku.overlay;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.gossipsub.actor.PubSub;
+import org.junit.jupiter.api.Test;
+
+class EventSamplerTest {
+  private long nowMs = 1_000_000;
+  private final EventSampler sampler = new EventSampler(() -> nowMs);
+
+  @Test
+  void nothingIsTracedWithoutAWatcherOrListener() {
+    assertThat(sampler.shouldTrace("orders", true)).isFalse();
+
+    var listener = sampler.listen(trace -> {});
+    assertThat(sampler.shouldTrace("orders", false)).isTrue();
+
+    listener.close();
+    assertThat(sampler.shouldTrace("orders", true)).isFalse();
+  }
+
+  @Test
+  void busyTopicDoesNotHideAQuietOne() {
+    sampler.start(100);
+    assertThat(sampler.shouldTrace("busy", false)).isTrue();
+    assertThat(sampler.shouldTrace("quiet", false)).as("within the same interval").isFalse();
+
+    nowMs += 100;
+    assertThat(sampler.shouldTrace("busy", false)).isFalse();
+    assertThat(sampler.shouldTrace("quiet", false)).isTrue();
+
+    nowMs += 900;
+    assertThat(sampler.shouldTrace("busy", false)).as("after ten intervals").isTrue();
+  }
+
+  @Test
+  void requestedTracesIgnoreTheIntervalButStatusReportsAreNeverTraced() {
+    sampler.start(100);
+
+    assertThat(sampler.shouldTrace("orders", true)).isTrue();
+    assertThat(sampler.shouldTrace("orders", true)).isTrue();
+    assertThat(sampler.shouldTrace(PubSub.OVERLAY_TOPIC, true)).isFalse();
+  }
+}

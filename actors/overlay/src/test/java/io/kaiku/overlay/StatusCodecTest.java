@@ -1,0 +1,98 @@
+package io.kaiku.overlay;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.overlay.core.MemberStatus;
+import io.kaiku.overlay.core.MemberStatus.Limit;
+import io.kaiku.overlay.core.MemberStatus.Link;
+import io.kaiku.overlay.core.MemberStatus.Member;
+import io.kaiku.overlay.core.MemberStatus.Membership;
+import io.kaiku.overlay.core.MemberStatus.TraceEvent;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.Collections;
+import java.util.List;
+import java.util.zip.DeflaterOutputStream;
+import org.junit.jupiter.api.Test;
+
+class StatusCodecTest {
+  private static final String AUTHOR = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
+
+  @Test
+  void reportOfAnOlderVersionHasNoLimits() throws MalformedException {
+    var json =
+        """
+        {"member": {"id": "", "name": "old", "dataCentre": "", "version": "", "reports": true,
+         "startedMs": 1, "addresses": [], "protocols": [], "connections": [], "topics": []},
+         "atMs": 1, "everyMs": 1, "sightings": []}\
+        """;
+
+    assertThat(StatusCodec.parse(PeerId.parse(AUTHOR), Bytes.utf8(json)).member().limits())
+        .isEmpty();
+  }
+
+  @Test
+  void reportIsTruncatedAndSanitised() throws MalformedException {
+    var link =
+        new Link(
+            "\u202e" + "p".repeat(99), true, "tcp", Double.NaN, -1, Long.MAX_VALUE, Double.NaN);
+    var topic = new Membership("t\n", true, Collections.nCopies(99, "m"), Long.MAX_VALUE, 0, 0);
+    var member =
+        new Member(
+            "somebody else",
+            "\u001b[31m" + "n".repeat(999),
+            "eu",
+            "v".repeat(999),
+            false,
+            -5L,
+            Collections.nCopies(999, "a"),
+            Collections.nCopies(999, "p"),
+            Collections.nCopies(999, link),
+            Collections.nCopies(99, topic),
+            Collections.nCopies(99, new Limit("memory\n", -1, Long.MAX_VALUE)));
+    var sighting = new TraceEvent("e", "orders", "p", "v", Double.POSITIVE_INFINITY);
+    Bytes sent =
+        StatusCodec.encode(new MemberStatus(member, 1, -1, Collections.nCopies(999, sighting)));
+
+    MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), StatusCodec.inflate(sent));
+    Member read = status.member();
+    assertThat(read.id()).isEqualTo(AUTHOR);
+    assertThat(read.name()).startsWith("[31mnnn").hasSize(64);
+    assertThat(read.version()).hasSize(512);
+    assertThat(read.reports()).isTrue();
+    assertThat(read.startedMs()).isZero();
+    assertThat(read.addresses()).hasSize(16);
+    assertThat(read.protocols()).hasSize(64);
+    assertThat(read.limits()).hasSize(8).containsOnly(new Limit("memory", 0, 1L << 52));
+    assertThat(read.connections()).hasSize(100);
+    assertThat(read.connections().getFirst())
+        .isEqualTo(new Link("p".repeat(64), true, "tcp", 0.0, 0, 1L << 52, null));
+    assertThat(read.topics()).hasSize(50);
+    assertThat(read.topics().getFirst().name()).isEqualTo("t");
+    assertThat(read.topics().getFirst().mesh()).hasSize(32);
+    assertThat(status.everyMs()).isEqualTo(1);
+    assertThat(status.sightings()).hasSize(200).allMatch(one -> one.atMs() == 0);
+  }
+
+  @Test
+  void malformedReportsAreRejected() throws IOException {
+    var compressed = new ByteArrayOutputStream();
+    try (var deflater = new DeflaterOutputStream(compressed)) {
+      deflater.write(new byte[10_000_000]);
+    }
+    assertThatThrownBy(() -> StatusCodec.inflate(Bytes.wrap(compressed.toByteArray())))
+        .isInstanceOf(MalformedException.class)
+        .hasMessageContaining("at most");
+    for (String malformed :
+        List.of("", "{}", "null", "[]", "{\"member\":{}}", "{\"sightings\":[null]}")) {
+      assertThatThrownBy(() -> StatusCodec.parse(PeerId.parse(AUTHOR), Bytes.utf8(malformed)))
+          .isInstanceOf(MalformedException.class);
+    }
+    assertThatThrownBy(() -> StatusCodec.inflate(Bytes.utf8("{}")))
+        .isInstanceOf(MalformedException.class);
+  }
+}

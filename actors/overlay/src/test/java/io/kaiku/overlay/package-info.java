@@ -1,0 +1,5 @@
+/** Tests of the status codec and of trace sampling. */
+@NullMarked
+package io.kaiku.overlay;
+
+import org.jspecify.annotations.NullMarked;
