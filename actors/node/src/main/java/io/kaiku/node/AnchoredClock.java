@@ -3,8 +3,8 @@ package io.kaiku.node;
 import java.util.function.LongSupplier;
 
 /**
- * Milliseconds that never go backwards: the wall clock as it was at the start, plus what has passed
- * since, and what a machine has slept, as soon as {@link #catchUp} is told.
+ * A monotonic clock that counts milliseconds since the epoch. It reads the wall clock once and then
+ * adds the elapsed time, so it never goes backwards when the wall clock is adjusted. Thread-safe.
  */
 public final class AnchoredClock {
 
@@ -14,16 +14,16 @@ public final class AnchoredClock {
   private final long startNanos;
   private volatile long startMs;
 
-  /** Anchors the system's clocks now. */
+  /** Returns a new clock that is based on the system's wall clock and {@link System#nanoTime}. */
   public static AnchoredClock system() {
     return new AnchoredClock(System.currentTimeMillis(), System::nanoTime);
   }
 
   /**
-   * Anchors given clocks.
+   * Creates a clock from given time sources, for example in a test.
    *
-   * @param startMs wall time now, in milliseconds since the epoch
-   * @param nanos a monotonic clock of any origin
+   * @param startMs the current wall-clock time, in milliseconds since the epoch
+   * @param nanos a monotonic clock in nanoseconds, with any origin
    */
   public AnchoredClock(long startMs, LongSupplier nanos) {
     this.startMs = startMs;
@@ -32,14 +32,17 @@ public final class AnchoredClock {
   }
 
   /**
-   * The time now, in milliseconds since the epoch; after a step of the wall clock it differs by
-   * that step.
+   * Returns the current time in milliseconds since the epoch. After an adjustment of the wall
+   * clock, it may differ from the wall clock by that adjustment.
    */
   public long nowMs() {
     return startMs + (nanos.getAsLong() - startNanos) / NANOS_PER_MILLI;
   }
 
-  /** Goes forward to the wall clock: while a machine sleeps, a monotonic clock may stand still. */
+  /**
+   * Advances this clock to the given wall-clock time if it is behind. This accounts for time during
+   * which the host slept, which a monotonic clock may not count.
+   */
   public synchronized void catchUp(long wallMs) {
     startMs += Math.max(0, wallMs - nowMs());
   }

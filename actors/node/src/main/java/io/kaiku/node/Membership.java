@@ -29,9 +29,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Who may join: whoever has a key of the private network, and whoever is on the list of members.
- * Each is in a file that may change while the peer runs, and is left out if there is none.
- * Thread-safe.
+ * The membership rules of a private network: the pre-shared keys in {@code
+ * kaiku.node.network-key-file}, and the list of PeerIds in {@code kaiku.node.members-file}. A
+ * remote peer must satisfy each rule whose file is configured.
+ *
+ * <p>A running peer rereads the files when their content changes. An invalid change is logged and
+ * ignored, so that a typing error neither opens the network nor shuts it down. Thread-safe.
  */
 public final class Membership {
   private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
@@ -40,20 +43,20 @@ public final class Membership {
   private static final String MEMBERS = "members-file";
   private static final int MAX_BYTES = 4 << 20;
 
-  private final Optional<Source<List<NetworkKey>>> keys;
-  private final Optional<Source<Set<PeerId>>> members;
+  private final Optional<WatchedFile<List<NetworkKey>>> keys;
+  private final Optional<WatchedFile<Set<PeerId>>> members;
   private final ReentrantLock lock = new ReentrantLock();
 
   private Membership(
-      Optional<Source<List<NetworkKey>>> keys, Optional<Source<Set<PeerId>>> members) {
+      Optional<WatchedFile<List<NetworkKey>>> keys, Optional<WatchedFile<Set<PeerId>>> members) {
     this.keys = keys;
     this.members = members;
   }
 
   /**
-   * Reads the files that {@code kaiku.node} names.
+   * Reads the files that the section {@code kaiku.node} names.
    *
-   * @throws UnusableFileException if one cannot be used
+   * @throws UnusableFileException if a file is unreadable or invalid
    */
   static Membership read(Config node) {
     return new Membership(
@@ -61,49 +64,58 @@ public final class Membership {
             node,
             NETWORK_KEY,
             NetworkKey::parse,
-            "copy it from another member, or make the first with `kaiku key network FILE`"),
+            "copy it from another member, or create the first one with `kaiku key network FILE`"),
         source(
             node,
             MEMBERS,
             Membership::parseMembers,
-            "write the PeerId of each member into it, one a line"));
+            "write the PeerId of each member into it, one per line"));
   }
 
-  private static <V> Optional<Source<V>> source(
+  private static <V> Optional<WatchedFile<V>> source(
       Config node, String key, Parser<V> reader, String remedy) {
     String file = node.getString(key);
     return file.isEmpty()
         ? Optional.empty()
-        : Optional.of(new Source<>("kaiku.node." + key, Path.of(file), reader, remedy));
+        : Optional.of(new WatchedFile<>("kaiku.node." + key, Path.of(file), reader, remedy));
   }
 
-  /** The keys of the private network, the first of them for dialing; none if it is not private. */
+  /**
+   * Returns the current pre-shared keys, or an empty list if no key file is configured. The first
+   * key is used for dialing, and all are accepted on inbound connections.
+   */
   public List<NetworkKey> keys() {
     return keys.map(source -> source.value).orElse(List.of());
   }
 
-  /** Whether anybody may join. */
+  /** Returns whether neither file is configured, so that any peer may join. */
   public boolean isOpen() {
     return keys.isEmpty() && members.isEmpty();
   }
 
   /**
-   * Refuses QUIC, which knows no keys of private networks, where nothing but such a key keeps
-   * others out.
+   * Checks that an address may be used for dialing or listening.
+   *
+   * @throws RefusedException if it is a QUIC address and the network is protected only by a
+   *     pre-shared key, which QUIC does not support
    */
   public void check(Multiaddr address) throws RefusedException {
     if (keys.isPresent() && members.isEmpty() && address.has(Protocol.QUIC_V1)) {
       String detail =
-          "QUIC cannot be closed with "
+          "QUIC cannot be protected by "
               + keys.get().setting
-              + ": list all members in kaiku.node."
+              + ": also list all members in kaiku.node."
               + MEMBERS
-              + ", too, or use TCP";
+              + ", or use TCP";
       throw new RefusedException(keys.get().setting, new Reason(ErrorCode.GATED, detail));
     }
   }
 
-  /** Refuses who is not on the list, if there is one. */
+  /**
+   * Checks that a peer may connect or be dialed.
+   *
+   * @throws RefusedException if there is a member list and the peer is not on it
+   */
   public void check(PeerId peer) throws RefusedException {
     if (members.isPresent() && !members.get().value.contains(peer)) {
       String setting = members.get().setting;
@@ -113,15 +125,16 @@ public final class Membership {
   }
 
   /**
-   * Takes over what has changed, as soon as two looks have found the same, for the file may be
-   * written just now; what cannot be used is logged. Blocks.
+   * Reads the files, and applies a change once two consecutive polls have read the same content,
+   * because a file may be half written. It compares content, because modification times are
+   * unreliable for symbolic links such as Kubernetes Secrets. Errors are logged. Blocks.
    *
-   * @return whether there is a list of members, which may have changed
+   * @return whether there is a member list, which may have changed
    */
-  boolean look() {
+  boolean poll() {
     if (lock.tryLock()) {
       try {
-        sources().forEach(Source::look);
+        sources().forEach(WatchedFile::poll);
       } finally {
         lock.unlock();
       }
@@ -130,20 +143,21 @@ public final class Membership {
   }
 
   /**
-   * Reads the files again now. Blocks.
+   * Rereads the files and applies their content immediately. Blocks.
    *
-   * @throws UnusableFileException if one cannot be used; then what it said before still holds
+   * @throws UnusableFileException if a file is unreadable or invalid; its previous content stays in
+   *     effect
    */
   void reload() {
     lock.lock();
     try {
-      sources().forEach(source -> source.take(source.content()));
+      sources().forEach(source -> source.apply(source.content()));
     } finally {
       lock.unlock();
     }
   }
 
-  private Stream<Source<?>> sources() {
+  private Stream<WatchedFile<?>> sources() {
     return Stream.concat(keys.stream(), members.stream());
   }
 
@@ -157,7 +171,7 @@ public final class Membership {
       throw new MalformedException(TextReader.describe(e), e);
     }
     if (peers.isEmpty()) {
-      throw new MalformedException("it names nobody");
+      throw new MalformedException("it lists no PeerId");
     }
     return peers;
   }
@@ -173,7 +187,7 @@ public final class Membership {
           : PeerId.parse(text);
     } catch (MalformedException e) {
       throw new MalformedException(
-          "line " + line.number() + ": '" + text + "' is no PeerId: " + e.getMessage(), e);
+          "line " + line.number() + ": '" + text + "' is not a PeerId: " + e.getMessage(), e);
     }
   }
 
@@ -182,45 +196,45 @@ public final class Membership {
     V parse(Bytes content) throws MalformedException;
   }
 
-  /** What one file says. */
-  private static final class Source<V> {
+  /** A file and the value that was last parsed from it. */
+  private static final class WatchedFile<V> {
     private final String setting;
     private final Path file;
-    private final Parser<V> reader;
+    private final Parser<V> parser;
     private final String remedy;
-    private final LogThrottle complaints = new LogThrottle();
+    private final LogThrottle errorLog = new LogThrottle();
     private volatile V value;
-    private Bytes taken;
-    private Bytes seen;
+    private Bytes applied;
+    private Bytes lastPolled;
 
-    Source(String setting, Path file, Parser<V> reader, String remedy) {
+    WatchedFile(String setting, Path file, Parser<V> parser, String remedy) {
       this.setting = setting;
       this.file = file;
-      this.reader = reader;
+      this.parser = parser;
       this.remedy = remedy;
-      this.taken = content();
-      this.seen = taken;
-      this.value = parse(taken);
+      this.applied = content();
+      this.lastPolled = applied;
+      this.value = parse(applied);
     }
 
-    void look() {
+    void poll() {
       try {
-        Bytes now = content();
-        if (now.equals(seen) && !now.equals(taken)) {
-          take(now);
+        Bytes latest = content();
+        if (latest.equals(lastPolled) && !latest.equals(applied)) {
+          apply(latest);
         }
-        seen = now;
+        lastPolled = latest;
       } catch (UnusableFileException e) {
-        if (complaints.record(1, System.nanoTime() / 1_000_000) > 0) {
-          LOG.error("{}. Until then what the file said before holds.", e.getMessage());
+        if (errorLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+          LOG.error("{}. The previous content of the file stays in effect.", e.getMessage());
         }
       }
     }
 
-    void take(Bytes now) {
-      value = parse(now);
-      taken = now;
-      LOG.info("{} was read again", file);
+    void apply(Bytes latest) {
+      value = parse(latest);
+      applied = latest;
+      LOG.info("reloaded {}", file);
     }
 
     Bytes content() {
@@ -229,7 +243,7 @@ public final class Membership {
       } catch (NoSuchFileException e) {
         throw new UnusableFileException(setting, "there is no file " + file, remedy, e);
       } catch (AccessDeniedException e) {
-        throw unusable("this user may not read it", e);
+        throw unusable("this user has no permission to read it", e);
       } catch (IOException e) {
         throw unusable(TextReader.describe(e), e);
       }
@@ -237,15 +251,15 @@ public final class Membership {
 
     private V parse(Bytes content) {
       try {
-        return reader.parse(content);
+        return parser.parse(content);
       } catch (MalformedException e) {
         throw unusable(e.getMessage(), e);
       }
     }
 
-    private UnusableFileException unusable(@Nullable String why, Exception cause) {
+    private UnusableFileException unusable(@Nullable String problem, Exception cause) {
       return new UnusableFileException(
-          setting, "the file " + file + " cannot be used: " + why, remedy, cause);
+          setting, "the file " + file + " cannot be used: " + problem, remedy, cause);
     }
   }
 }

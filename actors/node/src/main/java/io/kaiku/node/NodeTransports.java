@@ -9,6 +9,7 @@ import io.kaiku.kernel.net.Circuits;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.node.config.TransportConfigParser;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -28,31 +29,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * TCP, QUIC and in-memory transports for the peers of this process, on event loops that they share.
- * To be closed after the last of these peers has stopped.
+ * Creates TCP, QUIC and in-memory transports for any number of peers, on shared event loops. Close
+ * it after the last of those peers has stopped.
  */
 public final class NodeTransports implements TransportFactory {
 
   private static final Logger LOG = LoggerFactory.getLogger(NodeTransports.class);
-  private static final AtomicLong NUMBERS = new AtomicLong();
+  private static final AtomicLong IDS = new AtomicLong();
 
   private final NettyTransports netty;
   private final long maxHeldBytes;
-  private final List<Runnable> gauges;
+  private final List<Runnable> gaugeRemovers;
 
   private NodeTransports(NettyTransports netty, long maxHeldBytes) {
     this.netty = netty;
     this.maxHeldBytes = maxHeldBytes;
-    Map<String, String> tag = Map.of("transports", Long.toString(NUMBERS.incrementAndGet()));
-    this.gauges =
+    Map<String, String> tag = Map.of("transports", Long.toString(IDS.incrementAndGet()));
+    this.gaugeRemovers =
         List.of(
             Metrics.gaugeOfBytes(MetricNames.MEMORY_HELD, tag, netty::bufferedBytes),
             Metrics.gaugeOfBytes(MetricNames.MEMORY_MAX, tag, () -> maxHeldBytes));
   }
 
   /**
-   * Prepares event loops as {@code kaiku.netty} says; what is missing is taken from {@code
-   * reference.conf}.
+   * Starts the event loops with the settings below {@code kaiku.netty}, using {@code
+   * reference.conf} for defaults.
    */
   public static NodeTransports start(Config settings) {
     Config all =
@@ -62,7 +63,7 @@ public final class NodeTransports implements TransportFactory {
     Config netty = all.getConfig("kaiku.netty");
     NettyConfig config = TransportConfigParser.transports(netty);
     return new NodeTransports(
-        NettyTransports.start(config, TransportConfigParser.names(netty), new Incidents()),
+        NettyTransports.start(config, TransportConfigParser.names(netty), new MetricsObserver()),
         config.substreams().maxBufferedBytes());
   }
 
@@ -86,20 +87,23 @@ public final class NodeTransports implements TransportFactory {
     return Optional.of(new Limits.Use("memory", netty.bufferedBytes(), maxHeldBytes));
   }
 
-  /** Ends the event loops; what is left of connections is cut off. */
+  /** Shuts down the event loops, and aborts any remaining connections. */
   public CompletionStage<Void> close() {
-    gauges.forEach(Runnable::run);
+    gaugeRemovers.forEach(Runnable::run);
     return netty.close();
   }
 
   /**
-   * Times handshakes, counts what remote peers did wrong below identity, and logs it within bounds.
+   * Records the duration of handshakes, and counts and logs the transport-level errors of remote
+   * peers.
    */
-  private static final class Incidents implements TransportObserver {
+  private static final class MetricsObserver implements TransportObserver {
     private final Counters counters = Metrics.incidents();
 
-    /** Bounded: each of the few causes has one fixed sentence. */
-    private final Set<String> advised = ConcurrentHashMap.newKeySet();
+    /**
+     * The warnings already logged. Bounded, because each of their few causes has a fixed message.
+     */
+    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
 
     private final LongConsumer inbound =
         Metrics.timer(MetricNames.HANDSHAKE, Map.of("direction", "in"));
@@ -109,9 +113,9 @@ public final class NodeTransports implements TransportFactory {
         new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), AnchoredClock.system());
 
     @Override
-    public void onWarning(String sentence) {
-      if (advised.add(sentence)) {
-        LOG.warn(sentence);
+    public void onWarning(String message) {
+      if (warnings.add(message)) {
+        LOG.warn(message);
       }
     }
 

@@ -3,23 +3,29 @@ package io.kaiku.node;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.node.config.ConfigValues;
+import io.kaiku.node.config.UnknownSettings;
+import io.kaiku.node.storage.DataFormat;
 import io.kaiku.swarm.peers.PeerLabels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * How a peer behaves; every value is explained in {@code reference.conf} under {@code kaiku}. A
- * combination that cannot work cannot be constructed: the message names the setting.
+ * The validated configuration of a peer. {@code reference.conf} documents each setting below {@code
+ * kaiku.node} and {@code kaiku.swarm}. Create an instance with {@link #load} or {@link #parse}.
  *
- * @param network that the peer belongs to; empty: none, and then it is of every network
- * @param listen what it binds
- * @param announce what it tells others to dial instead, if there is any
- * @param dataFolder where it keeps what it knows for its next life
+ * @param network the network name, or empty to accept peers of any network
+ * @param listen the addresses to listen on
+ * @param announce the addresses to advertise instead of the listen addresses, if not empty
+ * @param dataFolder the directory for state that survives a restart, or empty to keep none
+ * @param identifyDeadline how long a remote peer has to complete identify before its protocols are
+ *     probed
+ * @param swarm the settings for dialing, connections and the peerstore
+ * @param restart the back-off for restarting failed actors
+ * @param shutdown the timeouts of a graceful shutdown
  */
 public record PeerConfig(
     String network,
@@ -34,7 +40,11 @@ public record PeerConfig(
   private static final String KEY = "kaiku.node.";
   private static final int MAX_NETWORK_BYTES = 64;
 
-  /** Checks the name of the network and the deadline. */
+  /**
+   * Creates a configuration.
+   *
+   * @throws IllegalArgumentException if a value is invalid; the message names the setting
+   */
   public PeerConfig {
     require(
         network.equals(PeerLabels.clean(network))
@@ -46,9 +56,14 @@ public record PeerConfig(
         identifyDeadline.isPositive(), "identify-deadline", "must be positive", identifyDeadline);
   }
 
-  /** How fast an actor that threw is started again. */
+  /**
+   * The exponential back-off with which a failed actor is restarted.
+   *
+   * @param minBackoff the delay after the first failure
+   * @param maxBackoff the maximum delay; an actor that runs this long resets the back-off
+   */
   public record Restart(Duration minBackoff, Duration maxBackoff) {
-    /** Checks the values. */
+    /** Checks that the minimum is positive and does not exceed the maximum. */
     public Restart {
       require(minBackoff.isPositive(), "restart.min-backoff", "must be positive", minBackoff);
       require(
@@ -59,45 +74,53 @@ public record PeerConfig(
     }
   }
 
-  /** How long a peer takes to stop. */
+  /**
+   * The timeouts of a graceful shutdown.
+   *
+   * @param flush how long protocols may flush, and inbound substreams of the application may take
+   *     to finish
+   * @param receipt how long remote peers may then take to receive the remaining data
+   * @param deadline the limit for the whole shutdown, including the closing of connections
+   */
   public record Shutdown(Duration flush, Duration receipt, Duration deadline) {
-    /** Checks the values. */
+    /** Checks that no timeout is negative, and that the deadline covers the other two. */
     public Shutdown {
       require(!flush.isNegative(), "shutdown.flush", "must not be negative", flush);
       require(!receipt.isNegative(), "shutdown.receipt", "must not be negative", receipt);
       require(
           deadline.isPositive() && flush.plus(receipt).compareTo(deadline) <= 0,
           "shutdown.deadline",
-          "must be positive and at least shutdown.flush and shutdown.receipt together",
+          "must be positive and at least the sum of shutdown.flush and shutdown.receipt",
           deadline);
     }
   }
 
   /**
-   * The defaults of {@code reference.conf}, under what the system properties and {@code
-   * application.conf} say.
+   * Loads the configuration from system properties, {@code application.conf} and {@code
+   * reference.conf}, in that order of precedence.
    */
   public static PeerConfig load() {
     return parse(ConfigFactory.load());
   }
 
   /**
-   * Reads the settings below {@code kaiku}; what is missing is taken from {@code reference.conf}.
+   * Parses the settings below {@code kaiku}, using {@code reference.conf} for defaults. It also
+   * reads the membership files and checks the data directory, if they are configured.
    *
-   * @throws IllegalArgumentException if a value cannot work, or there is a setting that nobody
-   *     reads; {@link com.typesafe.config.ConfigException} if one is of the wrong type
+   * @throws IllegalArgumentException if a value is invalid or a setting is unknown
+   * @throws com.typesafe.config.ConfigException if a value has the wrong type
    */
   public static PeerConfig parse(Config settings) {
     Config all =
         settings
             .withFallback(ConfigFactory.defaultReference(PeerConfig.class.getClassLoader()))
             .resolve();
-    UnknownSettings.refuse(all);
+    UnknownSettings.reject(all);
     Config node = all.getConfig("kaiku.node");
     return new PeerConfig(
         node.getString("network"),
-        list(node, KEY, "listen", Multiaddr::parse),
-        list(node, KEY, "announce", Multiaddr::parse),
+        ConfigValues.list(node, KEY, "listen", Multiaddr::parse),
+        ConfigValues.list(node, KEY, "announce", Multiaddr::parse),
         dataFolder(node),
         node.getDuration("identify-deadline"),
         SwarmConfig.parse(all),
@@ -120,7 +143,7 @@ public record PeerConfig(
         .map(DataFormat::check);
   }
 
-  /** The same, listening elsewhere. */
+  /** Returns a copy with other listen addresses. */
   public PeerConfig withListen(List<Multiaddr> addresses) {
     return new PeerConfig(
         network,
@@ -131,28 +154,6 @@ public record PeerConfig(
         swarm,
         restart,
         shutdown);
-  }
-
-  /** Reads text that may be malformed. */
-  interface Reader<V> {
-    V read(String text) throws MalformedException;
-  }
-
-  /**
-   * A list of what a reader understands.
-   *
-   * @param name of the section, for the message
-   */
-  static <V> List<V> list(Config section, String name, String key, Reader<V> reader) {
-    List<V> values = new ArrayList<>();
-    for (String text : section.getStringList(key)) {
-      try {
-        values.add(reader.read(text));
-      } catch (MalformedException malformed) {
-        throw new IllegalArgumentException(name + key + ": " + malformed.getMessage(), malformed);
-      }
-    }
-    return List.copyOf(values);
   }
 
   private static void require(boolean holds, String key, String rule, Object value) {

@@ -13,6 +13,8 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.storage.DataDirectory;
+import io.kaiku.node.storage.DataFormat;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
@@ -39,138 +41,146 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.slf4j.LoggerFactory;
 
 /**
- * A running peer, for those outside of its actors, with everything that is older than they are and
- * survives them. Thread-safe; everything is still answered after a stop, with failures.
+ * A handle to a running peer, for code outside of its actors. It also owns the state that survives
+ * restarts of those actors.
+ *
+ * <p>Thread-safe. After the peer has stopped, its asynchronous operations fail instead of waiting.
  */
 public final class PeerHandle {
-  static final String DATA_FOLDER = "kaiku.node.data-folder";
 
   final PeerSettings settings;
   final Slot<Peerbook.Update> peerstoreActor;
   final Slot<SwarmActor.Command> swarmActor;
-  final SwarmState hub;
+  final SwarmState swarmState;
+
   private final ActorRef<PeerSupervisor.Command> supervisor;
-  private final Optional<Notes.Book> notes;
+  private final Optional<Notes.Book> dataDirectory;
   private final Tools tools;
   private final Map<ProtocolModule<?>, Slot<?>> modules = new LinkedHashMap<>();
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
-  private final List<Runnable> gauges;
+  private final List<Runnable> metricRemovers;
   private final CompletableFuture<Done> stopped = new CompletableFuture<>();
 
   PeerHandle(
       PeerSettings settings, ActorSystem<?> system, ActorRef<PeerSupervisor.Command> supervisor) {
     this.settings = settings;
     this.supervisor = supervisor;
-    this.notes = settings.config().dataFolder().map(PeerHandle::open);
+    this.dataDirectory = settings.config().dataFolder().map(PeerHandle::openDataDirectory);
     AnchoredClock clock = AnchoredClock.system();
-    RateLimitedLog log = new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), clock);
     this.tools =
         new Tools(
             clock,
             new SecureRandom(),
             countersOf("swarm"),
-            (delayMs, task) -> alarm(system, delayMs, task),
-            log,
-            notesOf("swarm"));
+            (delayMs, task) -> schedule(system, delayMs, task),
+            new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), clock),
+            datastoreOf("swarm"));
     this.swarmActor = new Slot<>(system.deadLetters());
     this.peerstoreActor = new Slot<>(system.deadLetters());
-    Peerbook peerbook = new Peerbook(peerstoreActor::tell, tools.alarms());
-    this.hub = SwarmState.of(settings, tools, peerbook, swarmActor::tell);
+    Peerbook peerstore = new Peerbook(peerstoreActor::tell, tools.alarms());
+    this.swarmState =
+        new SwarmState(SwarmWiring.settings(settings), tools, peerstore, swarmActor::tell);
     for (ProtocolModule<?> module : settings.modules()) {
       modules.put(module, new Slot<>(system.deadLetters()));
-      module.transport(context(module)).ifPresent(hub.transports()::add);
+      module.transport(context(module)).ifPresent(swarmState::addTransport);
     }
-    Map<String, String> tag = Map.of("peer", shortId());
-    this.gauges =
-        List.of(
-            Metrics.gauge(MetricNames.CONNECTIONS, tag, () -> hub.table().connections().size()),
-            Metrics.gauge(
-                MetricNames.CONNECTIONS_MAX,
-                tag,
-                () -> settings.config().swarm().connections().high()),
-            Metrics.gauge(MetricNames.SUBSTREAMS, tag, () -> hub.sum(Stats::substreamsOpen)),
-            Metrics.sampledCounterOfBytes(
-                MetricNames.TRAFFIC,
-                Map.of("peer", shortId(), "direction", "in"),
-                () -> hub.intake().closedBytesIn() + hub.sum(Stats::bytesIn)),
-            Metrics.sampledCounterOfBytes(
-                MetricNames.TRAFFIC,
-                Map.of("peer", shortId(), "direction", "out"),
-                () -> hub.intake().closedBytesOut() + hub.sum(Stats::bytesOut)),
-            Metrics.gauge(MetricNames.PEERS, tag, () -> hub.table().peers().size()));
+    this.metricRemovers = registerMetrics(swarmState, settings.config(), peerTag());
   }
 
-  /** Our own PeerId. */
+  private static List<Runnable> registerMetrics(SwarmState swarm, PeerConfig config, String peer) {
+    Map<String, String> tags = Map.of("peer", peer);
+    return List.of(
+        Metrics.gauge(MetricNames.CONNECTIONS, tags, () -> swarm.connections().all().size()),
+        Metrics.gauge(MetricNames.CONNECTIONS_MAX, tags, config.swarm().connections()::high),
+        Metrics.gauge(MetricNames.SUBSTREAMS, tags, () -> swarm.sum(Stats::substreamsOpen)),
+        Metrics.sampledCounterOfBytes(
+            MetricNames.TRAFFIC,
+            Map.of("peer", peer, "direction", "in"),
+            () -> swarm.admission().closedBytesIn() + swarm.sum(Stats::bytesIn)),
+        Metrics.sampledCounterOfBytes(
+            MetricNames.TRAFFIC,
+            Map.of("peer", peer, "direction", "out"),
+            () -> swarm.admission().closedBytesOut() + swarm.sum(Stats::bytesOut)),
+        Metrics.gauge(MetricNames.PEERS, tags, () -> swarm.connections().peers().size()));
+  }
+
+  /** Returns the PeerId of this peer. */
   public PeerId id() {
     return self().id();
   }
 
-  /** Who the peer is and what it says of itself. */
+  /** Returns the identity, addresses and protocols of this peer. */
   public LocalPeer self() {
-    return hub.self();
+    return swarmState.self();
   }
 
-  /** Connections and substreams. */
+  /** Returns the swarm, which dials peers, and opens and accepts substreams. */
   public Swarm swarm() {
-    return hub.as("user");
-  }
-
-  /** How much of its limits the peer uses, and of those that it shares with others. */
-  public List<Limits.Use> limits() {
-    return Stream.concat(hub.intake().limits().stream(), settings.transports().memory().stream())
-        .toList();
-  }
-
-  /** What is known of other peers. */
-  public Peerbook peerstore() {
-    return hub.peerstore();
+    return swarmState.swarmFor("user");
   }
 
   /**
-   * All addresses behind a name, whose names may stand for further ones; those that cannot be
-   * looked up are left out.
+   * Returns the current usage of this peer's resource limits, and of the memory limit that it
+   * shares with other peers on the same transports.
+   */
+  public List<Limits.Use> limits() {
+    return Stream.concat(
+            swarmState.admission().limits().stream(), settings.transports().memory().stream())
+        .toList();
+  }
+
+  /** Returns the peerstore. */
+  public Peerbook peerstore() {
+    return swarmState.peerstore();
+  }
+
+  /**
+   * Resolves a DNS multiaddr recursively, within the limits of {@code kaiku.swarm.dial}. Any other
+   * address resolves to itself.
+   *
+   * @return the addresses; names that cannot be resolved are omitted, so the stage never fails
    */
   public CompletionStage<List<Multiaddr>> behind(Multiaddr name) {
     DialConfig.Names names = settings.config().swarm().dial().names();
-    return behind(name, names.maxAddresses(), names.maxDepth());
+    return resolve(name, names.maxAddresses(), names.maxDepth());
   }
 
-  private CompletionStage<List<Multiaddr>> behind(Multiaddr name, int most, int depth) {
+  private CompletionStage<List<Multiaddr>> resolve(Multiaddr name, int limit, int depth) {
     if (!DialableAddresses.hasDnsName(name)) {
       return CompletableFuture.completedFuture(List.of(name));
     }
     if (depth == 0) {
       return CompletableFuture.completedFuture(List.of());
     }
-    return hub.names()
-        .resolve(name, most)
+    return swarm()
+        .names()
+        .resolve(name, limit)
         .thenCompose(
             found -> {
               CompletionStage<List<Multiaddr>> all = CompletableFuture.completedFuture(List.of());
               for (Multiaddr next : found) {
                 all =
                     all.thenCombine(
-                        behind(next, most, depth - 1),
+                        resolve(next, limit, depth - 1),
                         (some, more) ->
-                            Stream.concat(some.stream(), more.stream()).limit(most).toList());
+                            Stream.concat(some.stream(), more.stream()).limit(limit).toList());
               }
               return all;
             })
-        .exceptionally(unknown -> List.of());
+        .exceptionally(failure -> List.of());
   }
 
-  /** Clock, randomness, counters and logs. */
+  /** Returns the peer's clock, random source, counters, scheduler and log. */
   public Tools tools() {
     return tools;
   }
 
   /**
-   * The actor of a module that the peer was started with.
+   * Returns the reference through which messages are sent to the actor of a module.
    *
-   * @throws IllegalArgumentException if it was not
+   * @throws IllegalArgumentException if the peer was not started with that module
    */
-  @SuppressWarnings(
-      "unchecked") // the slot was made for the module, so its type is that of the module
+  @SuppressWarnings("unchecked") // each slot has the message type of its module
   public <X> Slot<X> protocol(ProtocolModule<X> module) {
     Slot<?> slot = modules.get(module);
     if (slot == null) {
@@ -179,25 +189,29 @@ public final class PeerHandle {
     return (Slot<X>) slot;
   }
 
-  /** Has the limits and the lists of the gater hold that these settings have; others stay. */
+  /**
+   * Applies the resource limits and the gater lists of a new configuration, and closes the
+   * connections that the lists no longer allow. All other settings are ignored.
+   */
   public void reload(PeerConfig changed) {
-    hub.intake().reload(changed.swarm().access());
+    swarmState.admission().reload(SwarmWiring.accessPolicy(changed));
   }
 
   /**
-   * Reads the files that say who may join, which otherwise is done every few seconds, and closes
-   * the connections of those who may not any more. Blocks.
+   * Rereads the network key file and the member list now, and disconnects peers that are no longer
+   * members. The peer also does this by itself every five seconds. Blocks on file I/O.
    *
-   * @throws UnusableFileException if one cannot be used: then what it said before still holds
+   * @throws UnusableFileException if a file is unreadable or invalid; its previous content stays in
+   *     effect
    */
   public void reloadMembers() {
     membership().reload();
     swarm().gate(unchanged -> {});
   }
 
-  /** The same for files that may be about to change; what is wrong with them is logged. */
-  void lookForMembers() {
-    if (membership().look()) {
+  /** Like {@link #reloadMembers}, but tolerates files that are being written, and logs errors. */
+  void pollMembers() {
+    if (membership().poll()) {
       swarm().gate(unchanged -> {});
     }
   }
@@ -207,8 +221,9 @@ public final class PeerHandle {
   }
 
   /**
-   * Stops the peer in order: no new connections, protocols say goodbye, connections are closed with
-   * {@code SHUTDOWN}, all within the deadlines of the configuration. Idempotent.
+   * Starts a graceful shutdown. The peer stops accepting connections, lets its protocols flush, and
+   * closes its connections with the code {@code SHUTDOWN}, all within the timeouts of {@link
+   * PeerConfig.Shutdown}. Idempotent.
    *
    * @return {@link #stopped()}
    */
@@ -217,76 +232,78 @@ public final class PeerHandle {
     return stopped();
   }
 
-  /** Completes when the peer has stopped, exceptionally if that was not asked for. */
+  /**
+   * Returns a stage that completes when the peer has stopped. It fails if the peer stopped without
+   * a call of {@link #stop}, for example because its actor system terminated.
+   */
   public CompletionStage<Done> stopped() {
     return stopped.copy();
   }
 
   ProtocolContext context(ProtocolModule<?> module) {
     String name = module.name();
-    Tools own =
+    Tools moduleTools =
         new Tools(
             tools.clock(),
             tools.random(),
             countersOf(name),
             tools.alarms(),
             tools.log(),
-            notesOf(name));
-    return new ProtocolContext(name, self(), hub.as(name), peerstore(), own);
+            datastoreOf(name));
+    return new ProtocolContext(name, self(), swarmState.swarmFor(name), peerstore(), moduleTools);
   }
 
-  /** The peer has ended, as it was asked to or not. */
-  void ended(boolean asked) {
+  /** Releases the peer's resources after its root actor has stopped. */
+  void onStopped(boolean requested) {
     modules.values().forEach(Slot::close);
-    hub.ended();
-    gauges.forEach(Runnable::run);
+    swarmState.onStopped();
+    metricRemovers.forEach(Runnable::run);
     counters.values().forEach(Counters::remove);
-    notes.ifPresent(Notes.Book::close);
-    if (asked) {
+    dataDirectory.ifPresent(Notes.Book::close);
+    if (requested) {
       stopped.complete(Done.getInstance());
     } else {
       stopped.completeExceptionally(
-          new IllegalStateException("the peer " + id() + " has stopped unasked; see the log"));
+          new IllegalStateException("the peer " + id() + " has stopped unexpectedly; see the log"));
     }
   }
 
-  /** Once the system has ended every deadline has passed. */
-  private static Registration alarm(ActorSystem<?> system, long delayMs, Runnable task) {
+  /** Schedules a task, or runs it at once if the system has terminated, so that timeouts fire. */
+  private static Registration schedule(ActorSystem<?> system, long delayMs, Runnable task) {
     try {
       Cancellable scheduled =
           system
               .scheduler()
               .scheduleOnce(Duration.ofMillis(delayMs), task, system.executionContext());
       return scheduled::cancel;
-    } catch (IllegalStateException ended) {
+    } catch (IllegalStateException terminated) {
       task.run();
       return () -> {};
     }
   }
 
-  /** The same for every incarnation of a module. */
+  /** Returns the counters of a module, which all its incarnations share. */
   private Counters countersOf(String module) {
-    return counters.computeIfAbsent(module, name -> Metrics.events(shortId(), name));
+    return counters.computeIfAbsent(module, name -> Metrics.events(peerTag(), name));
   }
 
-  private static Notes.Book open(Path folder) {
+  private static Notes.Book openDataDirectory(Path directory) {
     try {
-      return DataDirectory.open(folder);
-    } catch (NoClassDefFoundError absent) {
+      return DataDirectory.open(directory);
+    } catch (NoClassDefFoundError missing) {
       throw new UnusableFileException(
-          DATA_FOLDER,
-          "a data folder needs a library that Kaiku does not bring along",
+          DataFormat.SETTING,
+          "a data directory needs an optional library that is not on the class path",
           "add the dependency com.h2database:h2-mvstore:2.5.252",
-          absent);
+          missing);
     }
   }
 
-  /** What a module keeps for the next life of the peer. */
-  Notes notesOf(String module) {
-    return notes.map(book -> book.of(module)).orElse(Notes.NONE);
+  Notes datastoreOf(String module) {
+    return dataDirectory.map(directory -> directory.of(module)).orElse(Notes.NONE);
   }
 
-  private String shortId() {
+  private String peerTag() {
     return Metrics.peerTag(settings.identity().peerId());
   }
 }

@@ -157,13 +157,15 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     var children = new Supervision<Command>(actor, timers, Task::new, peer, () -> stopping);
     Peerstore peerstore = new Peerstore(peer.id(), config.swarm().peerstore());
     PeerstorePersistence persistence =
-        PeerstorePersistence.read(peer.notesOf("peerstore"), peerstore);
+        PeerstorePersistence.read(peer.datastoreOf("peerstore"), peerstore);
     children.spawn(
         "peerstore",
-        PeerstoreActor.create(peerstore, persistence, clock, peer.hub.table()),
+        PeerstoreActor.create(peerstore, persistence, clock, peer.swarmState.connections()),
         peer.peerstoreActor::replace);
     children.spawn(
-        "swarm", SwarmActor.create(peer.hub, children.restartStrategy()), peer.swarmActor::replace);
+        "swarm",
+        SwarmActor.create(peer.swarmState, children.restartStrategy()),
+        peer.swarmActor::replace);
     onComplete(children.spawnModules(peer.settings.modules()), none -> listen());
 
     lastHousekeepingMs = clock.nowMs();
@@ -182,10 +184,10 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal instanceof PostStop) {
-      var unusedDrain = peer.hub.stopAccepting();
-      var unused = peer.hub.closeAll();
+      var unusedDrain = peer.swarmState.stopAccepting();
+      var unused = peer.swarmState.closeAll();
       started.completeExceptionally(startFailure);
-      peer.ended(stopping);
+      peer.onStopped(stopping);
     }
     return this;
   }
@@ -213,13 +215,13 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     lastHousekeepingMs = clock.nowMs();
     peer.tools().log().summarise();
     if (!config.swarm().access().membership().isOpen()) {
-      var unused = Thread.ofVirtual().name("kaiku-members").start(peer::lookForMembers);
+      var unused = Thread.ofVirtual().name("kaiku-members").start(peer::pollMembers);
     }
   }
 
   private void listen() {
     if (!stopping) {
-      onComplete(peer.hub.listen(), this::onBound);
+      onComplete(peer.swarmState.listen(), this::onBound);
     }
   }
 
@@ -253,7 +255,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     schedule(config.shutdown().deadline(), this::onShutdownTimeout);
     schedule(config.shutdown().flush(), this::awaitReceipt);
     unflushed.add(INBOUND_SUBSTREAMS);
-    onComplete(peer.hub.stopAccepting(), failure -> onFlushed(INBOUND_SUBSTREAMS));
+    onComplete(peer.swarmState.stopAccepting(), failure -> onFlushed(INBOUND_SUBSTREAMS));
     peer.settings.modules().forEach(this::flush);
   }
 
@@ -279,14 +281,14 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
         log().info("peer {} is stopping without waiting any longer for {}", peer.id(), unflushed);
       }
       schedule(config.shutdown().receipt(), this::closeConnections);
-      onComplete(peer.hub.received(), failure -> closeConnections());
+      onComplete(peer.swarmState.awaitReceipt(), failure -> closeConnections());
     }
   }
 
   private void closeConnections() {
     if (!closing) {
       closing = true;
-      onComplete(peer.hub.closeAll(), failure -> finished = true);
+      onComplete(peer.swarmState.closeAll(), failure -> finished = true);
     }
   }
 

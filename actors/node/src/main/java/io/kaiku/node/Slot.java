@@ -3,32 +3,32 @@ package io.kaiku.node;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * The place of a child actor in its tree: what is told to it reaches the actor that holds the place
- * now, also when that is a successor. Thread-safe.
+ * A stable reference to an actor of a peer. It keeps working when the actor is replaced by a new
+ * one, which an {@link ActorRef} does not. Thread-safe.
  *
- * @param <X> what the actor is told
+ * @param <X> the actor's message type
  */
 public final class Slot<X> {
 
-  private volatile ActorRef<X> holder;
+  private volatile ActorRef<X> actor;
   private volatile boolean closed;
 
-  /** A place and its first holder. */
-  public Slot(ActorRef<X> first) {
-    this.holder = first;
+  /** Creates a reference that initially points to the given actor. */
+  public Slot(ActorRef<X> initial) {
+    this.actor = initial;
   }
 
-  /** Tells the holder; at most once, as every message between actors. */
+  /** Sends a message to the current actor, with at-most-once delivery. */
   public void tell(X message) {
-    holder.tell(message);
+    actor.tell(message);
   }
 
-  /** The holder of this moment, for asks. */
+  /** Returns the current actor, for use with the ask pattern. Do not keep the result. */
   public ActorRef<X> current() {
-    return holder;
+    return actor;
   }
 
-  /** Whether the peer has stopped, so that nobody holds the place any more. */
+  /** Returns whether the peer has stopped, so that messages are no longer delivered. */
   public boolean isClosed() {
     return closed;
   }
@@ -37,7 +37,7 @@ public final class Slot<X> {
     closed = true;
   }
 
-  void replace(ActorRef<X> successor) {
-    holder = successor;
+  void replace(ActorRef<X> replacement) {
+    actor = replacement;
   }
 }

@@ -8,14 +8,15 @@ import org.apache.pekko.dispatch.ExecutorServiceConfigurator;
 import org.apache.pekko.dispatch.ExecutorServiceFactory;
 
 /**
- * Virtual threads for the streams of users, which {@code kaiku-pekko.conf} names. Those of Pekko
- * need an option of the JVM, or complain.
+ * The Pekko executor that runs the application's streams on virtual threads, as configured in
+ * {@code kaiku-pekko.conf}. Pekko's own virtual-thread executor logs a warning unless the JVM has
+ * an extra option.
  */
 public final class StreamThreads extends ExecutorServiceConfigurator {
-  /** How all of them are called. */
+  /** The name of each thread. */
   public static final String NAME = "kaiku-stream";
 
-  /** Made by Pekko. */
+  /** Creates the configurator. Pekko calls this by reflection. */
   public StreamThreads(Config config, DispatcherPrerequisites prerequisites) {
     super(config, prerequisites);
   }

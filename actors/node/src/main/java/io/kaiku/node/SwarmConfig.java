@@ -4,6 +4,7 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import com.typesafe.config.Config;
 import io.kaiku.kernel.addr.IpPrefix;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.swarm.dial.DialConfig;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.LimitsConfig;
@@ -17,28 +18,28 @@ import java.lang.management.ManagementFactory;
 import java.util.List;
 
 /**
- * How the swarm of a peer behaves: the settings of the pure parts that it is made of.
+ * The settings below {@code kaiku.swarm}.
  *
- * @param dial of dials
- * @param connections how many connections are kept
- * @param access who may connect, and how many
- * @param peerstore how much is remembered of other peers
+ * @param dial the timeouts, concurrency limits and back-off of dials
+ * @param connections the watermarks for pruning connections
+ * @param access the resource limits, and the rules on which peers may connect
+ * @param peerstore the size limits and expiry times of the peerstore
  */
 public record SwarmConfig(
     DialConfig dial, PrunerConfig connections, Access access, PeerstoreConfig peerstore) {
 
   private static final String KEY = "kaiku.swarm.";
-  private static final long FILES_WHERE_UNKNOWN = 8_192;
+  private static final long DEFAULT_MAX_FILES = 8_192;
 
   /**
-   * Who may connect, and how many.
+   * The resource limits, and the rules on which peers may connect or be dialed.
    *
-   * @param limits hard limits
-   * @param membership who may join, as files say that may change
-   * @param denyPeers who may not
-   * @param allowPeers if not empty, only they may
-   * @param denyNetworks from where nobody may
-   * @param allowNetworks if not empty, only from there
+   * @param limits the hard limits on connections and substreams
+   * @param membership the pre-shared keys and the member list
+   * @param denyPeers the peers that are rejected
+   * @param allowPeers if not empty, all other peers are rejected
+   * @param denyNetworks the IP prefixes that are rejected
+   * @param allowNetworks if not empty, all other IP addresses are rejected
    */
   public record Access(
       LimitsConfig limits,
@@ -47,12 +48,12 @@ public record SwarmConfig(
       List<PeerId> allowPeers,
       List<IpPrefix> denyNetworks,
       List<IpPrefix> allowNetworks) {
-    /** Whether whoever reaches the peer may connect, unless it is denied. */
+    /** Returns whether peers need neither a key nor an entry in a list of PeerIds to connect. */
     public boolean isOpen() {
       return membership.isOpen() && allowPeers.isEmpty();
     }
 
-    /** Tells a gater of these lists. */
+    /** Adds the entries of the four lists to a gater. */
     public void teach(Gater gater) {
       denyPeers.forEach(gater::deny);
       allowPeers.forEach(gater::allow);
@@ -60,7 +61,7 @@ public record SwarmConfig(
       allowNetworks.forEach(gater::allow);
     }
 
-    /** Has it forget them. */
+    /** Removes the entries of the four lists from a gater. */
     public void unteach(Gater gater) {
       denyPeers.forEach(gater::undeny);
       allowPeers.forEach(gater::unallow);
@@ -69,7 +70,7 @@ public record SwarmConfig(
     }
   }
 
-  /** Reads {@code kaiku.swarm} . */
+  /** Parses {@code kaiku.swarm}, and reads the membership files. */
   static SwarmConfig parse(Config all) {
     Config swarm = all.getConfig("kaiku.swarm");
     LimitsConfig limits = limits(swarm.getConfig("limits"));
@@ -79,10 +80,10 @@ public record SwarmConfig(
         new Access(
             limits,
             Membership.read(all.getConfig("kaiku.node")),
-            PeerConfig.list(swarm, KEY, "gater.deny-peers", PeerId::parse),
-            PeerConfig.list(swarm, KEY, "gater.allow-peers", PeerId::parse),
-            PeerConfig.list(swarm, KEY, "gater.deny-networks", IpPrefix::parse),
-            PeerConfig.list(swarm, KEY, "gater.allow-networks", IpPrefix::parse)),
+            ConfigValues.list(swarm, KEY, "gater.deny-peers", PeerId::parse),
+            ConfigValues.list(swarm, KEY, "gater.allow-peers", PeerId::parse),
+            ConfigValues.list(swarm, KEY, "gater.deny-networks", IpPrefix::parse),
+            ConfigValues.list(swarm, KEY, "gater.allow-networks", IpPrefix::parse)),
         peerstore(swarm));
   }
 
@@ -107,8 +108,8 @@ public record SwarmConfig(
   }
 
   private static PrunerConfig pruner(Config connections, LimitsConfig limits) {
-    int most = limits.of(ScopeKind.SYSTEM).connections().total();
-    int high = autoOr(connections, "high", PrunerConfig.highFor(most));
+    int maxConnections = limits.of(ScopeKind.SYSTEM).connections().total();
+    int high = autoOr(connections, "high", PrunerConfig.highFor(maxConnections));
     return new PrunerConfig(
         autoOr(connections, "low", PrunerConfig.lowFor(high)),
         high,
@@ -120,12 +121,14 @@ public record SwarmConfig(
     return config.getString(key).equals("auto") ? auto : config.getInt(key);
   }
 
-  /** What is set replaces what follows from the size of the process. */
+  /**
+   * Returns limits that are scaled to the heap and the file descriptors, with configured overrides.
+   */
   private static LimitsConfig limits(Config limits) {
     long files =
         ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
             ? unix.getMaxFileDescriptorCount()
-            : FILES_WHERE_UNKNOWN;
+            : DEFAULT_MAX_FILES;
     LimitsConfig config = LimitsConfig.scaled(Runtime.getRuntime().maxMemory(), files);
     for (ScopeKind kind : ScopeKind.values()) {
       ScopeLimit base = config.of(kind);
@@ -133,13 +136,13 @@ public record SwarmConfig(
       Counts streams = counts(limits, kind.key() + ".streams.", base.streams());
       config = config.with(kind, new ScopeLimit(connections, streams));
     }
-    // One address has at most half of the places unless told, so that nobody takes all of them.
+    // By default one address gets at most half of the inbound slots, so it cannot take them all.
     int half = Math.max(1, config.of(ScopeKind.SYSTEM).connections().inbound() / 2);
     return config.with(
         new PrefixLimitsConfig(
             autoOr(limits, "prefix.connections", half),
             limits.getDouble("prefix.per-second"),
-            PeerConfig.list(limits, LimitsConfig.KEY, "prefix.free", IpPrefix::parse)));
+            ConfigValues.list(limits, LimitsConfig.KEY, "prefix.free", IpPrefix::parse)));
   }
 
   private static Counts counts(Config limits, String scope, Counts base) {
@@ -163,7 +166,7 @@ public record SwarmConfig(
             peerstore.getInt("per-peer.max-address-bytes"),
             peerstore.getInt("per-peer.max-protocols"),
             peerstore.getInt("per-peer.max-text-length"),
-            TransportConfigParser.bytes(swarm, KEY, "peerstore.per-peer.max-bytes")),
+            ConfigValues.bytes(swarm, KEY, "peerstore.per-peer.max-bytes")),
         new PeerstoreConfig.Ttls(
             peerstore.getDuration("ttl.unsigned"),
             peerstore.getDuration("ttl.claimed"),

@@ -11,31 +11,33 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Makes the transports of a peer, which then belong to it and are closed with it; names are looked
- * up for many.
+ * Creates the transports of a peer. The peer owns the transports and closes them when it stops. It
+ * does not close the name resolver, which several peers may share.
  */
 @FunctionalInterface
 public interface TransportFactory {
 
   /**
-   * Makes them.
+   * Creates a set of transports. Called when a peer starts, and again whenever a module needs
+   * separate transports.
    *
-   * @param network that the peer says it belongs to; empty: none
-   * @param keys of the private network that it belongs to, as they are now; none: it belongs to
-   *     none
+   * @param network the network name to send in handshakes, or empty for none
+   * @param keys supplies the current pre-shared keys of the private network, or an empty list if
+   *     the network is not private
    */
   Transports create(Identity identity, String network, Supplier<List<NetworkKey>> keys);
 
   /**
-   * What makes connections by way of relays for a peer; empty if it can have none.
+   * Returns the service that upgrades relay circuits to connections, or empty if relayed
+   * connections are not supported.
    *
-   * @param network that the peer says it belongs to; empty: none
+   * @param network the network name to send in handshakes, or empty for none
    */
   default Optional<Circuits> circuits(Identity identity, String network) {
     return Optional.empty();
   }
 
-  /** The memory that connections hold, and may hold; empty if nobody counts it. */
+  /** Returns the usage and the limit of connection buffers, or empty if they are not tracked. */
   default Optional<Limits.Use> memory() {
     return Optional.empty();
   }
@@ -43,11 +45,11 @@ public interface TransportFactory {
   /**
    * The transports of a peer.
    *
-   * @param all in the order in which they are asked whether they understand an address
-   * @param names looks names up
+   * @param all the transports; the first one that supports an address is used for it
+   * @param names the resolver for DNS multiaddrs
    */
   record Transports(List<Transport> all, NameResolver names) {
-    /** Keeps an immutable list. */
+    /** Copies the list. */
     public Transports {
       all = List.copyOf(all);
     }

@@ -1,5 +1,6 @@
 /**
- * The supervision tree of a peer: connection and protocol shells, metrics, configuration.
+ * Starts, configures and supervises a peer. {@link io.kaiku.node.PeerSettings} describes a peer,
+ * and {@link io.kaiku.node.PeerHandle} gives access to one that is running.
  *
  * <p><b>Partly API:</b> {@code AnchoredClock}, {@code Membership}, {@code PeerConfig}, {@code
  * PeerHandle}, {@code PeerSettings}, {@code Slot}, {@code SwarmConfig}, {@code TransportFactory}.

@@ -69,11 +69,11 @@ class MembershipTest {
 
     write("keys", NEW.encoded() + OLD.encoded());
     write("members", BOB.toString());
-    assertThat(membership.look()).isTrue();
+    assertThat(membership.poll()).isTrue();
     assertThat(membership.keys()).containsExactly(OLD);
     membership.check(ALICE);
 
-    membership.look();
+    membership.poll();
     assertThat(membership.keys()).containsExactly(NEW, OLD);
     membership.check(BOB);
     assertThatThrownBy(() -> membership.check(ALICE)).isInstanceOf(RefusedException.class);
@@ -85,13 +85,13 @@ class MembershipTest {
 
     for (String text : List.of("", "# nobody", "12D3KooWnonsense")) {
       write("members", text);
-      membership.look();
-      membership.look();
+      membership.poll();
+      membership.poll();
       assertThatThrownBy(membership::reload).isInstanceOf(UnusableFileException.class);
       membership.check(ALICE);
     }
     Files.delete(folder.resolve("members"));
-    membership.look();
+    membership.poll();
     membership.check(ALICE);
 
     write("members", BOB.toString());

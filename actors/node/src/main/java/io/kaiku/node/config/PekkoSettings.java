@@ -3,7 +3,7 @@ package io.kaiku.node.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 
-/** The settings of an ActorSystem that Kaiku makes for itself. */
+/** The settings of an ActorSystem that Kaiku creates for itself. */
 public final class PekkoSettings {
 
   /**

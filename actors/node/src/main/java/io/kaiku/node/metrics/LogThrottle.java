@@ -1,21 +1,24 @@
 package io.kaiku.node.metrics;
 
-/** Lets the first of many like complaints into a log, then one a minute. Thread-safe. */
+/** Limits a recurring log message to its first occurrence and then one per minute. Thread-safe. */
 public final class LogThrottle {
   private static final long INTERVAL_MS = 60_000;
 
   private long count;
   private long nextMs = Long.MIN_VALUE;
 
-  /** How many have come since the last that was told, if it is time to tell; else 0. */
-  public synchronized long record(long more, long nowMs) {
-    count += more;
+  /**
+   * Records occurrences. Returns their number since the last log line if a new line is due, and 0
+   * otherwise.
+   */
+  public synchronized long record(long occurrences, long nowMs) {
+    count += occurrences;
     if (nextMs != Long.MIN_VALUE && nowMs - nextMs < 0) {
       return 0;
     }
-    long told = count;
+    long total = count;
     count = 0;
     nextMs = nowMs + INTERVAL_MS;
-    return told;
+    return total;
   }
 }

@@ -7,24 +7,24 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Counts every In and Out of a machine by what it is and by what it carries, such as {@code
- * in.received.Rpc} and {@code out.emit.Delivered}.
+ * An observer that counts the inputs and effects of a machine by their kind and payload type, such
+ * as {@code in.received.Rpc} and {@code out.emit.Delivered}.
  *
- * @param <C> the machine's commands
- * @param <M> the machine's messages
- * @param <T> the machine's timers
- * @param <E> the machine's events
+ * @param <C> the machine's command type
+ * @param <M> the machine's message type
+ * @param <T> the machine's timer type
+ * @param <E> the machine's event type
  */
 public final class MachineMetrics<C, M, T, E> implements Observer<C, M, T, E> {
 
   private final Counters counters;
 
-  /** Nothing is concatenated twice. */
+  /** Caches the counter names, to avoid a string concatenation for each event. */
   private final Map<Name, String> names = new HashMap<>();
 
   private record Name(String kind, Class<?> type) {}
 
-  /** Creates a fold into these counters. */
+  /** Creates an observer that adds to the given counters. */
   public MachineMetrics(Counters counters) {
     this.counters = counters;
   }
@@ -39,8 +39,8 @@ public final class MachineMetrics<C, M, T, E> implements Observer<C, M, T, E> {
           case In.PeerUp<C, M, T> up -> "in.peer_up";
           case In.PeerDown<C, M, T> down -> "in.peer_down";
           case In.Unreachable<C, M, T> unreachable -> "in.unreachable";
-          case In.Asked<C, M, T>(var from, long exchange, M question) -> name("in.asked", question);
-          case In.Answered<C, M, T>(long exchange, M answer) -> name("in.answered", answer);
+          case In.Asked<C, M, T>(var from, long requestId, M request) -> name("in.asked", request);
+          case In.Answered<C, M, T>(long requestId, M response) -> name("in.answered", response);
           case In.Failed<C, M, T> failed -> "in.failed";
         });
     for (Out<M, T, E> effect : effects) {
@@ -50,16 +50,17 @@ public final class MachineMetrics<C, M, T, E> implements Observer<C, M, T, E> {
             case Out.After<M, T, E>(long delayMs, T timer) -> name("out.after", timer);
             case Out.Emit<M, T, E>(E event) -> name("out.emit", event);
             case Out.Dial<M, T, E> dial -> "out.dial";
-            case Out.Ask<M, T, E>(var to, long exchange, M question) -> name("out.ask", question);
-            case Out.Reply<M, T, E>(long exchange, M answer) -> name("out.reply", answer);
+            case Out.Ask<M, T, E>(var to, long requestId, M request) -> name("out.ask", request);
+            case Out.Reply<M, T, E>(long requestId, M response) -> name("out.reply", response);
             case Out.Drop<M, T, E>(var peer, var reason) ->
                 "out.drop." + MetricNames.errorCodeTag(reason.code());
           });
     }
   }
 
-  private String name(String kind, Object what) {
+  private String name(String kind, Object payload) {
     return names.computeIfAbsent(
-        new Name(kind, what.getClass()), name -> name.kind() + "." + name.type().getSimpleName());
+        new Name(kind, payload.getClass()),
+        name -> name.kind() + "." + name.type().getSimpleName());
   }
 }

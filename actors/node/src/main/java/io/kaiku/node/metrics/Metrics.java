@@ -27,95 +27,101 @@ import scala.Option;
 import scala.collection.concurrent.TrieMap;
 
 /**
- * Makes the counters and gauges of {@link MetricNames}: in Kamon if it is on the class path, else
- * such as do nothing. Every tag value is encoded by {@link TagValues}.
+ * Creates the instruments of {@link MetricNames}. They are backed by Kamon if it is on the class
+ * path, and do nothing otherwise. Every tag value is encoded by {@link TagValues}.
  */
 public final class Metrics {
-  private static final int SHORT_ID = 8;
+  private static final int PEER_TAG_LENGTH = 8;
   private static final boolean KAMON = isOnClassPath("kamon.Kamon");
 
   private Metrics() {}
 
   /**
-   * Counters of one module of one peer.
+   * Returns the event counters of one module of one peer.
    *
-   * @param peer a short name of the local peer
+   * @param peer the {@link #peerTag} of the local peer
    */
   public static Counters events(String peer, String module) {
     return KAMON
-        ? InKamon.events(MetricNames.EVENTS, Map.of("peer", peer, "module", module))
+        ? KamonMetrics.events(MetricNames.EVENTS, Map.of("peer", peer, "module", module))
         : Counters.none();
   }
 
-  /** Counters of what remote peers did wrong below identity. */
+  /** Returns the counters of transport-level errors that remote peers cause. */
   public static Counters incidents() {
-    return KAMON ? InKamon.events(MetricNames.INCIDENTS, Map.of()) : Counters.none();
+    return KAMON ? KamonMetrics.events(MetricNames.INCIDENTS, Map.of()) : Counters.none();
   }
 
   /**
-   * Counters of bytes, each named by its value of a tag; those beyond a few dozen count as {@code
-   * other}.
+   * Returns byte counters whose names become the values of a tag. Names beyond the first 32 are
+   * counted as {@code other}.
    */
   public static Counters bytesBy(String tag, String name, Map<String, String> tags) {
-    return KAMON ? InKamon.bytesBy(tag, name, tags) : Counters.none();
+    return KAMON ? KamonMetrics.bytesBy(tag, name, tags) : Counters.none();
   }
 
-  /** The same for plain counts. */
+  /** Like {@link #bytesBy}, for counts without a unit. */
   public static Counters countsBy(String tag, String name, Map<String, String> tags) {
-    return KAMON ? InKamon.countsBy(tag, name, tags) : Counters.none();
+    return KAMON ? KamonMetrics.countsBy(tag, name, tags) : Counters.none();
   }
 
-  /** Takes times in nanoseconds, for a histogram. */
+  /** Returns a histogram that records durations in nanoseconds. */
   public static LongConsumer timer(String name, Map<String, String> tags) {
-    return KAMON ? InKamon.timer(name, tags) : nanos -> {};
+    return KAMON ? KamonMetrics.timer(name, tags) : nanos -> {};
   }
 
-  /** A short name of a peer, for the tag {@code peer}. */
+  /** Returns the value of the tag {@code peer}: the last characters of a PeerId. */
   public static String peerTag(PeerId peer) {
     String id = peer.toString();
-    return id.substring(id.length() - SHORT_ID);
+    return id.substring(id.length() - PEER_TAG_LENGTH);
   }
 
-  /** Counts what a number grows by, looked at each second, until what is returned is run. */
+  /**
+   * Registers a counter that follows a growing total, sampled each second. The returned action
+   * removes it.
+   */
   public static Runnable sampledCounter(
       String name, Map<String, String> tags, LongSupplier number) {
-    return KAMON ? InKamon.growth(name, MeasurementUnit.none(), tags, number) : () -> {};
+    return KAMON
+        ? KamonMetrics.sampledCounter(name, MeasurementUnit.none(), tags, number)
+        : () -> {};
   }
 
-  /** The same for a number of bytes. */
+  /** Like {@link #sampledCounter}, for a number of bytes. */
   public static Runnable sampledCounterOfBytes(
       String name, Map<String, String> tags, LongSupplier bytes) {
     return KAMON
-        ? InKamon.growth(name, MeasurementUnit.information().bytes(), tags, bytes)
+        ? KamonMetrics.sampledCounter(name, MeasurementUnit.information().bytes(), tags, bytes)
         : () -> {};
   }
 
   /**
-   * Takes numbers of seconds, each of which is shown under its own value of a tag, until it is
-   * missing; only the first 32 distinct values of the tag are ever shown.
+   * Returns a set of gauges in seconds. Each call of the result sets one gauge per map entry, with
+   * the key as the value of {@code tag}, and removes the gauges of missing keys. Only the first 32
+   * distinct keys ever get a gauge.
    */
   public static Consumer<Map<String, Double>> gaugesOfSeconds(
       String name, Map<String, String> tags, String tag) {
     return KAMON
-        ? InKamon.gauges(name, MeasurementUnit.time().seconds(), tags, tag)
+        ? KamonMetrics.gauges(name, MeasurementUnit.time().seconds(), tags, tag)
         : numbers -> {};
   }
 
-  /** The same for plain numbers. */
+  /** Like {@link #gaugesOfSeconds}, for numbers without a unit. */
   public static Consumer<Map<String, Double>> gauges(
       String name, Map<String, String> tags, String tag) {
-    return KAMON ? InKamon.gauges(name, MeasurementUnit.none(), tags, tag) : numbers -> {};
+    return KAMON ? KamonMetrics.gauges(name, MeasurementUnit.none(), tags, tag) : numbers -> {};
   }
 
-  /** Shows a number, as it is each second, until what is returned is run. */
+  /** Registers a gauge that is sampled each second. The returned action removes it. */
   public static Runnable gauge(String name, Map<String, String> tags, LongSupplier number) {
-    return KAMON ? InKamon.gauge(name, MeasurementUnit.none(), tags, number) : () -> {};
+    return KAMON ? KamonMetrics.gauge(name, MeasurementUnit.none(), tags, number) : () -> {};
   }
 
-  /** The same for a number of bytes. */
+  /** Like {@link #gauge}, for a number of bytes. */
   public static Runnable gaugeOfBytes(String name, Map<String, String> tags, LongSupplier bytes) {
     return KAMON
-        ? InKamon.gauge(name, MeasurementUnit.information().bytes(), tags, bytes)
+        ? KamonMetrics.gauge(name, MeasurementUnit.information().bytes(), tags, bytes)
         : () -> {};
   }
 
@@ -128,42 +134,46 @@ public final class Metrics {
     }
   }
 
-  /** Counters of one metric, by a tag. Of its values there are so many, then {@code other}. */
-  private static final class InKamon implements Counters {
+  /**
+   * All code that needs Kamon at run time. An instance is the counters of one metric, distinguished
+   * by a tag with a bounded number of values.
+   */
+  private static final class KamonMetrics implements Counters {
     private static final int MAX_NAMES = 2_000;
     private static final int MAX_VALUES = 32;
     private static final Duration SAMPLING = Duration.ofSeconds(1);
 
-    /** Removes what a metric has with some tags. */
+    /** Deletes an instrument from its metric by its tags; null if this version of Kamon differs. */
     private static final @Nullable MethodHandle REMOVE = findRemove();
 
-    private static volatile @Nullable Reported reported;
+    private static volatile @Nullable ReporterCheck reporterCheck;
 
     private final Metric.Counter metric;
     private final TagSet tags;
     private final String tag;
-    private final int most;
+    private final int maxValues;
     private final Map<String, Counter> counters = new ConcurrentHashMap<>();
     private volatile boolean removed;
 
-    private InKamon(Metric.Counter metric, Map<String, String> tags, String tag, int most) {
+    private KamonMetrics(
+        Metric.Counter metric, Map<String, String> tags, String tag, int maxValues) {
       this.metric = metric;
       this.tags = tagSet(tags);
       this.tag = tag;
-      this.most = most;
+      this.maxValues = maxValues;
     }
 
     static Counters events(String name, Map<String, String> tags) {
-      return new InKamon(Kamon.counter(name), tags, "event", MAX_NAMES);
+      return new KamonMetrics(Kamon.counter(name), tags, "event", MAX_NAMES);
     }
 
     static Counters bytesBy(String tag, String name, Map<String, String> tags) {
       var metric = Kamon.counter(name, MeasurementUnit.information().bytes());
-      return new InKamon(metric, tags, tag, MAX_VALUES);
+      return new KamonMetrics(metric, tags, tag, MAX_VALUES);
     }
 
     static Counters countsBy(String tag, String name, Map<String, String> tags) {
-      return new InKamon(Kamon.counter(name), tags, tag, MAX_VALUES);
+      return new KamonMetrics(Kamon.counter(name), tags, tag, MAX_VALUES);
     }
 
     @Override
@@ -173,18 +183,19 @@ public final class Metrics {
         return;
       }
       if (known == null) {
-        known = counters.computeIfAbsent(counters.size() < most ? name : "other", this::register);
+        known =
+            counters.computeIfAbsent(counters.size() < maxValues ? name : "other", this::register);
       }
       known.increment(times);
       if (removed) {
-        forget(known);
+        unregister(known);
       }
     }
 
     @Override
     public void remove() {
       removed = true;
-      counters.values().forEach(InKamon::forget);
+      counters.values().forEach(KamonMetrics::unregister);
       counters.clear();
     }
 
@@ -195,25 +206,25 @@ public final class Metrics {
     static Runnable gauge(
         String name, MeasurementUnit unit, Map<String, String> tags, LongSupplier number) {
       Gauge gauge = Kamon.gauge(name, unit).withTags(tagSet(tags));
-      Consumer<Gauge> sample = shown -> shown.update((double) number.getAsLong());
+      Consumer<Gauge> sample = registered -> registered.update((double) number.getAsLong());
       sample.accept(gauge);
       var unused = gauge.autoUpdate(sample, SAMPLING);
-      return () -> forget(gauge);
+      return () -> unregister(gauge);
     }
 
-    static Runnable growth(
+    static Runnable sampledCounter(
         String name, MeasurementUnit unit, Map<String, String> tags, LongSupplier number) {
       Counter counter = Kamon.counter(name, unit).withTags(tagSet(tags));
       AtomicLong counted = new AtomicLong();
       var unused =
           counter.autoUpdate(
-              shown -> {
+              registered -> {
                 long now = number.getAsLong();
                 long before = counted.getAndAccumulate(now, Math::max);
-                shown.increment(Math.max(0, now - before));
+                registered.increment(Math.max(0, now - before));
               },
               SAMPLING);
-      return () -> forget(counter);
+      return () -> unregister(counter);
     }
 
     static LongConsumer timer(String name, Map<String, String> tags) {
@@ -222,37 +233,38 @@ public final class Metrics {
 
     static Consumer<Map<String, Double>> gauges(
         String name, MeasurementUnit unit, Map<String, String> tags, String tag) {
-      Map<String, Gauge> shown = new ConcurrentHashMap<>();
+      Map<String, Gauge> registered = new ConcurrentHashMap<>();
       // Reporters keep a series after its gauge is removed, so the limit counts removed ones too.
       Set<String> admitted = ConcurrentHashMap.newKeySet();
       Function<String, Gauge> add =
           value ->
               Kamon.gauge(name, unit).withTags(tagSet(tags).withTag(tag, TagValues.encode(value)));
       return numbers -> {
-        for (String value : List.copyOf(shown.keySet())) {
-          Gauge gauge = numbers.containsKey(value) ? null : shown.remove(value);
+        for (String value : List.copyOf(registered.keySet())) {
+          Gauge gauge = numbers.containsKey(value) ? null : registered.remove(value);
           if (gauge != null) {
-            forget(gauge);
+            unregister(gauge);
           }
         }
         numbers.forEach(
             (value, number) -> {
               if (admitted.contains(value)
                   || (admitted.size() < MAX_VALUES && admitted.add(value))) {
-                shown.computeIfAbsent(value, add).update(number);
+                registered.computeIfAbsent(value, add).update(number);
               }
             });
       };
     }
 
     /**
-     * Kamon forgets what was removed, and whatever that refers to, when it has been reported once
-     * more: without a reporter never, so then it is done here. Another version of Kamon may keep
-     * it.
+     * Removes an instrument. Kamon releases it, and everything it refers to, only at the next
+     * snapshot, which never comes without a reporter. In that case this method deletes it through
+     * reflection. Kamon's only public alternative is a snapshot that resets all other instruments
+     * of the metric.
      */
-    private static void forget(Instrument<?, ?> instrument) {
+    private static void unregister(Instrument<?, ?> instrument) {
       instrument.remove();
-      if (REMOVE != null && !isReported()) {
+      if (REMOVE != null && !hasReporter()) {
         try {
           REMOVE.invoke(instrument.metric(), instrument.tags());
         } catch (Throwable e) {
@@ -277,19 +289,22 @@ public final class Metrics {
       }
     }
 
-    /** Looks once a second, because Kamon reads its configuration to tell. */
-    private static boolean isReported() {
+    /**
+     * Returns whether a reporter is running. Cached for a second, because the check makes Kamon
+     * read its configuration.
+     */
+    private static boolean hasReporter() {
       long now = System.nanoTime();
-      Reported last = reported;
+      ReporterCheck last = reporterCheck;
       if (last == null || now - last.atNanos > SAMPLING.toNanos()) {
-        boolean is = Kamon.status().moduleRegistry().modules().exists(Status.Module::started);
-        last = new Reported(is, now);
-        reported = last;
+        boolean running = Kamon.status().moduleRegistry().modules().exists(Status.Module::started);
+        last = new ReporterCheck(running, now);
+        reporterCheck = last;
       }
-      return last.is;
+      return last.running;
     }
 
-    private record Reported(boolean is, long atNanos) {}
+    private record ReporterCheck(boolean running, long atNanos) {}
 
     private static TagSet tagSet(Map<String, String> tags) {
       var set = TagSet.builder();

@@ -14,10 +14,12 @@ import org.slf4j.Logger;
 import org.slf4j.event.Level;
 
 /**
- * Log lines that a remote peer can cause: at most one per class, peer and minute, with the number
- * of those left out; and for all peers together at most a burst per minute. Each class has a few
- * reserved lines, so a flood of one class cannot hide another, and suppressed events are always
- * counted in a later line. Thread-safe, bounded.
+ * A log for events that remote peers can cause, which they therefore must not be able to flood.
+ *
+ * <p>It writes at most one line per minute for each event name and peer, and 200 lines per minute
+ * in total. Beyond that total, each event name still has 10 lines, so a flood of one event cannot
+ * hide another. Suppressed events are always counted in a later line. Details are truncated to 512
+ * characters, and control characters are replaced. Thread-safe, with bounded memory.
  */
 public final class RateLimitedLog {
 
@@ -26,16 +28,16 @@ public final class RateLimitedLog {
   private static final int MAX_LINES_PER_INTERVAL = 200;
   private static final int RESERVED_LINES_PER_CLASS = 10;
 
-  private record Key(String what, Object who, String kind, Level level) {}
+  private record Key(String event, Object source, String sourceKind, Level level) {}
 
   private static final class Line {
     long writtenAtMs;
-    long leftOut;
-    Supplier<@Nullable String> last;
+    long suppressed;
+    Supplier<@Nullable String> lastDetail;
 
-    Line(long writtenAtMs, Supplier<@Nullable String> last) {
+    Line(long writtenAtMs, Supplier<@Nullable String> lastDetail) {
       this.writtenAtMs = writtenAtMs;
-      this.last = last;
+      this.lastDetail = lastDetail;
     }
   }
 
@@ -49,7 +51,7 @@ public final class RateLimitedLog {
     long suppressedSinceMs;
   }
 
-  private record EventClass(String what, Level level) {}
+  private record EventClass(String event, Level level) {}
 
   private final Logger logger;
   private final AnchoredClock clock;
@@ -69,50 +71,58 @@ public final class RateLimitedLog {
   }
 
   /**
-   * Notes something that a remote peer did, for those who look closer.
+   * Logs an event that a peer has caused, at level INFO.
    *
-   * @param what its class, such as {@code link.malformed}; from code, never from the network
-   * @param detail one sentence, only asked for when a line is written
+   * @param event the event name, such as {@code link.malformed}; a constant, never text from the
+   *     network
+   * @param detail supplies one sentence; called only if a line is written, possibly later and on
+   *     another thread
    */
-  public void note(String what, PeerId peer, Supplier<@Nullable String> detail) {
-    note(new Key(what, peer, "peer", Level.INFO), detail);
+  public void note(String event, PeerId peer, Supplier<@Nullable String> detail) {
+    note(new Key(event, peer, "peer", Level.INFO), detail);
   }
 
   /**
-   * Notes something that came from an address, before it was known who is there; an IP address
-   * counts as one peer.
+   * Logs an event from a peer whose PeerId is not known yet, at level INFO. The rate limit applies
+   * per IP address.
    */
-  public void note(String what, Multiaddr remote, Supplier<@Nullable String> detail) {
-    note(keyOf(what, remote, Level.INFO), detail);
+  public void note(String event, Multiaddr remote, Supplier<@Nullable String> detail) {
+    note(keyOf(event, remote, Level.INFO), detail);
   }
 
-  /** Says what users miss, with the remedy: that a peer is refused, or too slow. */
-  public void warn(String what, PeerId peer, Supplier<@Nullable String> detail) {
-    note(new Key(what, peer, "peer", Level.WARN), detail);
+  /**
+   * Logs an event that affects the application, such as a rejected or slow peer, at level WARN. The
+   * detail should name the remedy.
+   */
+  public void warn(String event, PeerId peer, Supplier<@Nullable String> detail) {
+    note(new Key(event, peer, "peer", Level.WARN), detail);
   }
 
-  /** The same of an address. */
-  public void warn(String what, Multiaddr remote, Supplier<@Nullable String> detail) {
-    note(keyOf(what, remote, Level.WARN), detail);
+  /** Logs an event from a peer whose PeerId is not known yet, at level WARN. */
+  public void warn(String event, Multiaddr remote, Supplier<@Nullable String> detail) {
+    note(keyOf(event, remote, Level.WARN), detail);
   }
 
-  private static Key keyOf(String what, Multiaddr remote, Level level) {
-    return new Key(what, remote.ip().<Object>map(ip -> ip).orElse(remote), "address", level);
+  private static Key keyOf(String event, Multiaddr remote, Level level) {
+    return new Key(event, remote.ip().<Object>map(ip -> ip).orElse(remote), "address", level);
   }
 
-  /** Writes what was left out and no later line has told; to be called every few seconds. */
+  /**
+   * Logs the suppressed events that no later line has reported. The peer calls this every few
+   * seconds.
+   */
   public void summarise() {
     List<Runnable> all = new ArrayList<>();
     synchronized (this) {
       long nowMs = clock.nowMs();
       entries.forEach(
           (key, line) -> {
-            if (line.leftOut > 0 && nowMs - line.writtenAtMs >= INTERVAL_MS) {
-              var last = line.last;
-              long before = line.leftOut - 1;
+            if (line.suppressed > 0 && nowMs - line.writtenAtMs >= INTERVAL_MS) {
+              var last = line.lastDetail;
+              long before = line.suppressed - 1;
               all.add(() -> write(key, last, before));
               line.writtenAtMs = nowMs;
-              line.leftOut = 0;
+              line.suppressed = 0;
             }
           });
       classes.forEach(
@@ -128,32 +138,34 @@ public final class RateLimitedLog {
   }
 
   private void note(Key key, Supplier<@Nullable String> detail) {
-    long leftOut = logger.isEnabledForLevel(key.level) ? admit(key, detail) : -1;
-    if (leftOut >= 0) {
-      write(key, detail, leftOut);
+    long suppressed = logger.isEnabledForLevel(key.level) ? admit(key, detail) : -1;
+    if (suppressed >= 0) {
+      write(key, detail, suppressed);
     }
   }
 
-  /** Writes one event, and how many before it were left out. */
-  private void write(Key key, Supplier<@Nullable String> detail, long leftOut) {
-    String who = key.who instanceof InetAddress ip ? ip.getHostAddress() : "" + key.who;
-    String text = printable(detail.get());
-    String more = leftOut == 0 ? "" : " (and " + leftOut + " more like this)";
+  /** Writes one event, with the number of suppressed events before it. */
+  private void write(Key key, Supplier<@Nullable String> detail, long suppressed) {
+    String source = key.source instanceof InetAddress ip ? ip.getHostAddress() : "" + key.source;
+    String text = sanitize(detail.get());
+    String more = suppressed == 0 ? "" : " (and " + suppressed + " more like this)";
     logger
         .atLevel(key.level)
-        .addKeyValue("event", key.what)
-        .addKeyValue(key.kind, key.who)
-        .log("{}{}{}", text.contains(who) ? "" : who + ": ", text, more);
+        .addKeyValue("event", key.event)
+        .addKeyValue(key.sourceKind, key.source)
+        .log("{}{}{}", text.contains(source) ? "" : source + ": ", text, more);
   }
 
   private void writeSuppressed(EventClass eventClass, long count) {
     logger
         .atLevel(eventClass.level)
-        .addKeyValue("event", eventClass.what)
-        .log("{} {} events were not logged because of the rate limit", count, eventClass.what);
+        .addKeyValue("event", eventClass.event)
+        .log("{} {} events were not logged because of the rate limit", count, eventClass.event);
   }
 
-  /** How many before it were left out, or -1 if this one is, too. */
+  /**
+   * Returns the number of suppressed events before this one, or -1 if this one is suppressed too.
+   */
   private synchronized long admit(Key key, Supplier<@Nullable String> detail) {
     long nowMs = clock.nowMs();
     if (nowMs - intervalStartMs >= INTERVAL_MS) {
@@ -167,8 +179,8 @@ public final class RateLimitedLog {
         linesInInterval >= MAX_LINES_PER_INTERVAL
             && totals.linesInInterval >= RESERVED_LINES_PER_CLASS;
     if (entry != null && (overBudget || nowMs - entry.writtenAtMs < INTERVAL_MS)) {
-      entry.leftOut++;
-      entry.last = detail;
+      entry.suppressed++;
+      entry.lastDetail = detail;
       return -1;
     }
     if (overBudget) {
@@ -180,13 +192,13 @@ public final class RateLimitedLog {
     entries.put(key, new Line(nowMs, detail));
     if (entries.size() > MAX_ENTRIES) {
       Map.Entry<Key, Line> eldest = entries.pollFirstEntry();
-      countSuppressed(eldest.getKey(), eldest.getValue().leftOut, nowMs);
+      countSuppressed(eldest.getKey(), eldest.getValue().suppressed, nowMs);
     }
-    return entry == null ? 0 : entry.leftOut;
+    return entry == null ? 0 : entry.suppressed;
   }
 
   private Totals totalsOf(Key key) {
-    return classes.computeIfAbsent(new EventClass(key.what, key.level), first -> new Totals());
+    return classes.computeIfAbsent(new EventClass(key.event, key.level), first -> new Totals());
   }
 
   private void countSuppressed(Key key, long count, long nowMs) {
@@ -197,19 +209,21 @@ public final class RateLimitedLog {
     totals.suppressed += count;
   }
 
-  /** Remote text must not forge lines. */
-  private static String printable(@Nullable String given) {
+  /**
+   * Truncates text and replaces unsafe characters, so that a remote peer cannot forge log lines.
+   */
+  private static String sanitize(@Nullable String given) {
     String text = String.valueOf(given);
     StringBuilder out = new StringBuilder(Math.min(text.length(), 512));
     for (int i = 0; i < text.length() && i < 512; i++) {
       char c = text.charAt(i);
-      out.append(changesLines(c) ? '\ufffd' : c);
+      out.append(isUnsafe(c) ? '\ufffd' : c);
     }
     return out.toString();
   }
 
-  /** Begins another line, or turns the direction of what stands around it. */
-  private static boolean changesLines(char c) {
+  /** Returns whether a character can start a new line or change the text direction. */
+  private static boolean isUnsafe(char c) {
     return switch (Character.getType(c)) {
       case Character.CONTROL,
           Character.FORMAT,

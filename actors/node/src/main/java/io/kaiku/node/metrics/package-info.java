@@ -1,6 +1,6 @@
 /**
- * Figures and log lines about a peer. Metrics are a fold over what machines take in and give out,
- * and counters by name for everything that was refused, dropped or violated; {@link
+ * The metrics and the rate-limited log of a peer. Event counters record the inputs and effects of
+ * each machine, and every rejection, drop and protocol violation. {@link
  * io.kaiku.node.metrics.MetricNames} lists them all.
  *
  * <p><b>Partly API:</b> {@code Counters}, {@code RateLimitedLog}. All other types are internal.

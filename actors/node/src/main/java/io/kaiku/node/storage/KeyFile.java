@@ -26,13 +26,13 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * The file that keeps the private key of a peer, readable by its owner only.
+ * A file that holds the private key of a peer and is readable only by its owner.
  *
- * <p>A key that others can read is refused, as OpenSSH does it: whoever has read it is this peer
- * for everybody else. Where the file system has no owners the check is left out. The group may read
- * a key that root has provisioned, as Kubernetes does with a Secret.
+ * <p>As in OpenSSH, a key that other users can read is rejected, because they could impersonate the
+ * peer. The check is skipped on file systems without POSIX permissions. The group may read a key
+ * that root has provisioned, as Kubernetes does with a Secret.
  *
- * <p>Keys from OpenSSL and OpenSSH are read as they are; see {@link KeyFiles#decode}.
+ * <p>Keys in the formats of OpenSSL and OpenSSH can be read too; see {@link KeyFiles#decode}.
  */
 public final class KeyFile {
 
@@ -50,12 +50,14 @@ public final class KeyFile {
     this.password = password;
   }
 
-  /** A plain key file, the protobuf form that other libp2p implementations read. */
+  /**
+   * Returns an unencrypted key file, in the protobuf format that other libp2p implementations read.
+   */
   public static KeyFile plain(Path path) {
     return new KeyFile(path, Optional.empty());
   }
 
-  /** A key file encrypted with a password; it also reads a plain one. */
+  /** Returns a key file that is encrypted with a password. It can also load an unencrypted key. */
   public static KeyFile encrypted(Path path, char[] password) {
     return new KeyFile(path, Optional.of(password.clone()));
   }
@@ -64,27 +66,26 @@ public final class KeyFile {
    * Reads the key.
    *
    * @throws NoSuchFileException if there is no such file
-   * @throws IOException if it cannot be read, others can read it, or it holds no key; the message
-   *     says what to do
+   * @throws IOException if the file is unreadable, is readable by other users, or holds no valid
+   *     key
    */
   public Identity load() throws IOException {
     if (Files.isDirectory(path)) { // checked first, because `chmod 600` would lock its owner out
       throw new IOException(path + " is a directory");
     }
-    refuseIfShared();
+    rejectIfExposed();
     Bytes content = read();
     try {
       return KeyFiles.decode(content, password.orElse(null));
     } catch (MalformedException malformed) {
-      throw new IOException(
-          path + " holds no key that can be read: " + malformed.getMessage(), malformed);
+      throw new IOException(path + " holds no valid key: " + malformed.getMessage(), malformed);
     }
   }
 
   /**
-   * Writes a new key, whole or not at all.
+   * Writes a new key atomically.
    *
-   * @throws FileAlreadyExistsException if there is a file already; it is left alone
+   * @throws FileAlreadyExistsException if the file exists; it is not modified
    */
   public void create(Identity identity, SecureRandom random) throws IOException {
     Bytes content =
@@ -95,9 +96,9 @@ public final class KeyFile {
   }
 
   /**
-   * Writes a new key of a private network in the same way.
+   * Generates the pre-shared key of a private network, and writes it atomically.
    *
-   * @throws FileAlreadyExistsException if there is a file already; it is left alone
+   * @throws FileAlreadyExistsException if the file exists; it is not modified
    */
   public static void createNetworkKey(Path path, SecureRandom random) throws IOException {
     writeNew(path, Bytes.utf8(NetworkKey.generate(random).encoded()), random);
@@ -109,24 +110,25 @@ public final class KeyFile {
     if (parent != null) {
       Files.createDirectories(parent);
     }
-    Path draft =
+    Path temporary =
         target.resolveSibling(target.getFileName() + ".new-" + Long.toHexString(random.nextLong()));
     try {
-      write(draft, content);
-      publish(draft, target, Files::createLink);
+      write(temporary, content);
+      publish(temporary, target, Files::createLink);
     } finally {
-      Files.deleteIfExists(draft);
+      Files.deleteIfExists(temporary);
     }
   }
 
-  /** Reads the key, or makes one and writes it. */
-  public Identity loadOrCreate(Supplier<Identity> fresh, SecureRandom random) throws IOException {
+  /** Reads the key, or generates and writes one if the file does not exist. */
+  public Identity loadOrCreate(Supplier<Identity> generator, SecureRandom random)
+      throws IOException {
     if (!Files.exists(path)) {
       try {
-        Identity identity = fresh.get();
+        Identity identity = generator.get();
         create(identity, random);
         return identity;
-      } catch (FileAlreadyExistsException another) {
+      } catch (FileAlreadyExistsException createdConcurrently) {
         return load();
       }
     }
@@ -137,19 +139,23 @@ public final class KeyFile {
     long size = Files.size(path);
     if (size > MAX_BYTES) {
       throw new IOException(
-          path + " is no key file: it has " + size + " bytes, a key has at most " + MAX_BYTES);
+          path
+              + " is not a key file: it has "
+              + size
+              + " bytes, but a key has at most "
+              + MAX_BYTES);
     }
     return TextReader.readBytes(Files.newInputStream(path), MAX_BYTES);
   }
 
-  private void refuseIfShared() throws IOException {
+  private void rejectIfExposed() throws IOException {
     if (!isPosix(path)) {
       return;
     }
     Set<PosixFilePermission> granted = Files.getPosixFilePermissions(path);
     if (isExposed(granted, isOwnedByRoot(path), Files.isWritable(path))) {
       throw new IOException(
-          "others can read the private key "
+          "other users can read the private key "
               + path
               + " ("
               + PosixFilePermissions.toString(granted)
@@ -178,15 +184,15 @@ public final class KeyFile {
         && Integer.valueOf(0).equals(Files.getAttribute(path, "unix:uid"));
   }
 
-  private static void write(Path draft, Bytes content) throws IOException {
-    Set<StandardOpenOption> how =
+  private static void write(Path temporary, Bytes content) throws IOException {
+    Set<StandardOpenOption> options =
         EnumSet.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-    Path folder = draft.getParent();
-    boolean posix = folder != null && isPosix(folder);
+    Path directory = temporary.getParent();
+    boolean posix = directory != null && isPosix(directory);
     try (FileChannel file =
         posix
-            ? FileChannel.open(draft, how, PosixFilePermissions.asFileAttribute(OWNER_ONLY))
-            : FileChannel.open(draft, how)) {
+            ? FileChannel.open(temporary, options, PosixFilePermissions.asFileAttribute(OWNER_ONLY))
+            : FileChannel.open(temporary, options)) {
       ByteBuffer rest = content.asByteBuffer();
       while (rest.hasRemaining()) {
         file.write(rest);
@@ -201,19 +207,20 @@ public final class KeyFile {
   }
 
   /**
-   * Gives the draft its final name, or fails if that exists. A rename would silently replace the
-   * key of a process that started at the same time. On a file system without hard links (FAT, SMB,
-   * many FUSE volumes), the name is therefore reserved by an exclusive create before the rename.
+   * Gives the temporary file its final name, or fails if that name exists. A rename would silently
+   * replace the key of a process that started at the same time. On a file system without hard links
+   * (FAT, SMB, many FUSE volumes), the name is therefore reserved by an exclusive create before the
+   * rename.
    */
-  static void publish(Path draft, Path target, Linker linker) throws IOException {
+  static void publish(Path temporary, Path target, Linker linker) throws IOException {
     try {
-      linker.link(target, draft);
+      linker.link(target, temporary);
     } catch (FileAlreadyExistsException exists) {
       throw exists;
     } catch (UnsupportedOperationException | FileSystemException noLinks) {
       Files.createFile(target);
       try {
-        Files.move(draft, target, StandardCopyOption.ATOMIC_MOVE);
+        Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
       } catch (IOException e) {
         Files.deleteIfExists(target);
         throw e;

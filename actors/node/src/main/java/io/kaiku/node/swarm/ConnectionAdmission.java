@@ -9,8 +9,6 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamHandler;
-import io.kaiku.node.Membership;
-import io.kaiku.node.SwarmConfig;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.SwarmException;
@@ -31,302 +29,300 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 
 /**
- * Takes connections and substreams in, or refuses them, on the threads of the transports: no actor
- * has to be alive for it. Thread-safe.
+ * Admits or rejects connections and substreams by the gater, the member list, the network name and
+ * the resource limits. It runs on the event loops of the transports and needs no actor.
+ * Thread-safe.
  */
 public final class ConnectionAdmission implements Inbound {
 
-  /** Codes that say that we are not welcome. */
-  private static final Set<ErrorCode> REFUSALS =
+  /** The close codes by which a remote peer rejects us. */
+  private static final Set<ErrorCode> REJECTION_CODES =
       Set.of(ErrorCode.GATED, ErrorCode.RATE_LIMITED, ErrorCode.RESOURCE_LIMIT_EXCEEDED);
 
   private static final Reason STOPPING = new Reason(ErrorCode.SHUTDOWN, "the peer is stopping");
-
-  private static final Reason OURSELVES =
+  private static final Reason OWN_IDENTITY =
       new Reason(
           ErrorCode.GATED,
-          "it is this peer itself, or another process with the same key; give each its own");
+          "the remote end is this peer itself, or another process with the same key; give each"
+              + " process its own key");
 
-  /** The right of an inbound connection to be. */
-  private record Held(Limits.ConnectionScope place) implements Permit {
+  /** The permit of an inbound connection, which holds its resource scope. */
+  private record ScopePermit(Limits.ConnectionScope scope) implements Permit {
     @Override
     public void release() {
-      place.close();
+      scope.close();
     }
   }
 
   private final LocalPeer self;
-  private final ConnectionManager table;
-  private final Membership membership;
+  private final ConnectionManager connections;
   private final Gater gater = new Gater();
   private final Limits limits;
   private final Tools tools;
-  private final Map<Long, Limits.ConnectionScope> places = new ConcurrentHashMap<>();
-  private SwarmConfig.Access access;
+  private final Map<Long, Limits.ConnectionScope> scopes = new ConcurrentHashMap<>();
   private final LongAdder closedBytesIn = new LongAdder();
   private final LongAdder closedBytesOut = new LongAdder();
-  private final Consumer<Map<String, Double>> limitsHeld;
-  private final Consumer<Map<String, Double>> limitsMax;
-  private final AtomicBoolean reachedSelf = new AtomicBoolean();
+  private final Consumer<Map<String, Double>> usageGauges;
+  private final Consumer<Map<String, Double>> limitGauges;
+  private final AtomicBoolean warnedOfOwnIdentity = new AtomicBoolean();
+
+  /** The policy of the start, whose membership files stay in use when the policy is reloaded. */
+  private final AccessPolicy membership;
+
+  private AccessPolicy policy;
   private volatile boolean closed;
 
-  /** Creates an intake into a table. */
   ConnectionAdmission(
-      LocalPeer self, SwarmConfig.Access access, ConnectionManager table, Tools tools) {
+      LocalPeer self, AccessPolicy policy, ConnectionManager connections, Tools tools) {
     this.self = self;
-    this.table = table;
-    this.membership = access.membership();
-    this.access = access;
-    access.teach(gater);
-    this.limits = new Limits(access.limits());
+    this.connections = connections;
+    this.membership = policy;
+    this.policy = policy;
+    policy.addTo(gater);
+    this.limits = new Limits(policy.limits());
     this.tools = tools;
-    Map<String, String> tag = Map.of("peer", Metrics.peerTag(self.id()));
-    this.limitsHeld = Metrics.gauges(MetricNames.LIMITS_HELD, tag, "limit");
-    this.limitsMax = Metrics.gauges(MetricNames.LIMITS_MAX, tag, "limit");
+    Map<String, String> tags = Map.of("peer", Metrics.peerTag(self.id()));
+    this.usageGauges = Metrics.gauges(MetricNames.LIMITS_HELD, tags, "limit");
+    this.limitGauges = Metrics.gauges(MetricNames.LIMITS_MAX, tags, "limit");
   }
 
-  /** What connections have received that are closed. */
+  /** Returns the total number of bytes received on connections that are now closed. */
   public long closedBytesIn() {
     return closedBytesIn.sum();
   }
 
-  /** What connections have sent that are closed. */
+  /** Returns the total number of bytes sent on connections that are now closed. */
   public long closedBytesOut() {
     return closedBytesOut.sum();
   }
 
-  /** How much of its limits the peer uses. */
+  /** Returns the current usage of the peer's resource limits. */
   public List<Limits.Use> limits() {
     return limits.systemUsage();
   }
 
-  /** Refuses whatever comes from now on. */
+  /** Rejects all further connections, and removes the gauges. */
   void close() {
     closed = true;
-    showLimits();
+    updateGauges();
   }
 
-  /** Shows in metrics how full each limit is, until the peer stops. */
-  synchronized void showLimits() {
-    Map<String, Double> held = new HashMap<>();
-    Map<String, Double> most = new HashMap<>();
+  /** Publishes the highest usage of each limit, or removes the gauges if the peer is stopping. */
+  synchronized void updateGauges() {
+    Map<String, Double> usage = new HashMap<>();
+    Map<String, Double> maximum = new HashMap<>();
     if (!closed) {
       limits
           .highestUsage()
           .forEach(
               (limit, use) -> {
-                held.put(limit, (double) use.held());
-                most.put(limit, (double) use.most());
+                usage.put(limit, (double) use.held());
+                maximum.put(limit, (double) use.most());
               });
     }
-    limitsHeld.accept(held);
-    limitsMax.accept(most);
+    usageGauges.accept(usage);
+    limitGauges.accept(maximum);
   }
 
-  /** Whether the peer is stopping. */
+  /** Returns whether the peer is stopping. */
   boolean isClosed() {
     return closed;
   }
 
-  /** Has other limits and lists hold from now on, in place of those it was given before. */
-  public synchronized void reload(SwarmConfig.Access changed) {
+  /** Replaces the resource limits and the configured allow and deny lists. */
+  public synchronized void reload(AccessPolicy changed) {
     limits.reconfigure(changed.limits());
-    SwarmConfig.Access before = access;
-    access = changed;
-    gate(
+    AccessPolicy previous = policy;
+    policy = changed;
+    updateGater(
         lists -> {
-          synchronized (lists) { // nobody slips in between
-            before.unteach(lists);
-            changed.teach(lists);
+          synchronized (lists) { // no connection may be checked between the two steps
+            previous.removeFrom(lists);
+            changed.addTo(lists);
           }
         });
   }
 
-  /** Changes who may come in, and closes the connections that may not be any more. */
-  void gate(Consumer<Gater> change) {
+  /** Changes the gater, and closes the connections that are no longer allowed. */
+  void updateGater(Consumer<Gater> change) {
     change.accept(gater);
     List<Connection> open;
-    synchronized (gater) { // see take
-      open = table.connections();
+    synchronized (gater) { // see register
+      open = connections.all();
     }
     for (Connection connection : open) {
       try {
-        checkDial(connection.remoteAddress(), Optional.of(connection.remotePeer()));
-      } catch (RefusedException why) {
-        table.close(connection, why.reason());
+        checkAllowed(connection.remoteAddress(), Optional.of(connection.remotePeer()));
+      } catch (RefusedException e) {
+        connections.close(connection, e.reason());
       }
     }
   }
 
-  /** Refuses an address, or who is expected there, that may not be dialed. */
-  void checkDial(Multiaddr address, Optional<PeerId> expected) throws RefusedException {
+  /** Checks an address, and the peer if it is known, against the gater and the member list. */
+  void checkAllowed(Multiaddr address, Optional<PeerId> peer) throws RefusedException {
     if (closed) {
       throw new RefusedException("stopping", STOPPING);
     }
     gater.check(address);
     membership.check(address);
-    if (expected.isPresent()) {
-      check(expected.get());
+    if (peer.isPresent()) {
+      membership.check(peer.get());
+      gater.check(peer.get());
     }
   }
 
-  private void check(PeerId peer) throws RefusedException {
-    membership.check(peer);
-    gater.check(peer);
-  }
-
   @Override
-  public Optional<Permit> admit(Multiaddr remote, Runnable giveWay) {
+  public Optional<Permit> admit(Multiaddr remote, Runnable evict) {
     try {
-      checkDial(remote, Optional.empty());
-      Runnable gone =
+      checkAllowed(remote, Optional.empty());
+      Runnable onEvicted =
           () -> {
-            giveWay.run();
+            evict.run();
             tools.counters().count("gate.gave_way");
-            tools.log().note("gate.gave_way", remote, () -> gaveWay(remote));
+            tools.log().note("gate.gave_way", remote, () -> evictionMessage(remote));
           };
-      return Optional.of(new Held(limits.openInbound(remote.ip(), gone, nowMs())));
-    } catch (RefusedException why) {
-      tools.counters().count("gate.refused." + why.rule());
-      tools.log().warn("gate.refused", remote, () -> refused("a connection from " + remote, why));
+      return Optional.of(new ScopePermit(limits.openInbound(remote.ip(), onEvicted, nowMs())));
+    } catch (RefusedException e) {
+      tools.counters().count("gate.refused." + e.rule());
+      tools.log().warn("gate.refused", remote, () -> refusal("a connection from " + remote, e));
       return Optional.empty();
     }
   }
 
   @Override
   public void connected(Connection connection, Permit permit) {
-    if (!(permit instanceof Held(Limits.ConnectionScope place))) {
-      throw new IllegalArgumentException("the permit is not one of this gate");
+    if (!(permit instanceof ScopePermit(Limits.ConnectionScope scope))) {
+      throw new IllegalArgumentException("the permit was not issued by this swarm");
     }
     try {
-      take(connection, place);
-    } catch (RefusedException why) {
-      refuse(connection, why);
+      register(connection, scope);
+    } catch (RefusedException e) {
+      reject(connection, e);
     }
   }
 
   /**
-   * Takes over a connection that we have dialed.
+   * Admits a connection that we have dialed, or closes it.
    *
-   * @throws CompletionException with {@link SwarmException.NotAllowed} if a limit is reached
+   * @throws CompletionException with {@link SwarmException.NotAllowed} if it is rejected
    */
-  Connection takeOutbound(Connection connection) {
+  Connection admitOutbound(Connection connection) {
     try {
-      take(connection, limits.openOutbound());
+      register(connection, limits.openOutbound());
       return connection;
-    } catch (RefusedException why) {
-      refuse(connection, why);
+    } catch (RefusedException e) {
+      reject(connection, e);
       throw new CompletionException(
-          new SwarmException.NotAllowed(connection.remotePeer(), why.reason()));
+          new SwarmException.NotAllowed(connection.remotePeer(), e.reason()));
     }
   }
 
   /**
-   * Takes over a substream that we have opened.
+   * Admits a substream that we have opened, or resets it.
    *
    * @throws CompletionException with {@link SwarmException.NotAllowed} if a limit is reached
    */
-  Substream takeOutbound(Substream substream) {
-    Limits.ConnectionScope place = places.get(substream.connection().id());
-    if (place != null) {
+  Substream admitOutbound(Substream substream) {
+    Limits.ConnectionScope scope = scopes.get(substream.connection().id());
+    if (scope != null) {
       try {
-        count(substream, place);
-      } catch (RefusedException why) {
+        charge(substream, scope);
+      } catch (RefusedException e) {
         PeerId peer = substream.connection().remotePeer();
-        throw new CompletionException(new SwarmException.NotAllowed(peer, why.reason()));
+        throw new CompletionException(new SwarmException.NotAllowed(peer, e.reason()));
       }
     }
     return substream;
   }
 
-  private void take(Connection connection, Limits.ConnectionScope place) throws RefusedException {
-    var unused = connection.closed().thenAccept(end -> place.close());
+  /** Checks an upgraded connection, and adds it to the connection manager until it closes. */
+  private void register(Connection connection, Limits.ConnectionScope scope)
+      throws RefusedException {
+    var unused = connection.closed().thenAccept(end -> scope.close());
     PeerId peer = connection.remotePeer();
     if (closed) {
       throw new RefusedException("stopping", STOPPING);
     }
     if (peer.equals(self.id())) {
-      throw new RefusedException("kaiku.node.self", OURSELVES);
+      throw new RefusedException("kaiku.node.self", OWN_IDENTITY);
     }
     checkNetwork(connection.facts().remoteNetwork());
     // The rules may have changed during the handshake. Under the lock, either this check sees a
-    // change, or gate sees this connection.
+    // change, or updateGater sees this connection.
     synchronized (gater) {
-      checkDial(connection.remoteAddress(), Optional.of(peer));
-      place.setPeer(peer, nowMs());
+      checkAllowed(connection.remoteAddress(), Optional.of(peer));
+      scope.setPeer(peer, nowMs());
       tools.counters().count("connection.opened." + connection.direction());
-      places.put(connection.id(), place);
-      table.add(connection, nowMs());
+      scopes.put(connection.id(), scope);
+      connections.add(connection, nowMs());
     }
-    connection
-        .closed()
-        .thenAccept(
-            end -> {
-              table.remove(connection, end);
-              places.remove(connection.id());
-              closedBytesIn.add(connection.stats().bytesIn());
-              closedBytesOut.add(connection.stats().bytesOut());
-              ended(connection, end);
-            });
-    connection.accept(substreams(peer, place));
+    connection.closed().thenAccept(end -> onClosed(connection, end));
+    connection.accept(substreamHandler(peer, scope));
   }
 
-  /** Who names no network is of every network. */
-  private void checkNetwork(String theirs) throws RefusedException {
-    String network = self.network();
-    if (!theirs.isEmpty() && !network.isEmpty() && !theirs.equals(network)) {
+  /**
+   * Rejects a peer of another network. If either side has no network name, the peer is accepted.
+   */
+  private void checkNetwork(String remote) throws RefusedException {
+    String local = self.network();
+    if (!remote.isEmpty() && !local.isEmpty() && !remote.equals(local)) {
       String detail =
-          "the peer there is of network "
-              + PeerLabels.clean(theirs)
-              + ", this one of "
-              + network
+          "the remote peer belongs to network "
+              + PeerLabels.clean(remote)
+              + ", but this peer belongs to "
+              + local
               + "; check the seeds and the network name (kaiku.node.network, --network)";
       throw new RefusedException("kaiku.node.network", new Reason(ErrorCode.GATED, detail));
     }
   }
 
-  /** Counts a substream until it ends, or resets it. */
-  private void count(Substream substream, Limits.ConnectionScope place) throws RefusedException {
+  /** Charges a substream to the limits until it ends, or resets it if a limit is reached. */
+  private void charge(Substream substream, Limits.ConnectionScope scope) throws RefusedException {
     try {
-      Runnable leave = place.openStream(substream.direction(), substream.protocol());
-      var unused = substream.closed().thenAccept(end -> leave.run());
-    } catch (RefusedException why) {
-      tools.counters().count("substream.refused." + why.rule());
+      Runnable release = scope.openStream(substream.direction(), substream.protocol());
+      var unused = substream.closed().thenAccept(end -> release.run());
+    } catch (RefusedException e) {
+      tools.counters().count("substream.refused." + e.rule());
       PeerId peer = substream.connection().remotePeer();
-      tools.log().note("substream.refused", peer, why.reason()::detail);
-      substream.reset(why.reason().code());
-      throw why;
+      tools.log().note("substream.refused", peer, e.reason()::detail);
+      substream.reset(e.reason().code());
+      throw e;
     }
   }
 
-  private void refuse(Connection connection, RefusedException why) {
+  private void reject(Connection connection, RefusedException cause) {
     PeerId peer = connection.remotePeer();
-    String whom = peer + " at " + connection.remoteAddress();
-    tools.counters().count("connection.refused." + why.rule());
-    // Probes of a load-balanced seed reach this peer again and again; one warning is enough.
-    if (peer.equals(self.id()) && reachedSelf.getAndSet(true)) {
-      tools.log().note("connection.refused", peer, () -> refused(whom, why));
+    String remote = peer + " at " + connection.remoteAddress();
+    tools.counters().count("connection.refused." + cause.rule());
+    // Dials of a load-balanced seed reach this peer itself repeatedly; one warning is enough.
+    if (peer.equals(self.id()) && warnedOfOwnIdentity.getAndSet(true)) {
+      tools.log().note("connection.refused", peer, () -> refusal(remote, cause));
     } else {
-      tools.log().warn("connection.refused", peer, () -> refused(whom, why));
+      tools.log().warn("connection.refused", peer, () -> refusal(remote, cause));
     }
-    connection.close(why.reason().code(), why.reason().detail());
+    connection.close(cause.reason().code(), cause.reason().detail());
   }
 
-  private static String refused(String whom, RefusedException why) {
-    return "refused " + whom + ": " + why.reason().detail();
+  private static String refusal(String remote, RefusedException cause) {
+    return "refused " + remote + ": " + cause.reason().detail();
   }
 
-  private static String gaveWay(Multiaddr remote) {
+  private static String evictionMessage(Multiaddr remote) {
     return "closed a connection from "
         + remote
-        + " in its handshake, for there were too many and its address had most;"
-        + " kaiku.swarm.limits.transient.connections.inbound allows more";
+        + " during its handshake, because too many handshakes were in progress and its address had"
+        + " the most; raise kaiku.swarm.limits.transient.connections.inbound to allow more";
   }
 
-  /** The other side has let us in and then thought better of it, which only its code tells. */
-  private void ended(Connection connection, End end) {
+  private void onClosed(Connection connection, End end) {
+    connections.remove(connection, end);
+    scopes.remove(connection.id());
+    closedBytesIn.add(connection.stats().bytesIn());
+    closedBytesOut.add(connection.stats().bytesOut());
     tools.counters().count("connection.closed." + MetricNames.errorCodeTag(end.code()));
-    if (end.byRemote() && REFUSALS.contains(end.code())) {
+    // When a peer rejects us after the handshake, the close code is the only evidence.
+    if (end.byRemote() && REJECTION_CODES.contains(end.code())) {
       PeerId peer = connection.remotePeer();
       String text =
           peer
@@ -334,7 +330,7 @@ public final class ConnectionAdmission implements Inbound {
               + connection.remoteAddress()
               + " has closed the connection with "
               + end.code()
-              + "; its log says which limit or rule was in the way";
+              + "; its log names the limit or rule that rejected this peer";
       tools.log().warn("connection.turned_away", peer, () -> text);
     }
   }
@@ -343,25 +339,25 @@ public final class ConnectionAdmission implements Inbound {
     return tools.clock().nowMs();
   }
 
-  private SubstreamHandler substreams(PeerId peer, Limits.ConnectionScope place) {
+  private SubstreamHandler substreamHandler(PeerId peer, Limits.ConnectionScope scope) {
     return new SubstreamHandler() {
       @Override
       public boolean supports(String protocol) {
-        boolean known = self.inbound().supports(protocol);
-        if (!known) {
+        boolean supported = self.inbound().supports(protocol);
+        if (!supported) {
           tools.counters().count("substream.unknown_protocol");
         }
-        return known;
+        return supported;
       }
 
       @Override
       public void opened(Substream substream) {
         try {
-          count(substream, place);
-        } catch (RefusedException reset) {
+          charge(substream, scope);
+        } catch (RefusedException alreadyReset) {
           return;
         }
-        table.seen(peer, substream.protocol());
+        connections.addNegotiatedProtocol(peer, substream.protocol());
         self.inbound().dispatch(substream);
       }
     };

@@ -24,45 +24,47 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Every open connection of a local peer, what its remote peers speak and what they are worth:
- * facts. It lives outside of every actor, so that none of them can lose a connection by being
- * killed. Thread-safe.
+ * The open connections of a local peer, with the protocols and tag values of their remote peers. It
+ * prunes connections between a high and a low watermark, like the connection manager of go-libp2p.
+ * It lives outside of the actors, so their failure loses no connection. Thread-safe.
  *
  * <p>Several connections to one peer are normal: both sides may have dialed at the same time, or a
- * relayed one may stay until a direct one has taken over.
+ * relayed connection may stay open until a direct one has taken over.
  */
 public final class ConnectionManager {
-  /** Protocols kept per peer, as many as identify takes. */
+
+  /** The limit on announced protocols per peer, which matches that of identify. */
   private static final int MAX_PROTOCOLS = 1_024;
 
   private static final int MAX_RECORD_BYTES = 1_024;
 
-  /** What a peer is worth to who protects it. */
+  /** The tag value that marks a peer as protected. */
   private static final long PROTECTED = Long.MAX_VALUE;
 
-  private record Way(Connection connection, int merit, long openedAtMs) {}
+  private record Entry(Connection connection, int merit, long openedAtMs) {}
 
-  /** A direct one, else one that no relay limits; then that of most merit, then the oldest. */
-  private static final Comparator<Way> PREFERENCE =
-      Comparator.<Way, Boolean>comparing(way -> way.connection().limited())
-          .thenComparing(way -> way.connection().relayed())
-          .thenComparing(Way::merit, Comparator.reverseOrder())
+  /**
+   * Unlimited before limited, direct before relayed, then by the dial policy, then oldest first.
+   */
+  private static final Comparator<Entry> PREFERENCE =
+      Comparator.<Entry, Boolean>comparing(entry -> entry.connection().limited())
+          .thenComparing(entry -> entry.connection().relayed())
+          .thenComparing(Entry::merit, Comparator.reverseOrder())
           .thenComparing((one, other) -> Long.signum(one.openedAtMs() - other.openedAtMs()))
-          .thenComparingLong(way -> way.connection().id());
+          .thenComparingLong(entry -> entry.connection().id());
 
-  /** A connected peer. */
-  private static final class Remote {
+  private static final class RemotePeer {
     final long epoch;
 
-    /** The preferred one first. */
-    final List<Way> ways = new ArrayList<>(1);
+    /** Sorted by {@link #PREFERENCE}. */
+    final List<Entry> entries = new ArrayList<>(1);
 
-    Set<String> identified = Set.of();
-    final Set<String> seen = new LinkedHashSet<>();
-    boolean told;
-    Bytes record = Bytes.EMPTY;
+    final Set<String> negotiated = new LinkedHashSet<>();
+    Set<String> announced = Set.of();
+    boolean identified;
+    Bytes signedRecord = Bytes.EMPTY;
 
-    Remote(long epoch) {
+    RemotePeer(long epoch) {
       this.epoch = epoch;
     }
   }
@@ -70,20 +72,20 @@ public final class ConnectionManager {
   private final PrunerConfig pruning;
   private final DialPolicy policy;
 
-  /** The longest connected first. */
-  private final Map<PeerId, Remote> remotes = new LinkedHashMap<>();
+  /** The connected peers, in the order in which they connected. */
+  private final Map<PeerId, RemotePeer> remotes = new LinkedHashMap<>();
 
-  /** What peers are worth, connected or not, to each owner that has a say. */
-  private final Map<PeerId, Map<String, Long>> worth = new HashMap<>();
+  /** The value of each tag of a peer, whether or not the peer is connected. */
+  private final Map<PeerId, Map<String, Long>> tags = new HashMap<>();
 
   private final List<Feed> feeds = new CopyOnWriteArrayList<>();
   private long lastEpoch;
-  private long protections;
-  private int open;
-  private long prunedAtMs;
-  private boolean pruned;
+  private long lastProtectionId;
+  private int count;
+  private long lastPrunedMs;
+  private boolean hasPruned;
 
-  /** Creates a table without connections. */
+  /** Creates a manager without connections. */
   public ConnectionManager(PrunerConfig pruning, DialPolicy policy) {
     this.policy = policy;
     this.pruning = pruning;
@@ -92,41 +94,41 @@ public final class ConnectionManager {
   /** Adds an open connection. */
   public void add(Connection connection, long nowMs) {
     PeerId peer = connection.remotePeer();
-    Way way = new Way(connection, policy.merit(connection.remoteAddress()), nowMs);
+    Entry entry = new Entry(connection, policy.merit(connection.remoteAddress()), nowMs);
     synchronized (this) {
-      Remote remote = remotes.computeIfAbsent(peer, first -> new Remote(++lastEpoch));
-      remote.ways.add(way);
-      remote.ways.sort(PREFERENCE);
-      open++;
-      changed(peer);
+      RemotePeer remote = remotes.computeIfAbsent(peer, key -> new RemotePeer(++lastEpoch));
+      remote.entries.add(entry);
+      remote.entries.sort(PREFERENCE);
+      count++;
+      markChanged(peer);
     }
-    wake();
+    notifyFeeds();
   }
 
-  /** Removes a connection that has ended so; whether it was there. */
-  public boolean remove(Connection connection, End how) {
+  /** Removes a connection that has ended, and returns whether it was present. */
+  public boolean remove(Connection connection, End end) {
     PeerId peer = connection.remotePeer();
     synchronized (this) {
-      Remote remote = remotes.get(peer);
+      RemotePeer remote = remotes.get(peer);
       if (remote == null
-          || !remote.ways.removeIf(way -> way.connection().id() == connection.id())) {
+          || !remote.entries.removeIf(entry -> entry.connection().id() == connection.id())) {
         return false;
       }
-      open--;
-      if (remote.ways.isEmpty()) {
+      count--;
+      if (remote.entries.isEmpty()) {
         remotes.remove(peer);
-        feeds.forEach(feed -> feed.left(peer, how));
+        feeds.forEach(feed -> feed.markDisconnected(peer, end));
       } else {
-        changed(peer);
+        markChanged(peer);
       }
     }
-    wake();
+    notifyFeeds();
     return true;
   }
 
   /**
-   * Closes a connection, which counts as gone from this moment: closing may take a while, and
-   * nobody should begin anything on it meanwhile.
+   * Closes a connection and removes it at once, so that no substream is opened on it while it is
+   * closing.
    */
   public void close(Connection connection, Reason reason) {
     remove(connection, new End(End.By.US, reason.code(), reason.detail()));
@@ -134,247 +136,251 @@ public final class ConnectionManager {
   }
 
   /**
-   * Replaces what a connected peer has told that it speaks. When it tells something new, what it
-   * has shown before is of yesterday.
+   * Replaces the protocols that a connected peer has announced by identify. Each announcement after
+   * the first also clears the protocols learned by negotiation, because it may withdraw them.
    */
-  public void identified(PeerId peer, List<String> protocols) {
+  public void setAnnouncedProtocols(PeerId peer, List<String> protocols) {
     synchronized (this) {
-      Remote remote = remotes.get(peer);
+      RemotePeer remote = remotes.get(peer);
       if (remote == null) {
         return;
       }
-      remote.identified =
+      remote.announced =
           new LinkedHashSet<>(protocols.subList(0, Math.min(MAX_PROTOCOLS, protocols.size())));
-      if (remote.told) {
-        remote.seen.clear();
+      if (remote.identified) {
+        remote.negotiated.clear();
       }
-      remote.told = true;
-      changed(peer);
+      remote.identified = true;
+      markChanged(peer);
     }
-    wake();
+    notifyFeeds();
   }
 
   /**
-   * Adds a protocol that a connected peer has shown to speak; only ids of our own, so their number
-   * is bounded.
+   * Records a protocol that a connected peer has negotiated. Only protocols that the local peer
+   * uses can be negotiated, so their number is bounded.
    */
-  public void seen(PeerId peer, String protocol) {
+  public void addNegotiatedProtocol(PeerId peer, String protocol) {
     synchronized (this) {
-      Remote remote = remotes.get(peer);
-      if (remote == null || remote.identified.contains(protocol) || !remote.seen.add(protocol)) {
+      RemotePeer remote = remotes.get(peer);
+      if (remote == null
+          || remote.announced.contains(protocol)
+          || !remote.negotiated.add(protocol)) {
         return;
       }
-      changed(peer);
+      markChanged(peer);
     }
-    wake();
+    notifyFeeds();
   }
 
-  /** Keeps the verified record of a connected peer, unless it is too large to be passed on. */
-  synchronized void record(PeerId peer, Bytes envelope) {
-    Remote remote = remotes.get(peer);
+  /** Stores the verified record of a connected peer, unless it is too large to be forwarded. */
+  synchronized void setSignedRecord(PeerId peer, Bytes envelope) {
+    RemotePeer remote = remotes.get(peer);
     if (remote != null) {
-      remote.record = envelope.size() <= MAX_RECORD_BYTES ? envelope.compact() : Bytes.EMPTY;
+      remote.signedRecord = envelope.size() <= MAX_RECORD_BYTES ? envelope.compact() : Bytes.EMPTY;
     }
   }
 
-  synchronized Bytes record(PeerId peer) {
-    Remote remote = remotes.get(peer);
-    return remote != null ? remote.record : Bytes.EMPTY;
+  synchronized Bytes signedRecord(PeerId peer) {
+    RemotePeer remote = remotes.get(peer);
+    return remote != null ? remote.signedRecord : Bytes.EMPTY;
   }
 
-  /** What is known of a connected peer. */
+  /** Returns the state of a peer, or empty if it is not connected. */
   public synchronized Optional<PeerState> peer(PeerId peer) {
     return remotes.containsKey(peer)
-        ? Optional.of(state(peer, Optional.empty()))
+        ? Optional.of(snapshot(peer, Optional.empty()))
         : Optional.empty();
   }
 
-  /** All connected peers, the longest connected first. */
+  /** Returns all connected peers, the longest connected first. */
   public synchronized List<PeerState> peers() {
-    return remotes.keySet().stream().map(peer -> state(peer, Optional.empty())).toList();
+    return remotes.keySet().stream().map(peer -> snapshot(peer, Optional.empty())).toList();
   }
 
-  /** The peers to which only a relay leads. */
-  synchronized List<PeerId> relayed() {
+  /** Returns the peers whose preferred connection is relayed. */
+  synchronized List<PeerId> relayedPeers() {
     return remotes.values().stream()
-        .map(remote -> remote.ways.getFirst().connection())
+        .map(remote -> remote.entries.getFirst().connection())
         .filter(Connection::relayed)
         .map(Connection::remotePeer)
         .toList();
   }
 
-  /** All open connections. */
-  public synchronized List<Connection> connections() {
+  /** Returns all open connections. */
+  public synchronized List<Connection> all() {
     return remotes.values().stream()
-        .flatMap(remote -> remote.ways.stream())
-        .map(Way::connection)
+        .flatMap(remote -> remote.entries.stream())
+        .map(Entry::connection)
         .toList();
   }
 
-  /** The preferred connection to a peer: a direct one if there is one. */
+  /** Returns the preferred connection to a peer, which is a direct one if there is one. */
   public synchronized Optional<Connection> preferred(PeerId peer) {
-    Remote remote = remotes.get(peer);
-    return remote == null ? Optional.empty() : Optional.of(remote.ways.getFirst().connection());
+    RemotePeer remote = remotes.get(peer);
+    return remote == null ? Optional.empty() : Optional.of(remote.entries.getFirst().connection());
   }
 
-  /** Subscribes to changes; the first wake-up comes at once if anybody is connected. */
-  public PeerFeed feed(Runnable wake) {
-    Feed feed = new Feed(wake);
+  /** Subscribes to changes. The listener runs immediately if any peer is connected. */
+  public PeerFeed feed(Runnable listener) {
+    Feed feed = new Feed(listener);
     synchronized (this) {
       feeds.add(feed);
-      remotes.keySet().forEach(feed::changed);
+      remotes.keySet().forEach(feed::markChanged);
     }
-    feed.wake();
+    feed.notifyListener();
     return feed;
   }
 
-  /** Says what a peer is worth to an owner when some must be closed; 0 takes the say back. */
-  public synchronized void value(PeerId peer, String owner, long value) {
-    Map<String, Long> says = worth.computeIfAbsent(peer, first -> new HashMap<>());
+  /** Sets the value of one tag of a peer, for pruning. A value of 0 removes the tag. */
+  public synchronized void tag(PeerId peer, String tag, long value) {
+    Map<String, Long> values = tags.computeIfAbsent(peer, key -> new HashMap<>());
     if (value == 0) {
-      says.remove(owner);
+      values.remove(tag);
     } else {
-      says.put(owner, value);
+      values.put(tag, value);
     }
-    if (says.isEmpty()) {
-      worth.remove(peer);
+    if (values.isEmpty()) {
+      tags.remove(peer);
     }
   }
 
-  /** Keeps the connections to a peer until the registration is closed. */
+  /** Exempts the connections to a peer from pruning, until the registration is closed. */
   public synchronized Registration protect(PeerId peer, String owner) {
-    String say = owner + " protects it, " + ++protections;
-    value(peer, say, PROTECTED);
-    return () -> value(peer, say, 0);
+    String tag = owner + " protection " + ++lastProtectionId;
+    tag(peer, tag, PROTECTED);
+    return () -> tag(peer, tag, 0);
   }
 
   /**
-   * When there are more connections than the high watermark, closes some until the low one is
-   * reached: never those of protected peers nor young ones; peers of less value first, then those
-   * that dialed us, then the youngest.
+   * Closes connections down to the low watermark if their number exceeds the high one. Protected
+   * peers and connections within their grace period are spared. The others are closed by ascending
+   * tag value, then inbound before outbound, then youngest first.
    *
-   * @return how many
+   * @return the number of closed connections
    */
   public int prune(long nowMs) {
     List<Connection> surplus;
     Reason reason;
     synchronized (this) {
-      boolean silent = pruned && nowMs - prunedAtMs < pruning.silence().toMillis();
-      if (open <= pruning.high() || silent) {
+      boolean tooSoon = hasPruned && nowMs - lastPrunedMs < pruning.silence().toMillis();
+      if (count <= pruning.high() || tooSoon) {
         return 0;
       }
-      pruned = true;
-      prunedAtMs = nowMs;
+      hasPruned = true;
+      lastPrunedMs = nowMs;
       String detail =
-          open + " connections are more than kaiku.swarm.connections.high of " + pruning.high();
+          count + " connections exceed kaiku.swarm.connections.high of " + pruning.high();
       reason = new Reason(ErrorCode.GARBAGE_COLLECTED, detail);
       surplus =
           remotes.values().stream()
-              .flatMap(remote -> remote.ways.stream())
-              .filter(way -> nowMs - way.openedAtMs() >= pruning.grace().toMillis())
-              .filter(way -> worthOf(way) != PROTECTED)
+              .flatMap(remote -> remote.entries.stream())
+              .filter(entry -> nowMs - entry.openedAtMs() >= pruning.grace().toMillis())
+              .filter(entry -> valueOf(entry) != PROTECTED)
               .sorted(
-                  Comparator.comparingLong(this::worthOf)
-                      .thenComparing(way -> way.connection().direction())
+                  Comparator.comparingLong(this::valueOf)
+                      .thenComparing(entry -> entry.connection().direction())
                       .thenComparing(
                           (one, other) -> Long.signum(other.openedAtMs() - one.openedAtMs()))
-                      .thenComparingLong(way -> way.connection().id()))
-              .limit(open - pruning.low())
-              .map(Way::connection)
+                      .thenComparingLong(entry -> entry.connection().id()))
+              .limit(count - pruning.low())
+              .map(Entry::connection)
               .toList();
     }
     surplus.forEach(connection -> close(connection, reason));
     return surplus.size();
   }
 
-  private long worthOf(Way way) {
-    Map<String, Long> says = worth.getOrDefault(way.connection().remotePeer(), Map.of());
-    return says.containsValue(PROTECTED)
+  private long valueOf(Entry entry) {
+    Map<String, Long> values = tags.getOrDefault(entry.connection().remotePeer(), Map.of());
+    return values.containsValue(PROTECTED)
         ? PROTECTED
-        : says.values().stream().mapToLong(value -> value).sum();
+        : values.values().stream().mapToLong(value -> value).sum();
   }
 
-  private PeerState state(PeerId peer, Optional<End> left) {
-    Remote remote = remotes.get(peer);
+  private PeerState snapshot(PeerId peer, Optional<End> lastEnd) {
+    RemotePeer remote = remotes.get(peer);
     if (remote == null) {
-      return new PeerState(peer, 0, List.of(), List.of(), false, left);
+      return new PeerState(peer, 0, List.of(), List.of(), false, lastEnd);
     }
-    Set<String> protocols = new LinkedHashSet<>(remote.identified);
-    protocols.addAll(remote.seen);
-    List<Connection> connections = remote.ways.stream().map(Way::connection).toList();
+    Set<String> protocols = new LinkedHashSet<>(remote.announced);
+    protocols.addAll(remote.negotiated);
+    List<Connection> connections = remote.entries.stream().map(Entry::connection).toList();
     return new PeerState(
-        peer, remote.epoch, connections, List.copyOf(protocols), remote.told, left);
+        peer, remote.epoch, connections, List.copyOf(protocols), remote.identified, lastEnd);
   }
 
-  private void changed(PeerId peer) {
+  private void markChanged(PeerId peer) {
     for (Feed feed : feeds) {
-      feed.changed(peer);
+      feed.markChanged(peer);
     }
   }
 
-  /** Without the lock, or who is woken would wait for it. */
-  private void wake() {
+  /** Runs the listeners. Call it without the lock, which a notified subscriber needs at once. */
+  private void notifyFeeds() {
     for (Feed feed : feeds) {
-      feed.wake();
+      feed.notifyListener();
     }
   }
 
-  /** What it holds is guarded by the table. */
+  /** One subscription. Its collections are guarded by the lock of the manager. */
   private final class Feed implements PeerFeed {
-    private final Runnable wake;
+    private final Runnable listener;
 
-    /** Who has changed, and how those went that did, even if they are back. */
+    /** The changed peers. The value is present if the peer disconnected, even if it is back. */
     private final Map<PeerId, Optional<End>> changed = new LinkedHashMap<>();
 
-    private final Set<PeerId> given = new LinkedHashSet<>();
-    private final AtomicBoolean woken = new AtomicBoolean();
-    private volatile boolean due;
+    /** The peers that the subscriber last saw as connected. */
+    private final Set<PeerId> reported = new LinkedHashSet<>();
 
-    Feed(Runnable wake) {
-      this.wake = wake;
+    private final AtomicBoolean notified = new AtomicBoolean();
+    private volatile boolean dirty;
+
+    Feed(Runnable listener) {
+      this.listener = listener;
     }
 
-    /** Its last connection is gone; who was never told of need not be told of now. */
-    void left(PeerId peer, End how) {
-      if (given.contains(peer)) {
-        changed.put(peer, Optional.of(how));
-        due = true;
+    /** Records the end of a peer's last connection, unless the subscriber never saw the peer. */
+    void markDisconnected(PeerId peer, End end) {
+      if (reported.contains(peer)) {
+        changed.put(peer, Optional.of(end));
+        dirty = true;
       } else {
         changed.remove(peer);
       }
     }
 
-    void changed(PeerId peer) {
+    void markChanged(PeerId peer) {
       changed.putIfAbsent(peer, Optional.empty());
-      due = true;
+      dirty = true;
     }
 
-    void wake() {
-      if (due && woken.compareAndSet(false, true)) {
-        wake.run();
+    void notifyListener() {
+      if (dirty && notified.compareAndSet(false, true)) {
+        listener.run();
       }
     }
 
     @Override
     public List<PeerState> drain() {
-      if (!due && !woken.get()) {
+      if (!dirty && !notified.get()) {
         return List.of();
       }
       synchronized (ConnectionManager.this) {
         List<PeerState> states = new ArrayList<>(changed.size());
         for (var change : changed.entrySet()) {
           PeerId peer = change.getKey();
-          PeerState state = state(peer, change.getValue());
+          PeerState state = snapshot(peer, change.getValue());
           if (state.connected()) {
-            given.add(peer);
+            reported.add(peer);
           } else {
-            given.remove(peer);
+            reported.remove(peer);
           }
           states.add(state);
         }
         changed.clear();
-        due = false;
-        woken.set(false);
+        dirty = false;
+        notified.set(false);
         return states;
       }
     }

@@ -19,22 +19,23 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who answers which protocol. The ids of modules are answered for as long as the peer runs:
- * substreams that arrive while the actor of a module is being restarted are parked for its next
- * incarnation, because {@code na} would tell the remote peer for good that we do not speak the
- * protocol. Thread-safe.
+ * The table from protocol ids to the handlers of inbound substreams. Thread-safe.
+ *
+ * <p>The ids of a module stay supported for as long as the peer runs. Substreams that arrive while
+ * the module's actor restarts are parked for its next incarnation, because a remote peer would take
+ * the multistream-select response {@code na} to mean that the protocol is not supported at all.
  */
 public final class InboundProtocols {
 
-  /** Substreams parked per protocol id; one more is reset. */
+  /** The limit on parked substreams per protocol id. Further ones are reset. */
   private static final int MAX_PARKED = 256;
 
-  private final Map<String, Slot> slots = new ConcurrentHashMap<>();
+  private final Map<String, Binding> bindings = new ConcurrentHashMap<>();
   private final Set<String> withheld = ConcurrentHashMap.newKeySet();
   private final Tools tools;
-  private final Runnable changed;
+  private final Runnable onChanged;
 
-  /** Substreams of others that users serve, and one more until the peer stops. */
+  /** The inbound substreams that the application is serving, plus one until {@link #drain}. */
   private final AtomicInteger served = new AtomicInteger(1);
 
   private final CompletableFuture<Void> drained = new CompletableFuture<>();
@@ -43,79 +44,79 @@ public final class InboundProtocols {
   /**
    * Creates an empty table.
    *
-   * @param changed run after the set of ids has changed
+   * @param onChanged runs after the set of supported ids has changed
    */
-  public InboundProtocols(Tools tools, Runnable changed) {
+  public InboundProtocols(Tools tools, Runnable onChanged) {
     this.tools = tools;
-    this.changed = changed;
+    this.onChanged = onChanged;
   }
 
-  /** Promises that a module will answer these ids. */
+  /** Reserves ids for a module, which installs its handler later. */
   public void reserve(String module, List<String> protocols) {
     for (String protocol : protocols) {
-      Slot slot = new Slot(module, true);
-      Slot former = slots.putIfAbsent(protocol, slot);
-      if (former != null) {
+      Binding binding = new Binding(module, true);
+      Binding existing = bindings.putIfAbsent(protocol, binding);
+      if (existing != null) {
         throw new IllegalStateException(
-            protocol + " of " + module + " is answered by " + former.owner + " already");
+            protocol + " of " + module + " is already handled by " + existing.owner);
       }
     }
-    changed.run();
+    onChanged.run();
   }
 
   /**
-   * Lets a handler answer these ids; of a module it replaces the former one.
+   * Installs the handler of the given ids. A module's handler replaces its previous one.
    *
-   * @param owner the module, or a name for users
+   * @param owner the name of a module, or another name for the application
    */
   public Registration handle(String owner, List<String> protocols, Consumer<Substream> handler) {
     List<Substream> waiting = install(owner, protocols, handler);
-    changed.run();
-    waiting.forEach(substream -> open(handler, substream));
+    onChanged.run();
+    waiting.forEach(substream -> invoke(handler, substream));
     return () -> {
       protocols.forEach(protocol -> uninstall(protocol, handler));
-      changed.run();
+      onChanged.run();
     };
   }
 
-  /** Every id that is answered now, sorted. */
+  /** Returns the currently supported ids, sorted. */
   public Set<String> ids() {
-    Set<String> ids = new TreeSet<>(slots.keySet());
+    Set<String> ids = new TreeSet<>(bindings.keySet());
     ids.removeAll(withheld);
     return ids;
   }
 
-  /** Has an id count as not answered, or as answered again. */
-  void withhold(String protocol, boolean held) {
-    if (held ? withheld.add(protocol) : withheld.remove(protocol)) {
-      changed.run();
+  /** Disables or re-enables an id. */
+  void withhold(String protocol, boolean disabled) {
+    if (disabled ? withheld.add(protocol) : withheld.remove(protocol)) {
+      onChanged.run();
     }
   }
 
-  /** Whether an id is answered. */
+  /** Returns whether an id is currently supported. */
   public boolean supports(String protocol) {
-    return slots.containsKey(protocol) && !withheld.contains(protocol);
+    return bindings.containsKey(protocol) && !withheld.contains(protocol);
   }
 
-  /** Gives a negotiated substream to its handler. */
+  /** Passes a negotiated substream to its handler. */
   public void dispatch(Substream substream) {
-    Slot slot = slots.get(substream.protocol());
-    if (slot == null) {
+    Binding binding = bindings.get(substream.protocol());
+    if (binding == null) {
       substream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
       return;
     }
-    if (!slot.module) {
+    if (!binding.reserved) {
       served.incrementAndGet();
-      var unused = substream.closed().thenRun(this::served);
+      var unused = substream.closed().thenRun(this::onServed);
       if (draining) {
         substream.reset(ErrorCode.SHUTDOWN);
         return;
       }
     }
     Consumer<Substream> handler;
-    synchronized (slot) {
-      handler = slot.handler;
-      if (handler == null && slot.module && park(substream, slot.parked)) {
+    synchronized (binding) {
+      handler = binding.handler;
+      if (handler == null && binding.reserved && park(substream, binding.parked)) {
         return;
       }
     }
@@ -123,35 +124,36 @@ public final class InboundProtocols {
       tools.counters().count("inbound.not_handled");
       substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     } else {
-      open(handler, substream);
+      invoke(handler, substream);
     }
   }
 
   /**
-   * Refuses what others want to open with users from now on; modules go on until they are stopped.
+   * Rejects further inbound substreams for the application. Modules keep receiving theirs until
+   * they stop.
    *
-   * @return completes when what users serve has ended
+   * @return completes when the substreams that the application is serving have ended
    */
   public CompletionStage<Void> drain() {
     if (!draining) {
       draining = true;
-      served();
+      onServed();
     }
     return drained;
   }
 
-  private void served() {
+  private void onServed() {
     if (served.decrementAndGet() == 0) {
       drained.complete(null);
     }
   }
 
-  /** Resets what is parked. */
+  /** Resets all parked substreams. */
   public void close() {
-    for (Slot slot : slots.values()) {
-      synchronized (slot) {
-        slot.parked.forEach(substream -> substream.reset(ErrorCode.SHUTDOWN));
-        slot.parked.clear();
+    for (Binding binding : bindings.values()) {
+      synchronized (binding) {
+        binding.parked.forEach(substream -> substream.reset(ErrorCode.SHUTDOWN));
+        binding.parked.clear();
       }
     }
   }
@@ -159,43 +161,45 @@ public final class InboundProtocols {
   private synchronized List<Substream> install(
       String owner, List<String> protocols, Consumer<Substream> handler) {
     for (String protocol : protocols) {
-      Slot slot = slots.get(protocol);
-      if (slot != null && !(slot.module && slot.owner.equals(owner))) {
-        throw new IllegalStateException(protocol + " is answered by " + slot.owner + " already");
+      Binding binding = bindings.get(protocol);
+      if (binding != null && !(binding.reserved && binding.owner.equals(owner))) {
+        throw new IllegalStateException(protocol + " is already handled by " + binding.owner);
       }
     }
     List<Substream> waiting = new ArrayList<>();
     for (String protocol : protocols) {
-      Slot slot = slots.computeIfAbsent(protocol, free -> new Slot(owner, false));
-      waiting.addAll(slot.handledBy(handler));
+      Binding binding = bindings.computeIfAbsent(protocol, free -> new Binding(owner, false));
+      waiting.addAll(binding.setHandler(handler));
     }
     return waiting;
   }
 
-  /** Only the handler that is installed can be taken out. */
-  @SuppressWarnings(
-      "ReferenceEquality") // handlers are told apart by who they are, not by what they equal
+  /** Removes a handler, unless another one has replaced it. */
+  @SuppressWarnings("ReferenceEquality") // handlers are compared by identity
   private synchronized void uninstall(String protocol, Consumer<Substream> handler) {
-    Slot slot = slots.get(protocol);
-    if (slot != null && slot.handler == handler) {
-      slot.handledBy(null);
-      if (!slot.module) {
-        slots.remove(protocol);
+    Binding binding = bindings.get(protocol);
+    if (binding != null && binding.handler == handler) {
+      binding.setHandler(null);
+      if (!binding.reserved) {
+        bindings.remove(protocol);
       }
     }
   }
 
-  private void open(Consumer<Substream> handler, Substream substream) {
+  private void invoke(Consumer<Substream> handler, Substream substream) {
     try {
       handler.accept(substream);
-    } catch (RuntimeException bug) {
+    } catch (RuntimeException e) {
       tools.counters().count("inbound.handler_threw");
-      tools.log().note("inbound.handler_threw", substream.connection().remotePeer(), bug::toString);
+      tools.log().note("inbound.handler_threw", substream.connection().remotePeer(), e::toString);
       substream.reset(ErrorCode.NO_ERROR);
     }
   }
 
-  /** A newer substream of the same connection takes the place of an older one. */
+  /**
+   * Parks a substream in place of any older one from its connection. Returns false if there is no
+   * room.
+   */
   private boolean park(Substream substream, Deque<Substream> parked) {
     long connection = substream.connection().id();
     parked.stream()
@@ -210,20 +214,20 @@ public final class InboundProtocols {
     return true;
   }
 
-  /** An id, and who answers it. */
-  private static final class Slot {
+  /** The owner and the handler of one protocol id. */
+  private static final class Binding {
     final String owner;
-    final boolean module;
+    final boolean reserved;
     final Deque<Substream> parked = new ArrayDeque<>();
     volatile @Nullable Consumer<Substream> handler;
 
-    Slot(String owner, boolean module) {
+    Binding(String owner, boolean reserved) {
       this.owner = owner;
-      this.module = module;
+      this.reserved = reserved;
     }
 
-    /** Replaces the handler; what has waited for it. */
-    synchronized List<Substream> handledBy(@Nullable Consumer<Substream> next) {
+    /** Replaces the handler, and removes and returns the parked substreams. */
+    synchronized List<Substream> setHandler(@Nullable Consumer<Substream> next) {
       handler = next;
       List<Substream> waiting = List.copyOf(parked);
       parked.clear();

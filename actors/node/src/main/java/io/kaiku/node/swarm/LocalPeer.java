@@ -20,13 +20,16 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
 /**
- * Who the local peer is and what it says of itself. Thread-safe; every answer is a snapshot. Lives
- * outside of every actor, as the listeners do.
+ * The identity, addresses and protocols of the local peer, as it advertises them to remote peers.
+ * The NAT traversal modules report the addresses that they discover here.
+ *
+ * <p>Thread-safe; each result is a snapshot. An instance lives as long as the peer and survives
+ * restarts of its actors.
  */
 public final class LocalPeer {
 
-  /** How often we look whether interfaces have come or gone. */
-  static final long LOOK_MS = 5_000;
+  /** How often the addresses of the network interfaces are checked for changes. */
+  static final long INTERFACE_POLL_MS = 5_000;
 
   private final Identity identity;
   private final String network;
@@ -34,49 +37,49 @@ public final class LocalPeer {
   private final Tools tools;
   private final InboundProtocols inbound;
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
-  private final List<Runnable> wakes = new CopyOnWriteArrayList<>();
+  private final List<Runnable> changeListeners = new CopyOnWriteArrayList<>();
   private List<Multiaddr> confirmed = List.of();
   private List<Multiaddr> relayed = List.of();
   private List<Multiaddr> mapped = List.of();
-  private List<Multiaddr> guessed = List.of();
+  private List<Multiaddr> unconfirmed = List.of();
   private Map<Multiaddr, Boolean> verdicts = Map.of();
-  private List<Multiaddr> recorded = List.of();
+  private List<Multiaddr> recordedAddresses = List.of();
   private Bytes record = Bytes.EMPTY;
   private long seq;
   private volatile boolean stopped;
 
   /**
-   * A peer that does not listen yet.
+   * Creates a peer that is not listening yet.
    *
-   * @param network that it belongs to; empty: none
-   * @param announced said instead of the addresses of listeners, if there are any
+   * @param network the network name, or empty for none
+   * @param announced the addresses to advertise instead of the listen addresses, if not empty
    */
   LocalPeer(Identity identity, String network, List<Multiaddr> announced, Tools tools) {
     this.identity = identity;
     this.network = network;
     this.announced = announced.stream().map(Multiaddr::withoutPeerId).toList();
     this.tools = tools;
-    this.inbound = new InboundProtocols(tools, this::changed);
+    this.inbound = new InboundProtocols(tools, this::notifyChanged);
   }
 
-  /** The key that proves who we are. */
+  /** Returns the key pair of this peer. */
   public Identity identity() {
     return identity;
   }
 
-  /** Our PeerId. */
+  /** Returns the PeerId of this peer. */
   public PeerId id() {
     return identity.peerId();
   }
 
-  /** The name of the network that we belong to; empty: none, and so every one. */
+  /** Returns the network name, or an empty string if this peer accepts peers of any network. */
   public String network() {
     return network;
   }
 
   /**
-   * Where we listen: bound addresses, unspecified ones expanded to those of the interfaces, without
-   * {@code /p2p}.
+   * Returns the bound addresses, without {@code /p2p}. Wildcards are expanded to the addresses of
+   * the network interfaces.
    */
   public List<Multiaddr> listenAddresses() {
     return listeners.stream()
@@ -86,21 +89,23 @@ public final class LocalPeer {
   }
 
   /**
-   * What others should dial: {@link #candidates} without those at which others do not reach us, or
-   * that are guessed and not reached yet, and the addresses by way of relays.
+   * Returns the addresses that this peer advertises: its {@link #candidates} and its {@linkplain
+   * #relayed() relay addresses}. A candidate is omitted if AutoNAT has found it unreachable, or if
+   * it is an unconfirmed observation that AutoNAT has not found reachable yet.
    */
   public List<Multiaddr> advertisedAddresses() {
     List<Multiaddr> addresses = new ArrayList<>(candidates());
     synchronized (this) {
-      addresses.removeIf(address -> !verdicts.getOrDefault(address, !guessed.contains(address)));
+      addresses.removeIf(
+          address -> !verdicts.getOrDefault(address, !unconfirmed.contains(address)));
       addresses.addAll(relayed);
     }
     return addresses.stream().distinct().toList();
   }
 
   /**
-   * Where others may reach us directly: the configured announcement, else {@link #listenAddresses},
-   * plus those at which others see us.
+   * Returns the addresses at which this peer might be directly reachable: the configured announce
+   * addresses or else the {@link #listenAddresses}, plus mapped and observed addresses.
    */
   public List<Multiaddr> candidates() {
     Set<Multiaddr> addresses =
@@ -109,20 +114,21 @@ public final class LocalPeer {
     synchronized (this) {
       addresses.addAll(mapped);
       addresses.addAll(confirmed);
-      addresses.addAll(guessed);
+      addresses.addAll(unconfirmed);
     }
     return List.copyOf(addresses);
   }
 
-  /** The addresses that a router passes on to us: those that are announced, or mapped. */
+  /** Returns the addresses that are forwarded to this peer: the announced and the mapped ones. */
   public synchronized List<Multiaddr> forwarded() {
     return Stream.concat(announced.stream(), mapped.stream()).toList();
   }
 
   /**
-   * Whether strangers can dial us, as far as is known: we have a public address, of an interface or
-   * forwarded, which has not failed a test. One that is merely observed does not count, even if it
-   * has passed: tests come from hosts that we talk to, and many NATs let only those in.
+   * Returns whether arbitrary peers can dial this one, as far as is known: it has a public listen
+   * or {@linkplain #forwarded forwarded} address that AutoNAT has not found unreachable. An address
+   * that was only observed does not count even if a dial-back has succeeded, because dial-backs
+   * come from hosts that this peer has contacted, and many NATs admit only those.
    */
   public boolean isPublic() {
     return publicAddresses().findAny().isPresent();
@@ -147,22 +153,22 @@ public final class LocalPeer {
         .filter(at -> tested.getOrDefault(at, true));
   }
 
-  /** Every protocol id that we answer now, in a stable order. */
+  /** Returns the protocol ids that this peer currently supports, sorted. */
   public List<String> protocols() {
     return List.copyOf(inbound.ids());
   }
 
   /**
-   * Our signed peer record as a sealed envelope; its sequence number grows whenever the advertised
-   * addresses change.
+   * Returns the envelope of this peer's signed peer record. Its sequence number increases whenever
+   * the advertised addresses change.
    */
   public Bytes signedRecord() {
-    List<Multiaddr> now = advertisedAddresses();
+    List<Multiaddr> addresses = advertisedAddresses();
     synchronized (this) {
-      if (record.isEmpty() || !now.equals(recorded)) {
+      if (record.isEmpty() || !addresses.equals(recordedAddresses)) {
         seq = Math.max(seq + 1, tools.clock().nowMs());
-        recorded = now;
-        record = new PeerRecord(id(), seq, now).seal(identity).encoded();
+        recordedAddresses = addresses;
+        record = new PeerRecord(id(), seq, addresses).seal(identity).encoded();
       }
       return record;
     }
@@ -177,48 +183,53 @@ public final class LocalPeer {
       seq = Math.max(seq, stale);
       record = Bytes.EMPTY;
     }
-    changed();
+    notifyChanged();
   }
 
   /**
-   * Wakes after addresses or protocols have changed; several changes may cause one call, from any
-   * thread.
+   * Registers a listener that runs after the addresses or protocols have changed. It may run on any
+   * thread and must not block. One call may cover several changes.
    */
-  public Registration onChange(Runnable wake) {
-    wakes.add(wake);
-    return () -> wakes.remove(wake);
+  public Registration onChange(Runnable listener) {
+    changeListeners.add(listener);
+    return () -> changeListeners.remove(listener);
   }
 
-  /** Stops or begins again to answer and advertise a protocol of a module. */
+  /**
+   * Disables or re-enables a protocol id. A withheld id is neither advertised nor accepted on
+   * inbound substreams.
+   */
   public void withhold(String protocol, boolean withheld) {
     inbound.withhold(protocol, withheld);
   }
 
-  /** Who answers which protocol. */
   InboundProtocols inbound() {
     return inbound;
   }
 
   /** Adds a bound listener. */
-  void listening(Listener listener) {
+  void addListener(Listener listener) {
     listeners.add(listener);
-    changed();
+    notifyChanged();
   }
 
-  /** Notices from now on when interfaces come or go, and says so to {@code moved}, too. */
-  void watchInterfaces(Runnable moved) {
+  /**
+   * Starts polling the network interfaces. A change runs {@code onChanged} and the change
+   * listeners.
+   */
+  void watchInterfaces(Runnable onChanged) {
     List<Multiaddr> before = listenAddresses();
-    Runnable look =
+    Runnable poll =
         () -> {
           if (!stopped) {
             if (!listenAddresses().equals(before)) {
-              moved.run();
-              changed();
+              onChanged.run();
+              notifyChanged();
             }
-            watchInterfaces(moved);
+            watchInterfaces(onChanged);
           }
         };
-    var unused = tools.alarms().in(LOOK_MS, look);
+    var unused = tools.alarms().in(INTERFACE_POLL_MS, poll);
   }
 
   void stopListening() {
@@ -227,44 +238,48 @@ public final class LocalPeer {
   }
 
   /**
-   * Replaces the addresses at which others see us, and which are not those of our interfaces.
+   * Replaces the external addresses from which remote peers see this peer connect.
    *
-   * @param byMany enough observers agree on them
-   * @param byFew too few do, so they are advertised only when somebody has reached us there
+   * @param confirmedAddresses the addresses on which enough observers agree
+   * @param unconfirmedAddresses the addresses with too few observers, which are advertised only
+   *     after a successful dial-back
    */
-  public void observed(List<Multiaddr> byMany, List<Multiaddr> byFew) {
+  public void observed(List<Multiaddr> confirmedAddresses, List<Multiaddr> unconfirmedAddresses) {
     synchronized (this) {
-      if (byMany.equals(confirmed) && byFew.equals(guessed)) {
+      if (confirmedAddresses.equals(confirmed) && unconfirmedAddresses.equals(unconfirmed)) {
         return;
       }
-      confirmed = byMany;
-      guessed = byFew;
+      confirmed = confirmedAddresses;
+      unconfirmed = unconfirmedAddresses;
     }
-    changed();
+    notifyChanged();
   }
 
-  /** The addresses at which relays lead to us. */
+  /** Returns the circuit addresses through which this peer is reachable. */
   public synchronized List<Multiaddr> relayed() {
     return relayed;
   }
 
-  /** Replaces the addresses at which relays lead to us. */
+  /** Replaces the circuit addresses through which this peer is reachable. */
   public void relayed(List<Multiaddr> addresses) {
     synchronized (this) {
       relayed = addresses;
     }
-    changed();
+    notifyChanged();
   }
 
-  /** Replaces the addresses that the router has mapped to us at our request. */
+  /** Replaces the addresses that the gateway forwards to this peer because of a port mapping. */
   public void mapped(List<Multiaddr> addresses) {
     synchronized (this) {
       mapped = addresses;
     }
-    changed();
+    notifyChanged();
   }
 
-  /** The addresses at which others have tried to reach us, and whether they could. */
+  /**
+   * Returns whether AutoNAT has found an address reachable, for each tested {@linkplain #candidates
+   * candidate}.
+   */
   public Map<Multiaddr, Boolean> verdicts() {
     Map<Multiaddr, Boolean> current;
     synchronized (this) {
@@ -276,15 +291,15 @@ public final class LocalPeer {
     return current;
   }
 
-  /** Replaces the addresses at which others have tried to reach us, and whether they could. */
-  public void verdicts(Map<Multiaddr, Boolean> reached) {
+  /** Replaces the AutoNAT results, which map each tested address to whether it is reachable. */
+  public void verdicts(Map<Multiaddr, Boolean> results) {
     synchronized (this) {
-      verdicts = Map.copyOf(reached);
+      verdicts = Map.copyOf(results);
     }
-    changed();
+    notifyChanged();
   }
 
-  private void changed() {
-    wakes.forEach(Runnable::run);
+  private void notifyChanged() {
+    changeListeners.forEach(Runnable::run);
   }
 }

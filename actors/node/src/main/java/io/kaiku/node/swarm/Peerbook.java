@@ -9,12 +9,17 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /**
- * The peerstore, reached through the actor that owns it: every access is a short piece of work on
- * it, run one at a time. Thread-safe.
+ * The asynchronous client of a peer's {@link Peerstore}. Updates and queries run one at a time in
+ * the actor that owns the peerstore. Thread-safe.
+ *
+ * {@snippet :
+ * CompletionStage<List<Multiaddr>> addresses =
+ *     context.peerstore().ask((peerstore, nowMs) -> peerstore.addresses(peer, nowMs));
+ * }
  */
 public final class Peerbook {
 
-  private static final long ANSWER_MS = 3_000;
+  private static final long QUERY_TIMEOUT_MS = 3_000;
 
   private final Consumer<Update> actor;
   private final Alarms alarms;
@@ -23,62 +28,69 @@ public final class Peerbook {
   /** A change of the peerstore. */
   @FunctionalInterface
   public interface Update {
-    /** Makes the change; it must be quick. */
+    /** Applies the change. Runs in the peerstore's actor, so it must be fast and must not block. */
     void apply(Peerstore peerstore, long nowMs);
   }
 
   /**
-   * A question to the peerstore.
+   * A read of the peerstore.
    *
-   * @param <R> the answer, immutable
+   * @param <R> the result type, which must be immutable
    */
   @FunctionalInterface
   public interface Query<R> {
-    /** Answers; it must be quick. */
+    /**
+     * Computes the result. Runs in the peerstore's actor, so it must be fast and must not block.
+     */
     R apply(Peerstore peerstore, long nowMs);
   }
 
   /**
-   * Creates the way to an actor.
+   * Creates a client.
    *
-   * @param actor does the work; it may be restarted while some is under way
+   * @param actor sends an update to the actor that owns the peerstore, which may restart at any
+   *     time
+   * @param alarms schedules the timeouts of queries
    */
   public Peerbook(Consumer<Update> actor, Alarms alarms) {
     this.actor = actor;
     this.alarms = alarms;
   }
 
-  /** Changes something; best effort while the actor is being restarted. */
+  /** Submits an update without waiting for it. It may be lost while the actor is being replaced. */
   public void update(Update update) {
     actor.accept(update);
   }
 
   /**
-   * Reads something; the result must not hold on to the peerstore. Fails if the query throws, if
-   * the peer has stopped, or after a few seconds.
+   * Submits a query, whose result must not keep a reference to the peerstore.
+   *
+   * @return completes in the peerstore's actor, so callbacks must not block. It fails if the query
+   *     throws, if the peer has stopped, or after a timeout of three seconds
    */
   public <R> CompletionStage<R> ask(Query<R> query) {
     if (closed) {
       return CompletableFuture.failedFuture(new IllegalStateException("the peer has stopped"));
     }
-    CompletableFuture<R> answer = new CompletableFuture<>();
-    String late = "the peerstore did not answer within " + ANSWER_MS + " ms; ask again";
-    Registration alarm =
-        alarms.in(ANSWER_MS, () -> answer.completeExceptionally(new TimeoutException(late)));
-    var unused = answer.whenComplete((result, cause) -> alarm.close());
+    CompletableFuture<R> future = new CompletableFuture<>();
+    String message = "the peerstore did not respond within " + QUERY_TIMEOUT_MS + " ms; try again";
+    Registration timer =
+        alarms.in(
+            QUERY_TIMEOUT_MS, () -> future.completeExceptionally(new TimeoutException(message)));
+    var unused = future.whenComplete((result, cause) -> timer.close());
     actor.accept(
         (peerstore, nowMs) -> {
           try {
-            answer.complete(query.apply(peerstore, nowMs));
-          } catch (RuntimeException failed) {
-            answer.completeExceptionally(failed);
-            throw failed;
+            future.complete(query.apply(peerstore, nowMs));
+          } catch (RuntimeException e) {
+            future.completeExceptionally(e);
+            throw e;
           }
         });
-    return answer;
+    return future;
   }
 
-  /** The peer has stopped. */
+  /** Makes all further queries fail, because the peer has stopped. */
   void close() {
     closed = true;
   }

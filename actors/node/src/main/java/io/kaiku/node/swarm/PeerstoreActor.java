@@ -18,58 +18,54 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Works on the peerstore, one piece of work at a time. The peerstore itself is older than the actor
- * and survives it: what is known of peers is no less true because one piece of work failed.
+ * The actor that serializes access to the peerstore, and keeps it in step with the open
+ * connections. The peerstore is created outside of the actor, so an update that throws restarts the
+ * actor without losing any entry.
  */
 public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Update> {
 
   private static final Duration EXPIRY_INTERVAL = Duration.ofMinutes(1);
-  private static final Duration NOTE_INTERVAL = Duration.ofSeconds(10);
+  private static final Duration SAVE_INTERVAL = Duration.ofSeconds(10);
 
   private final Peerstore peerstore;
-  private final PeerstorePersistence notes;
+  private final PeerstorePersistence persistence;
   private final AnchoredClock clock;
   private final PeerFeed feed;
 
-  /**
-   * The behavior of one incarnation.
-   *
-   * @param notes of the peerstore for the next life of the peer
-   * @param table tells who is connected
-   */
+  /** Returns the behavior of the actor. */
   public static Behavior<Peerbook.Update> create(
       Peerstore peerstore,
-      PeerstorePersistence notes,
+      PeerstorePersistence persistence,
       AnchoredClock clock,
-      ConnectionManager table) {
+      ConnectionManager connections) {
     return Behaviors.setup(
         actor ->
             Behaviors.withTimers(
                 timers -> {
                   timers.startTimerWithFixedDelay(Peerstore::expire, EXPIRY_INTERVAL);
-                  timers.startTimerWithFixedDelay(notes::write, NOTE_INTERVAL);
-                  return new PeerstoreActor(actor, peerstore, notes, clock, table);
+                  timers.startTimerWithFixedDelay(persistence::write, SAVE_INTERVAL);
+                  return new PeerstoreActor(actor, peerstore, persistence, clock, connections);
                 }));
   }
 
   private PeerstoreActor(
       ActorContext<Peerbook.Update> actor,
       Peerstore peerstore,
-      PeerstorePersistence notes,
+      PeerstorePersistence persistence,
       AnchoredClock clock,
-      ConnectionManager table) {
+      ConnectionManager connections) {
     super(actor);
     this.peerstore = peerstore;
-    this.notes = notes;
+    this.persistence = persistence;
     this.clock = clock;
     var self = actor.getSelf();
-    this.feed = table.feed(() -> self.tell(this::peersChanged));
-    forgetDeparted(table, clock.nowMs());
+    this.feed = connections.feed(() -> self.tell(this::peersChanged));
+    markDisconnected(connections, clock.nowMs());
   }
 
   @Override
-  public Behavior<Peerbook.Update> onMessage(Peerbook.Update work) {
-    work.apply(peerstore, clock.nowMs());
+  public Behavior<Peerbook.Update> onMessage(Peerbook.Update update) {
+    update.apply(peerstore, clock.nowMs());
     return this;
   }
 
@@ -77,26 +73,29 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
   public Behavior<Peerbook.Update> onSignal(Signal signal) {
     if (signal instanceof PreRestart || signal instanceof PostStop) {
       feed.close();
-      notes.write(peerstore, clock.nowMs());
+      persistence.write(peerstore, clock.nowMs());
     }
     return this;
   }
 
-  /** Peers that left while nobody was here to note it. */
-  private void forgetDeparted(ConnectionManager table, long nowMs) {
+  /** Marks the peers that have disconnected while no incarnation of this actor was running. */
+  private void markDisconnected(ConnectionManager connections, long nowMs) {
     for (PeerInfo known : peerstore.snapshot(nowMs)) {
-      if (known.presence().connected() && table.peer(known.peer()).isEmpty()) {
+      if (known.presence().connected() && connections.peer(known.peer()).isEmpty()) {
         peerstore.disconnected(known.peer(), nowMs);
       }
     }
   }
 
   private void peersChanged(Peerstore peers, long nowMs) {
-    feed.drain().forEach(state -> presence(peers, state, nowMs));
+    feed.drain().forEach(state -> recordPresence(peers, state, nowMs));
   }
 
-  /** Where we have dialed a peer and it answered is the best address there is. */
-  private static void presence(Peerstore peers, PeerState state, long nowMs) {
+  /**
+   * Records whether a peer is connected, and the addresses of successful dials, which are the most
+   * reliable ones.
+   */
+  private static void recordPresence(Peerstore peers, PeerState state, long nowMs) {
     if (!state.connected()) {
       peers.disconnected(state.peer(), nowMs);
       return;

@@ -15,64 +15,69 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The part of the peerstore that outlives the process: where the peers are that we were connected
- * to. What others merely tell is not kept.
+ * Saves and restores the part of the peerstore that survives a restart: the addresses of peers to
+ * which this peer has been connected. Unsigned addresses from third parties are not saved.
  */
 public final class PeerstorePersistence {
-  /** The time of a peer that stays connected is kept so coarsely, for each change is written. */
+  /**
+   * The last-seen time of a connected peer is rounded to this, because each change causes a write.
+   */
   private static final long HOUR_MS = 3_600_000;
 
-  private final Notes notes;
+  private final Notes datastore;
   private final Map<Bytes, Bytes> written = new HashMap<>();
 
-  /** Reads what a former life has written into the peerstore. */
-  public static PeerstorePersistence read(Notes notes, Peerstore peerstore) {
-    PeerstorePersistence read = new PeerstorePersistence(notes);
-    List<Bytes> broken = new ArrayList<>();
-    notes.forEach(
-        (key, note) -> {
-          read.written.put(key, note);
+  /** Loads the entries of the previous run into a peerstore, and deletes corrupt ones. */
+  public static PeerstorePersistence read(Notes datastore, Peerstore peerstore) {
+    PeerstorePersistence persistence = new PeerstorePersistence(datastore);
+    List<Bytes> corrupt = new ArrayList<>();
+    datastore.forEach(
+        (key, value) -> {
+          persistence.written.put(key, value);
           try {
-            recall(PeerRecord.decode(note), peerstore);
+            restore(PeerRecord.decode(value), peerstore);
           } catch (MalformedException e) {
-            broken.add(key);
+            corrupt.add(key);
           }
         });
-    broken.forEach(notes::remove);
-    return read;
+    corrupt.forEach(datastore::remove);
+    return persistence;
   }
 
-  private PeerstorePersistence(Notes notes) {
-    this.notes = notes;
+  private PeerstorePersistence(Notes datastore) {
+    this.datastore = datastore;
   }
 
-  /** As if the peer had just left, then. */
-  private static void recall(PeerRecord record, Peerstore peerstore) {
-    long metMs = record.seq();
-    peerstore.connected(record.peer(), metMs);
-    peerstore.add(record.peer(), record.addresses(), Provenance.IDENTIFY, metMs);
-    peerstore.disconnected(record.peer(), metMs);
+  /**
+   * Adds a peer as if it had disconnected at its last-seen time, which is stored as the sequence
+   * number.
+   */
+  private static void restore(PeerRecord record, Peerstore peerstore) {
+    long lastSeenMs = record.seq();
+    peerstore.connected(record.peer(), lastSeenMs);
+    peerstore.add(record.peer(), record.addresses(), Provenance.IDENTIFY, lastSeenMs);
+    peerstore.disconnected(record.peer(), lastSeenMs);
   }
 
-  /** Writes what has changed since the last time. */
+  /** Writes the entries that have changed since the previous call. */
   void write(Peerstore peerstore, long nowMs) {
-    if (notes.equals(Notes.NONE)) {
+    if (datastore.equals(Notes.NONE)) {
       return;
     }
     Map<Bytes, Bytes> current = new HashMap<>();
     for (PeerInfo peer : peerstore.snapshot(nowMs)) {
       List<Multiaddr> addresses = firstHandAddresses(peer);
       if (peer.presence().met() && !addresses.isEmpty()) {
-        current.put(peer.peer().bytes(), note(peer, addresses, nowMs));
+        current.put(peer.peer().bytes(), encode(peer, addresses, nowMs));
       }
     }
     current.forEach(
-        (key, note) -> {
-          if (!note.equals(written.get(key))) {
-            notes.put(key, note);
+        (key, value) -> {
+          if (!value.equals(written.get(key))) {
+            datastore.put(key, value);
           }
         });
-    written.keySet().stream().filter(key -> !current.containsKey(key)).forEach(notes::remove);
+    written.keySet().stream().filter(key -> !current.containsKey(key)).forEach(datastore::remove);
     written.clear();
     written.putAll(current);
   }
@@ -85,9 +90,9 @@ public final class PeerstorePersistence {
         .toList();
   }
 
-  private static Bytes note(PeerInfo peer, List<Multiaddr> addresses, long nowMs) {
-    long metMs =
+  private static Bytes encode(PeerInfo peer, List<Multiaddr> addresses, long nowMs) {
+    long lastSeenMs =
         peer.presence().connected() ? nowMs - nowMs % HOUR_MS : peer.presence().lastHeardMs();
-    return new PeerRecord(peer.peer(), metMs, addresses).encoded();
+    return new PeerRecord(peer.peer(), lastSeenMs, addresses).encoded();
   }
 }

@@ -6,11 +6,10 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
-import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolModule;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -21,50 +20,56 @@ import org.apache.pekko.actor.typed.javadsl.AbstractMatchingBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
-import org.jspecify.annotations.Nullable;
 
 /**
- * One connected remote peer. It sees to it that we learn what the peer speaks, also when the peer
- * never answers identify: after the deadline each protocol of ours is proposed to it in turn, and
- * the answers are taken for what they are.
+ * The actor of one connected peer, from its first connection to its last. It owns no connection, so
+ * stopping it closes none. It has two tasks:
  *
- * <p>A peer on another host that connects once more may have lost its older connections, of which
- * no packet tells us. Those that stay silent while the new one answers are closed.
- *
- * <p>Lives from the first connection to the last. Killing it costs no connection.
+ * <ul>
+ *   <li>If the peer does not complete identify in time, it probes which protocols the peer
+ *       supports, by negotiating a substream for each module in turn.
+ *   <li>If a peer on another host opens an additional connection, its older ones may have died
+ *       silently. It pings them, and closes those that stay silent while the new one responds.
+ * </ul>
  */
 final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Command> {
 
-  /** What the actor is told. */
+  /** A message to the actor. */
   sealed interface Command {}
 
-  /** The peer has changed. */
+  /** The connections or protocols of the peer have changed. */
   record Changed(PeerState state) implements Command {}
 
-  private record Silent(long epoch) implements Command {}
+  private record IdentifyTimeout(long epoch) implements Command {}
 
-  private record Answered(boolean over) implements Command {}
+  private record ProbeCompleted(boolean abort) implements Command {}
 
-  /** An old connection was pinged some time ago, when it had received so many bytes. */
-  private record Doubted(Connection old, long bytesIn, CompletableFuture<?> pong, Connection newer)
+  /**
+   * The time is up for the ping of an older connection, which had received {@code bytesIn} before.
+   */
+  private record PingTimeout(
+      Connection older, long bytesIn, CompletableFuture<?> pong, Connection newer)
       implements Command {}
 
-  /** How much longer than a new connection an old one may take to answer. */
-  private static final long DOUBT_MS = 1_500;
+  /** How much longer than the new connection an older one may take to respond to a ping. */
+  private static final long PING_GRACE_MS = 1_500;
 
-  private final SwarmState hub;
+  private final SwarmState swarm;
   private final TimerScheduler<Command> timers;
-  private final Deque<List<String>> unasked = new ArrayDeque<>();
+
+  /** The protocol ids of each module that remain to be probed. */
+  private final Deque<List<String>> probes = new ArrayDeque<>();
+
   private PeerState state;
 
-  static Behavior<Command> create(SwarmState hub, PeerId peer) {
+  static Behavior<Command> create(SwarmState swarm, PeerId peer) {
     return Behaviors.setup(
         actor ->
             Behaviors.withTimers(
                 timers -> {
-                  Optional<PeerState> state = hub.table().peer(peer);
+                  Optional<PeerState> state = swarm.connections().peer(peer);
                   return state.isPresent()
-                      ? new RemotePeerActor(actor, timers, hub, state.get())
+                      ? new RemotePeerActor(actor, timers, swarm, state.get())
                       : Behaviors.stopped();
                 }));
   }
@@ -72,10 +77,10 @@ final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Com
   private RemotePeerActor(
       ActorContext<Command> actor,
       TimerScheduler<Command> timers,
-      SwarmState hub,
+      SwarmState swarm,
       PeerState state) {
     super(actor);
-    this.hub = hub;
+    this.swarm = swarm;
     this.timers = timers;
     this.state = state;
     awaitIdentify();
@@ -83,55 +88,62 @@ final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Com
 
   @Override
   public Behavior<Command> onMessage(Command command) {
-    return switch (command) {
-      case Changed(PeerState now) -> changed(now);
-      case Silent(long epoch) -> silent(epoch);
-      case Doubted doubted -> judge(doubted);
-      case Answered(boolean over) -> answered(over);
-    };
+    switch (command) {
+      case Changed(PeerState latest) -> {
+        if (!latest.connected()) {
+          return Behaviors.stopped();
+        }
+        onChanged(latest);
+      }
+      case IdentifyTimeout(long epoch) -> onIdentifyTimeout(epoch);
+      case PingTimeout timeout -> closeIfDead(timeout);
+      case ProbeCompleted(boolean abort) -> {
+        if (abort) {
+          probes.clear();
+        }
+        probeNext();
+      }
+    }
+    return this;
   }
 
-  private Behavior<Command> changed(PeerState now) {
-    if (!now.connected()) {
-      return Behaviors.stopped();
-    }
-    boolean another = now.epoch() != state.epoch();
-    now.connections().stream()
+  private void onChanged(PeerState latest) {
+    boolean reconnected = latest.epoch() != state.epoch();
+    latest.connections().stream()
         .filter(
-            way ->
-                way.direction() == Direction.INBOUND
-                    && crossesNetwork(way)
-                    && !state.connections().contains(way))
+            connection ->
+                connection.direction() == Direction.INBOUND
+                    && crossesNetwork(connection)
+                    && !state.connections().contains(connection))
         .findFirst()
         .ifPresent(
             newer ->
                 state.connections().stream()
                     .filter(RemotePeerActor::crossesNetwork)
-                    .forEach(old -> doubt(old, newer)));
-    state = now;
-    if (another) {
-      unasked.clear();
+                    .forEach(older -> pingBoth(older, newer)));
+    state = latest;
+    if (reconnected) {
+      probes.clear();
       awaitIdentify();
     }
-    return this;
   }
 
-  private void doubt(Connection old, Connection newer) {
-    Doubted doubted =
-        new Doubted(old, old.stats().bytesIn(), old.ping().toCompletableFuture(), newer);
+  private void pingBoth(Connection older, Connection newer) {
+    PingTimeout timeout =
+        new PingTimeout(older, older.stats().bytesIn(), older.ping().toCompletableFuture(), newer);
     var self = getContext().getSelf();
+    Alarms alarms = swarm.tools.alarms();
     newer
         .ping()
-        .thenAccept(
-            rtt -> hub.tools().alarms().in(DOUBT_MS + rtt.toMillis(), () -> self.tell(doubted)));
+        .thenAccept(rtt -> alarms.in(PING_GRACE_MS + rtt.toMillis(), () -> self.tell(timeout)));
   }
 
-  private Behavior<Command> judge(Doubted it) {
-    if (!it.pong.isDone() && it.old.stats().bytesIn() == it.bytesIn && !it.newer.isClosed()) {
-      hub.table()
-          .close(it.old, new Reason(ErrorCode.SUPPLANTED, "it is silent, and a newer one is not"));
+  private void closeIfDead(PingTimeout ping) {
+    boolean silent = !ping.pong.isDone() && ping.older.stats().bytesIn() == ping.bytesIn;
+    if (silent && !ping.newer.isClosed()) {
+      String detail = "the connection is unresponsive, and a newer one has replaced it";
+      swarm.connections().close(ping.older, new Reason(ErrorCode.SUPPLANTED, detail));
     }
-    return this;
   }
 
   private static boolean crossesNetwork(Connection connection) {
@@ -140,54 +152,47 @@ final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Com
 
   private void awaitIdentify() {
     if (!state.identified()) {
-      Duration deadline = hub.settings().config().identifyDeadline();
-      timers.startSingleTimer(Silent.class, new Silent(state.epoch()), deadline);
+      timers.startSingleTimer(
+          IdentifyTimeout.class,
+          new IdentifyTimeout(state.epoch()),
+          swarm.settings.identifyTimeout());
     }
   }
 
-  private Behavior<Command> silent(long epoch) {
+  private void onIdentifyTimeout(long epoch) {
     if (epoch == state.epoch() && !state.identified()) {
-      hub.tools().counters().count("peer.not_identified");
-      hub.settings().modules().stream()
+      swarm.tools.counters().count("peer.not_identified");
+      swarm.settings.modules().stream()
           .map(ProtocolModule::protocols)
           .filter(protocols -> !protocols.isEmpty())
-          .forEach(unasked::add);
-      askNext();
+          .forEach(probes::add);
+      probeNext();
     }
-    return this;
   }
 
-  private Behavior<Command> answered(boolean over) {
-    if (over) {
-      unasked.clear();
+  private void probeNext() {
+    while (!probes.isEmpty() && state.bestOf(probes.element()).isPresent()) {
+      probes.remove();
     }
-    askNext();
-    return this;
-  }
-
-  private void askNext() {
-    while (!unasked.isEmpty() && state.bestOf(unasked.element()).isPresent()) {
-      unasked.remove();
-    }
-    if (unasked.isEmpty() || state.identified()) {
+    if (probes.isEmpty() || state.identified()) {
       return;
     }
     var self = getContext().getSelf();
+    PeerId peer = state.peer();
     var unused =
         state
             .connections()
             .getFirst()
-            .open(unasked.remove())
-            .whenComplete((substream, cause) -> self.tell(new Answered(learn(substream, cause))));
-  }
-
-  /** Whether asking further is in vain. */
-  private boolean learn(@Nullable Substream substream, @Nullable Throwable cause) {
-    if (substream != null) {
-      hub.table().seen(state.peer(), substream.protocol());
-      substream.reset(ErrorCode.NO_ERROR);
-      return false;
-    }
-    return !(cause instanceof TransportException.NegotiationFailed);
+            .open(probes.remove())
+            .whenComplete(
+                (substream, cause) -> {
+                  if (substream != null) {
+                    swarm.connections().addNegotiatedProtocol(peer, substream.protocol());
+                    substream.reset(ErrorCode.NO_ERROR);
+                  }
+                  // After any failure other than a rejected protocol, more probes would fail too.
+                  boolean rejected = cause instanceof TransportException.NegotiationFailed;
+                  self.tell(new ProbeCompleted(substream == null && !rejected));
+                });
   }
 }

@@ -16,7 +16,6 @@ import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
@@ -25,7 +24,6 @@ import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.RefusedException;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -33,308 +31,350 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * Connections, substreams and remote peers of one local peer. Thread-safe; nothing blocks: what
- * needs no decision is done here and now, on the tables, the rest is told to the swarm actor.
- * Stages fail with {@link SwarmException} or {@link TransportException} and complete on threads
- * that must not be blocked.
+ * The network interface of a local peer for protocol modules: it dials peers, opens and accepts
+ * substreams, and reports the state of connections.
+ *
+ * {@snippet :
+ * Registration handler = swarm.handle(List.of("/echo/1.0.0"),
+ *     substream -> substream.inbound().subscribe(substream.outbound()));
+ * CompletionStage<Substream> opened = swarm.open(peer, List.of("/echo/1.0.0"));
+ * }
+ *
+ * <p>Thread-safe, and no method blocks. The returned stages fail with a {@link SwarmException} or a
+ * {@link TransportException}. They complete on event loops or in actors, so their callbacks must
+ * not block.
  */
 public final class Swarm {
 
-  private final SwarmState hub;
+  private final SwarmState state;
+  private final ConnectionManager connections;
+  private final ConnectionAdmission admission;
   private final String owner;
 
-  Swarm(SwarmState hub, String owner) {
-    this.hub = hub;
+  Swarm(SwarmState state, String owner) {
+    this.state = state;
+    this.connections = state.connections();
+    this.admission = state.admission();
     this.owner = owner;
   }
 
   /**
-   * Opens a negotiated substream, over an open connection or else after dialing the addresses that
-   * the peerstore knows. If a relay limits the only way there is, it waits for the punch that is
-   * under way, and fails with {@link SwarmException.OnlyLimited} if no direct connection comes
-   * about.
+   * Opens a substream to a peer and negotiates its protocol. If the peer is not connected, its
+   * addresses from the peerstore are dialed first.
    *
-   * @param protocols from most to least wanted
+   * <p>This method never uses a limited relay connection. If there is no other, it waits for a hole
+   * punch in progress, and fails with {@link SwarmException.OnlyLimited} if no direct connection
+   * results.
+   *
+   * @param protocols the protocol ids to propose, in order of preference
    */
   public CompletionStage<Substream> open(PeerId peer, List<String> protocols) {
-    Optional<Connection> way = hub.usable(peer);
-    if (way.isEmpty()) {
-      return unlimited(peer).thenCompose(open -> open(open, protocols));
+    Optional<Connection> existing = state.usableConnection(peer).filter(one -> !one.limited());
+    if (existing.isEmpty()) {
+      return dialUnlimited(peer).thenCompose(connection -> open(connection, protocols));
     }
-    CompletionStage<Substream> first = open(way.get(), protocols);
+    CompletionStage<Substream> first = open(existing.get(), protocols);
     return first.exceptionallyCompose(
         cause ->
             SwarmException.causeOf(cause) instanceof TransportException.ConnectionClosed
-                ? unlimited(peer).thenCompose(open -> open(open, protocols))
+                ? dialUnlimited(peer).thenCompose(connection -> open(connection, protocols))
                 : first);
   }
 
-  private CompletionStage<Connection> unlimited(PeerId peer) {
+  private CompletionStage<Connection> dialUnlimited(PeerId peer) {
     return dial(peer)
         .thenCompose(
-            way ->
-                way.limited()
-                    ? upgraded(peer).thenCompose(over -> dialDirect(peer))
-                    : CompletableFuture.completedFuture(way))
+            connection ->
+                connection.limited()
+                    ? upgraded(peer).thenCompose(done -> dialDirect(peer))
+                    : CompletableFuture.completedFuture(connection))
         .thenCompose(
-            way ->
-                way.limited()
+            connection ->
+                connection.limited()
                     ? CompletableFuture.failedFuture(new SwarmException.OnlyLimited(peer))
-                    : CompletableFuture.completedFuture(way));
-  }
-
-  /** Completes when no punch to a peer is under way, whatever came of it. */
-  public CompletionStage<?> upgraded(PeerId peer) {
-    return Objects.requireNonNull(hub.upgrades().get()).apply(peer);
-  }
-
-  /** Says who answers {@link #upgraded} from now on. */
-  public void upgradesBy(Function<PeerId, CompletionStage<?>> puncher) {
-    hub.upgrades().set(puncher);
+                    : CompletableFuture.completedFuture(connection));
   }
 
   /**
-   * Like {@link #open} over an open connection, limited ones too; fails with {@link
-   * SwarmException.NotConnected}.
+   * Returns a stage that completes when no hole punch to a peer is in progress, whether or not one
+   * has succeeded.
+   */
+  public CompletionStage<?> upgraded(PeerId peer) {
+    return state.awaitHolePunch.apply(peer);
+  }
+
+  /** Sets the function that implements {@link #upgraded}. The DCUtR module calls this. */
+  public void upgradesBy(Function<PeerId, CompletionStage<?>> awaitHolePunch) {
+    state.awaitHolePunch = awaitHolePunch;
+  }
+
+  /**
+   * Opens a substream on the preferred connection to a peer, even if that connection is limited. It
+   * never dials, and fails with {@link SwarmException.NotConnected} if there is no connection.
+   *
+   * @param protocols the protocol ids to propose, in order of preference
    */
   public CompletionStage<Substream> openConnected(PeerId peer, List<String> protocols) {
-    return hub.table()
+    return connections
         .preferred(peer)
-        .map(way -> open(way, protocols))
+        .map(connection -> open(connection, protocols))
         .orElseGet(() -> CompletableFuture.failedFuture(new SwarmException.NotConnected(peer)));
   }
 
   /**
-   * A protocol that the peer has told to speak needs no consent; what it consents to, it speaks.
+   * Opens a substream, with lazy negotiation if the peer is known to support the only proposed
+   * protocol. Otherwise it records the negotiated protocol as supported.
    */
-  private CompletionStage<Substream> open(Connection way, List<String> protocols) {
-    PeerId peer = way.remotePeer();
-    boolean known =
+  private CompletionStage<Substream> open(Connection connection, List<String> protocols) {
+    PeerId peer = connection.remotePeer();
+    boolean supported =
         protocols.size() == 1
             && peer(peer)
-                .filter(state -> state.identified() && state.protocols().containsAll(protocols))
+                .filter(remote -> remote.identified() && remote.protocols().containsAll(protocols))
                 .isPresent();
-    if (known) {
-      return way.openKnown(protocols.getFirst()).thenApply(hub.intake()::takeOutbound);
+    if (supported) {
+      return connection.openKnown(protocols.getFirst()).thenApply(admission::admitOutbound);
     }
-    return way.open(protocols)
+    return connection
+        .open(protocols)
         .thenApply(
             substream -> {
-              hub.table().seen(peer, substream.protocol());
-              return hub.intake().takeOutbound(substream);
+              connections.addNegotiatedProtocol(peer, substream.protocol());
+              return admission.admitOutbound(substream);
             });
   }
 
-  /** The open connection that is preferred, or a new one to an address that the peerstore knows. */
+  /**
+   * Returns the preferred connection to a peer, and dials its addresses from the peerstore if there
+   * is none. Concurrent calls share one dial.
+   */
   public CompletionStage<Connection> dial(PeerId peer) {
     return dial(Optional.of(peer), Optional.empty(), false);
   }
 
   /**
-   * A connection to whoever answers at an address; if it ends in {@code /p2p/…}, only to that peer,
-   * over an open connection if there is one.
+   * Dials an address. If it ends with {@code /p2p/…}, only that peer is accepted and an existing
+   * connection to it is reused. Otherwise any peer at the address is accepted.
    */
   public CompletionStage<Connection> dial(Multiaddr address) {
     return dial(address.peerId(), Optional.of(address), !address.has(Protocol.P2P_CIRCUIT));
   }
 
   /**
-   * The same for the first of these addresses where somebody answers, tried one after the other; if
-   * nobody does, it fails as the first did.
+   * Dials addresses one after another, as {@link #dial(Multiaddr)} does, until one succeeds. If all
+   * fail, the result has the failure of the first.
+   *
+   * @param addresses must not be empty
    */
-  public CompletionStage<Connection> dial(List<Multiaddr> ways) {
-    CompletionStage<Connection> first = dial(ways.getFirst());
+  public CompletionStage<Connection> dial(List<Multiaddr> addresses) {
+    CompletionStage<Connection> first = dial(addresses.getFirst());
     CompletionStage<Connection> dialed = first;
-    for (Multiaddr next : ways.subList(1, ways.size())) {
-      dialed = dialed.exceptionallyCompose(nobody -> dial(next));
+    for (Multiaddr next : addresses.subList(1, addresses.size())) {
+      dialed = dialed.exceptionallyCompose(failure -> dial(next));
     }
-    return dialed.exceptionallyCompose(nobody -> first);
+    return dialed.exceptionallyCompose(failure -> first);
   }
 
   /**
-   * One more connection, made just as it is asked for, whatever is open or has failed before: for
-   * probes and punches. It is one of the swarm like any other.
+   * Makes a single connection attempt with exactly the given options, ignoring existing connections
+   * and back-off. It is meant for probes and hole punches. The gater and the resource limits still
+   * apply, and the connection joins the swarm like any other.
+   *
+   * @param dial must name the expected peer
    */
   public PendingDial dial(Dial dial) {
-    Optional<PendingDial> begun =
-        hub.transports().stream()
+    Optional<PendingDial> attempt =
+        state.transports.stream()
             .filter(
-                one ->
-                    one.dials(dial.address())
+                transport ->
+                    transport.dials(dial.address())
                         && mayDial(dial.address(), dial.expected().orElseThrow()))
             .findFirst()
             .map(transport -> transport.dial(dial));
-    record Taken(CompletionStage<Connection> connection, Optional<PendingDial> begun)
+    record AdmittedDial(CompletionStage<Connection> connection, Optional<PendingDial> attempt)
         implements PendingDial {
       @Override
       public void cancel() {
-        begun.ifPresent(PendingDial::cancel);
+        attempt.ifPresent(PendingDial::cancel);
       }
     }
-    return new Taken(
-        begun
-            .map(pending -> pending.connection().thenApply(hub.intake()::takeOutbound))
+    return new AdmittedDial(
+        attempt
+            .map(pending -> pending.connection().thenApply(admission::admitOutbound))
             .orElseGet(
                 () ->
                     CompletableFuture.failedFuture(
                         new TransportException.Unsupported(dial.address()))),
-        begun);
+        attempt);
   }
 
-  /** A relayed connection is better than none, also for who wishes for a direct one. */
+  /**
+   * Dials, and falls back to any open connection on failure, even if a direct one was requested.
+   */
   private CompletionStage<Connection> dial(
       Optional<PeerId> peer, Optional<Multiaddr> address, boolean direct) {
-    var wish = new SwarmActor.Reach(peer, address, direct, new CompletableFuture<>());
-    Optional<Connection> open = hub.satisfying(wish);
-    if (open.isPresent()) {
-      return CompletableFuture.completedFuture(open.get());
+    var request = new SwarmActor.DialRequest(peer, address, direct, new CompletableFuture<>());
+    Optional<Connection> existing = state.existingConnection(request);
+    if (existing.isPresent()) {
+      return CompletableFuture.completedFuture(existing.get());
     }
-    CompletionStage<Connection> dialed = hub.ask(wish);
+    CompletionStage<Connection> dialed = state.submit(request);
     return dialed.exceptionallyCompose(
         cause ->
-            peer.flatMap(hub::open)
+            peer.flatMap(state::usableConnection)
                 .<CompletionStage<Connection>>map(CompletableFuture::completedFuture)
                 .orElse(dialed));
   }
 
-  /** Dials the direct addresses of a relayed peer; if none answers, its relayed connection. */
+  /**
+   * Dials the direct addresses of a peer that is connected only through a relay. If they all fail,
+   * the result is the relayed connection.
+   */
   public CompletionStage<Connection> dialDirect(PeerId peer) {
     return dial(Optional.of(peer), Optional.empty(), true);
   }
 
-  /** How tries have ended, and what was decided on that. */
+  /** Returns the success statistics of past dials and probes, and the decisions based on them. */
   public Beliefs beliefs() {
-    return hub.beliefs();
+    return state.beliefs;
   }
 
-  /** Looks up names in addresses. */
+  /** Returns the resolver for DNS multiaddrs. */
   public NameResolver names() {
-    return hub.names();
+    return state.settings.names();
   }
 
-  /** STUN on the ports of QUIC; empty if this peer has no QUIC. */
+  /** Returns access to STUN on the UDP sockets of QUIC, or empty if the peer has no QUIC. */
   public Optional<StunPorts> stunPorts() {
-    return hub.transports().stream().flatMap(one -> one.stunPorts().stream()).findFirst();
+    return state.transports.stream().flatMap(one -> one.stunPorts().stream()).findFirst();
   }
 
-  /** Whether packets with a short time to live can be sent on this machine. */
+  /** Returns whether a transport can send packets with a low IP time to live on this host. */
   public boolean limitsHops() {
-    return hub.transports().stream().anyMatch(Transport::limitsHops);
+    return state.transports.stream().anyMatch(Transport::limitsHops);
   }
 
-  /** What makes connections by way of relays; empty if this peer can have none. */
+  /** Returns the service that upgrades relay circuits to connections, or empty if there is none. */
   public Optional<Circuits> circuits() {
-    return hub.circuits();
+    return state.settings.circuits();
   }
 
   /**
-   * Further transports of this peer, which listen nowhere and so dial from ports that nobody has
-   * seen. Whoever makes them closes them; what they dial is not known to the swarm.
+   * Creates a separate set of transports with this peer's identity. They have no listeners, so they
+   * dial from fresh ports, as an AutoNAT dial-back requires. The caller must close them. Their
+   * connections do not join the swarm.
    */
   public List<Transport> newTransports() {
-    PeerConfig config = hub.settings().config();
-    return hub.settings()
-        .transports()
-        .create(
-            hub.settings().identity(), config.network(), config.swarm().access().membership()::keys)
-        .all();
+    return state.settings.newTransports().get();
   }
 
-  /** Whether the lists of this peer allow to dial somebody there. */
+  /** Returns whether the gater and the member list allow dialing a peer at an address. */
   public boolean mayDial(Multiaddr address, PeerId peer) {
     try {
-      hub.intake().checkDial(address, Optional.of(peer));
+      admission.checkAllowed(address, Optional.of(peer));
       return true;
-    } catch (RefusedException refused) {
+    } catch (RefusedException e) {
       return false;
     }
   }
 
-  /** Who takes the connections of others in. */
+  /** Returns the acceptor to which the transport of a module passes its inbound connections. */
   public Inbound intake() {
-    return hub.intake();
-  }
-
-  /** Closes all connections to the peer with the code of the reason. */
-  public void disconnect(PeerId peer, Reason reason) {
-    hub.tools().counters().count("disconnect." + MetricNames.errorCodeTag(reason.code()));
-    hub.tools().log().note("disconnect", peer, reason::detail);
-    peer(peer)
-        .ifPresent(state -> state.connections().forEach(way -> hub.table().close(way, reason)));
-  }
-
-  /** What is known of a connected peer. */
-  public Optional<PeerState> peer(PeerId peer) {
-    return hub.table().peer(peer);
-  }
-
-  /** The connected peers to which only a relay leads. */
-  public List<PeerId> relayedPeers() {
-    return hub.table().relayed();
-  }
-
-  /** All connected peers. */
-  public List<PeerState> peers() {
-    return hub.table().peers();
+    return admission;
   }
 
   /**
-   * Subscribes to changes of peers.
-   *
-   * @param wake called when {@link PeerFeed#drain} has something, from any thread; usually tells an
-   *     actor
+   * Closes all connections to a peer. The peer receives the reason's code; its detail is logged.
    */
-  public PeerFeed feed(Runnable wake) {
-    return hub.table().feed(wake);
+  public void disconnect(PeerId peer, Reason reason) {
+    state.tools.counters().count("disconnect." + MetricNames.errorCodeTag(reason.code()));
+    state.tools.log().note("disconnect", peer, reason::detail);
+    peer(peer)
+        .ifPresent(remote -> remote.connections().forEach(one -> connections.close(one, reason)));
+  }
+
+  /** Returns the state of a peer, or empty if it is not connected. */
+  public Optional<PeerState> peer(PeerId peer) {
+    return connections.peer(peer);
+  }
+
+  /** Returns the peers whose preferred connection is relayed. */
+  public List<PeerId> relayedPeers() {
+    return connections.relayedPeers();
+  }
+
+  /** Returns all connected peers, the longest connected first. */
+  public List<PeerState> peers() {
+    return connections.peers();
   }
 
   /**
-   * Says which protocols a connected peer speaks, as it told itself; replaces what was told before.
+   * Subscribes to changes of remote peers, until the feed is closed.
+   *
+   * @param listener runs on any thread when {@link PeerFeed#drain} has changes to return, possibly
+   *     before this method returns. It must not block, and usually sends a message to an actor
+   */
+  public PeerFeed feed(Runnable listener) {
+    return connections.feed(listener);
+  }
+
+  /**
+   * Records the protocols that a connected peer has announced by identify. The list replaces any
+   * earlier announcement.
    */
   public void protocolsKnown(PeerId peer, List<String> protocols) {
-    hub.table().identified(peer, protocols);
-  }
-
-  /** Keeps the envelope of a verified peer record while its peer is connected. */
-  public void recordKnown(PeerId peer, Bytes envelope) {
-    hub.table().record(peer, envelope);
-  }
-
-  /** That envelope; empty if there is none. */
-  public Bytes signedRecord(PeerId peer) {
-    return hub.table().record(peer);
+    connections.setAnnouncedProtocols(peer, protocols);
   }
 
   /**
-   * Says what the connections to a peer are worth when some must be closed, or that they must stay;
-   * every owner has its own say.
+   * Stores the signed peer record of a peer for as long as it stays connected. An envelope of more
+   * than 1 KiB is discarded.
    *
-   * @param worth more is better; 0 takes the say back
+   * @param envelope must have been verified by the caller
    */
-  public void value(PeerId peer, int worth) {
-    hub.table().value(peer, owner, worth);
+  public void recordKnown(PeerId peer, Bytes envelope) {
+    connections.setSignedRecord(peer, envelope);
   }
 
-  /** Keeps the connections to a peer when some must be closed, until the registration is closed. */
-  public Registration protect(PeerId peer) {
-    return hub.table().protect(peer, owner);
-  }
-
-  /** Changes who may connect and be dialed; connections to peers that are denied now are closed. */
-  public void gate(Consumer<Gater> change) {
-    hub.intake().gate(change);
+  /** Returns the envelope that {@link #recordKnown} has stored, or empty bytes if there is none. */
+  public Bytes signedRecord(PeerId peer) {
+    return connections.signedRecord(peer);
   }
 
   /**
-   * Answers inbound substreams of these protocols, until the registration is closed. For a protocol
-   * of a module this is only possible from that module, whose newest handler counts; for others the
-   * id must be free.
+   * Sets the value of a peer to this module, like {@code TagPeer} in go-libp2p. When there are too
+   * many connections, those to the peers with the lowest total over all modules are closed first.
    *
-   * @param handler owns each substream from then on; called on the thread of the connection: it
-   *     must not block, and what it throws resets this substream only
-   * @throws IllegalStateException if another handler has one of the ids
+   * @param value higher is better; 0 removes this module's entry, which otherwise outlives the
+   *     connection
+   */
+  public void value(PeerId peer, int value) {
+    connections.tag(peer, owner, value);
+  }
+
+  /** Exempts the connections to a peer from pruning, until the registration is closed. */
+  public Registration protect(PeerId peer) {
+    return connections.protect(peer, owner);
+  }
+
+  /**
+   * Applies a change to the allow and deny lists, and closes the connections that are no longer
+   * allowed. The change runs on the calling thread.
+   */
+  public void gate(Consumer<Gater> change) {
+    admission.updateGater(change);
+  }
+
+  /**
+   * Registers the handler for inbound substreams of the given protocols, until the registration is
+   * closed. Only a module itself can handle the protocols that it declares, and its latest handler
+   * replaces the previous one. Any other id must be unused.
+   *
+   * @param handler takes ownership of each substream. It runs on the connection's event loop and
+   *     must not block. If it throws, only that substream is reset
+   * @throws IllegalStateException if one of the ids belongs to another handler or module
    */
   public Registration handle(List<String> protocols, Consumer<Substream> handler) {
-    return hub.self().inbound().handle(owner, protocols, handler);
+    return state.self().inbound().handle(owner, protocols, handler);
   }
 }

@@ -15,7 +15,6 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.SwarmConfig;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
@@ -23,6 +22,7 @@ import io.kaiku.swarm.dial.AttemptError;
 import io.kaiku.swarm.dial.DialCommand;
 import io.kaiku.swarm.dial.DialEvent;
 import io.kaiku.swarm.dial.DialFailure;
+import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.dial.DialTarget;
 import io.kaiku.swarm.dial.DialTimer;
 import io.kaiku.swarm.dial.Dialer;
@@ -51,144 +51,141 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides about connections: whom to dial and how, by the {@link Dialer}, and which to give up when
- * there are too many. Its children are the remote peers.
+ * The actor that dials peers, by running the {@link Dialer}, and periodically prunes surplus
+ * connections. It has one {@link RemotePeerActor} for each connected peer.
  *
- * <p>The connections themselves are in the {@link ConnectionManager}. A restarted swarm finds them
- * there, and has lost nothing but the dials that were under way, whose callers are told.
+ * <p>The connections are kept in the {@link ConnectionManager}, so a restart loses only the dials
+ * in progress, which fail with {@link SwarmException.Interrupted}.
  */
 public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Command> {
 
-  /** What the actor is told. */
+  /** A message to the actor. */
   public sealed interface Command {}
 
   /**
-   * Reach somebody.
+   * A request for a connection.
    *
-   * @param peer empty: whoever is at the address
-   * @param address empty: one that the peerstore knows
-   * @param direct whether only a connection without a relay will do
+   * @param peer the peer to connect to, or empty to accept any peer at the address
+   * @param address the address to dial, or empty to use the peerstore
+   * @param direct whether an existing relayed connection is not sufficient
    */
-  record Reach(
+  record DialRequest(
       Optional<PeerId> peer,
       Optional<Multiaddr> address,
       boolean direct,
-      CompletableFuture<Connection> answer)
+      CompletableFuture<Connection> result)
       implements Command {
     String target() {
       return address.map(Multiaddr::toString).orElseGet(() -> peer.orElseThrow().toString());
     }
   }
 
-  /**
-   * Something to be done in the incarnation that has begun it, and in none after it, whose tickets
-   * and attempts have the numbers of others.
-   */
-  private record Step(SwarmActor life, Runnable step) implements Command {}
+  /** A task that runs only in the given incarnation, because a later one reuses the same ids. */
+  private record Task(SwarmActor incarnation, Runnable action) implements Command {}
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmActor.class);
+  private static final Duration SAVE_INTERVAL = Duration.ofMinutes(1);
+  private static final Duration RESPAWN_DELAY = Duration.ofMillis(50);
 
-  private final SwarmState hub;
-  private final SupervisorStrategy restart;
+  private final SwarmState swarm;
+  private final ConnectionManager connections;
+  private final SupervisorStrategy childStrategy;
   private final TimerScheduler<Command> timers;
   private final ActorRef<Command> self;
   private final PeerFeed feed;
-  private final Map<PeerId, ActorRef<RemotePeerActor.Command>> remotes = new HashMap<>();
-
+  private final Map<PeerId, ActorRef<RemotePeerActor.Command>> children = new HashMap<>();
   private final Dialer dialer;
   private final Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();
-  private final Map<Long, CompletableFuture<Connection>> answers = new HashMap<>();
+  private final Map<Long, CompletableFuture<Connection>> results = new HashMap<>();
   private final Map<Long, PendingDial> attempts = new HashMap<>();
   private final Map<Long, Connection> established = new HashMap<>();
-  private long tickets;
+  private long lastTicket;
 
   /**
-   * The behavior of one incarnation.
+   * Returns the behavior of the actor.
    *
-   * @param restart of remote peers that throw
+   * @param childStrategy supervises the actors of remote peers
    */
-  public static Behavior<Command> create(SwarmState hub, SupervisorStrategy restart) {
+  public static Behavior<Command> create(SwarmState swarm, SupervisorStrategy childStrategy) {
     return Behaviors.setup(
-        actor -> Behaviors.withTimers(timers -> new SwarmActor(actor, timers, hub, restart)));
+        actor ->
+            Behaviors.withTimers(timers -> new SwarmActor(actor, timers, swarm, childStrategy)));
   }
 
   private SwarmActor(
       ActorContext<Command> actor,
       TimerScheduler<Command> timers,
-      SwarmState hub,
-      SupervisorStrategy restart) {
+      SwarmState swarm,
+      SupervisorStrategy childStrategy) {
     super(actor);
-    this.hub = hub;
-    this.restart = restart;
+    this.swarm = swarm;
+    this.connections = swarm.connections();
+    this.childStrategy = childStrategy;
     this.timers = timers;
     this.self = actor.getSelf();
-    SwarmConfig config = hub.settings().config().swarm();
+    SwarmSettings settings = swarm.settings;
     this.dialer =
-        new Dialer(hub.self().id(), config.dial(), hub.settings().dialing(), hub.beliefs());
-    timers.startTimerWithFixedDelay(new Step(this, hub::noteBeliefs), Duration.ofMinutes(1));
-
-    timers.startTimerWithFixedDelay(new Step(this, this::tidy), config.connections().silence());
-    hub.asked().forEach(self::tell);
-    this.feed = hub.table().feed(() -> step(this::peersChanged));
+        new Dialer(swarm.self().id(), settings.dial(), settings.dialPolicy(), swarm.beliefs);
+    timers.startTimerWithFixedDelay(new Task(this, swarm::saveBeliefs), SAVE_INTERVAL);
+    timers.startTimerWithFixedDelay(new Task(this, this::prune), settings.pruning().silence());
+    swarm.pendingDials.forEach(self::tell);
+    this.feed = connections.feed(() -> execute(this::drainPeerChanges));
   }
 
   @Override
   public Behavior<Command> onMessage(Command command) {
     switch (command) {
-      case Reach wish -> reach(wish);
-
-      case Step(SwarmActor life, Runnable step) -> {
-        if (life == this) {
-          step.run();
+      case DialRequest request -> onDialRequest(request);
+      case Task(SwarmActor incarnation, Runnable action) -> {
+        if (incarnation == this) {
+          action.run();
         }
       }
     }
     return this;
   }
 
-  /** What was begun is cancelled, and those who wait are told. */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal instanceof PreRestart || signal instanceof PostStop) {
       feed.close();
       attempts.values().forEach(PendingDial::cancel);
-      List<CompletableFuture<Connection>> waiting = List.copyOf(answers.values());
-      answers.clear();
+      List<CompletableFuture<Connection>> waiting = List.copyOf(results.values());
+      results.clear();
       waiting.forEach(
-          answer -> answer.completeExceptionally(new SwarmException.Interrupted("a dial")));
+          result -> result.completeExceptionally(new SwarmException.Interrupted("a dial")));
     }
     return this;
   }
 
-  /** Does something in this incarnation; from any thread. */
-  private void step(Runnable step) {
-    self.tell(new Step(this, step));
+  /** Runs a task in this incarnation. Thread-safe. */
+  private void execute(Runnable action) {
+    self.tell(new Task(this, action));
   }
 
-  private void tidy() {
-
-    hub.intake().showLimits();
-    hub.tools().counters().count("connection.pruned", hub.table().prune(nowMs()));
+  private void prune() {
+    swarm.admission().updateGauges();
+    swarm.tools.counters().count("connection.pruned", connections.prune(nowMs()));
   }
 
   private long nowMs() {
-    return hub.tools().clock().nowMs();
+    return swarm.tools.clock().nowMs();
   }
 
   // Remote peers.
 
-  private void peersChanged() {
-    feed.drain().forEach(this::changed);
+  private void drainPeerChanges() {
+    feed.drain().forEach(this::onPeerChanged);
   }
 
-  private void changed(PeerState state) {
+  private void onPeerChanged(PeerState state) {
     state.connections().stream()
-        .filter(way -> way.direction() == Direction.INBOUND)
+        .filter(connection -> connection.direction() == Direction.INBOUND)
         .findFirst()
-        .ifPresent(this::cameIn);
-    ActorRef<RemotePeerActor.Command> remote = remotes.get(state.peer());
-    if (remote != null) {
-      remote.tell(new RemotePeerActor.Changed(state));
+        .ifPresent(this::onInboundConnection);
+    ActorRef<RemotePeerActor.Command> child = children.get(state.peer());
+    if (child != null) {
+      child.tell(new RemotePeerActor.Changed(state));
     } else if (state.connected()) {
       spawn(state.peer());
     }
@@ -196,90 +193,92 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
 
   private void spawn(PeerId peer) {
     Behavior<RemotePeerActor.Command> supervised =
-        Behaviors.supervise(RemotePeerActor.create(hub, peer)).onFailure(restart);
-    ActorRef<RemotePeerActor.Command> remote = getContext().spawn(supervised, "remote-" + peer);
-    getContext().watchWith(remote, new Step(this, () -> remoteStopped(peer)));
-    remotes.put(peer, remote);
+        Behaviors.supervise(RemotePeerActor.create(swarm, peer)).onFailure(childStrategy);
+    ActorRef<RemotePeerActor.Command> child = getContext().spawn(supervised, "remote-" + peer);
+    getContext().watchWith(child, new Task(this, () -> onChildStopped(peer)));
+    children.put(peer, child);
   }
 
   /**
-   * A peer that came back while its actor stopped, or whose actor was killed, gets another; not in
-   * a tight loop.
+   * Replaces the child of a peer that is still connected: the child was killed, or the peer
+   * reconnected while it was stopping. The delay prevents a tight loop.
    */
-  private void remoteStopped(PeerId peer) {
-    remotes.remove(peer);
-    if (hub.table().peer(peer).isPresent()) {
-      Step again = new Step(this, () -> hub.table().peer(peer).ifPresent(this::changed));
-      timers.startSingleTimer(peer, again, Duration.ofMillis(50));
+  private void onChildStopped(PeerId peer) {
+    children.remove(peer);
+    if (connections.peer(peer).isPresent()) {
+      Task respawn = new Task(this, () -> connections.peer(peer).ifPresent(this::onPeerChanged));
+      timers.startSingleTimer(peer, respawn, RESPAWN_DELAY);
     }
   }
 
-  // Dials: what is asked of the dialer, and what it asks for.
+  // Inputs of the dialer.
 
-  private void reach(Reach wish) {
-    // A dial may have ended after this one was asked for, so there may be a connection by now.
-    Optional<Connection> open = hub.satisfying(wish);
-    if (open.isPresent()) {
-      wish.answer().complete(open.get());
+  private void onDialRequest(DialRequest request) {
+    // Another dial may have succeeded while this request was in the mailbox.
+    Optional<Connection> existing = swarm.existingConnection(request);
+    if (existing.isPresent()) {
+      request.result().complete(existing.get());
       return;
     }
-    long ticket = ++tickets;
-    answers.put(ticket, wish.answer());
+    long ticket = ++lastTicket;
+    results.put(ticket, request.result());
     var unused =
-        wish.answer()
+        request
+            .result()
             .whenComplete(
                 (connection, cause) -> {
                   if (cause != null) {
-                    step(() -> cancel(ticket));
+                    execute(() -> cancel(ticket));
                   }
                 });
-    wish.address()
+    request
+        .address()
         .ifPresentOrElse(
             address -> command(DialCommand.Dial.address(ticket, address)),
-            () -> dialKnown(ticket, wish.peer().orElseThrow()));
+            () -> dialFromPeerstore(ticket, request.peer().orElseThrow()));
   }
 
-  /** One circuit to a peer is enough. */
-  private void dialKnown(long ticket, PeerId peer) {
-    boolean relayed = hub.table().preferred(peer).isPresent();
+  /**
+   * Dials the known addresses of a peer. Relay addresses are skipped if it is already connected.
+   */
+  private void dialFromPeerstore(long ticket, PeerId peer) {
+    boolean connected = connections.preferred(peer).isPresent();
+    DialPolicy policy = swarm.settings.dialPolicy();
     var unused =
-        hub.peerstore()
+        swarm
+            .peerstore()
             .ask(
                 (peerstore, nowMs) ->
                     new DialCommand.Dial(
                         ticket,
                         new DialTarget.Peer(peer),
-                        hub
-                            .settings()
-                            .dialing()
-                            .resolve(peer, peerstore.addresses(peer, nowMs))
-                            .stream()
-                            .filter(one -> !relayed || one.scope() != AddressScope.RELAYED)
+                        policy.resolve(peer, peerstore.addresses(peer, nowMs)).stream()
+                            .filter(at -> !connected || at.scope() != AddressScope.RELAYED)
                             .toList(),
                         peerstore.ownAddresses(peer, nowMs),
                         false))
             .exceptionally(cause -> DialCommand.Dial.peer(ticket, peer, List.of()))
-            .thenAccept(this::later);
+            .thenAccept(this::submit);
   }
 
   private void cancel(long ticket) {
-    if (answers.remove(ticket) != null) {
+    if (results.remove(ticket) != null) {
       command(new DialCommand.Cancel(ticket));
     }
   }
 
-  /** A connection came in; ours are attempts and answer for themselves. */
-  private void cameIn(Connection way) {
+  /** Notifies the dialer of an inbound connection. It learns of outbound ones from its attempts. */
+  private void onInboundConnection(Connection connection) {
+    boolean indirect = connection.limited() || connection.relayed();
     run(
         new In.PeerUp<>(
-            way.remotePeer(),
-            new PeerLink(
-                way.direction(), "", way.limited() || way.relayed(), way.remoteAddress())));
+            connection.remotePeer(),
+            new PeerLink(connection.direction(), "", indirect, connection.remoteAddress())));
   }
 
-  /** Tells the dialer something when it has done what it is doing; from any thread. */
-  private void later(DialCommand command) {
-    step(() -> command(command));
+  /** Passes a command to the dialer through the mailbox. Thread-safe. */
+  private void submit(DialCommand command) {
+    execute(() -> command(command));
   }
 
   private void command(DialCommand command) {
@@ -291,26 +290,28 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     out.drain(this::perform);
   }
 
+  // Effects of the dialer.
+
   private void perform(Out<Void, DialTimer, DialEvent> effect) {
     switch (effect) {
       case Out.After<Void, DialTimer, DialEvent>(long delayMs, DialTimer timer) -> {
-        Step due = new Step(this, () -> run(new In.Fired<>(timer)));
-        timers.startSingleTimer(new Object(), due, Duration.ofMillis(delayMs));
+        Task fire = new Task(this, () -> run(new In.Fired<>(timer)));
+        timers.startSingleTimer(new Object(), fire, Duration.ofMillis(delayMs));
       }
-      case Out.Emit<Void, DialTimer, DialEvent>(DialEvent event) -> happened(event);
+      case Out.Emit<Void, DialTimer, DialEvent>(DialEvent event) -> onEvent(event);
       case Out.Drop<Void, DialTimer, DialEvent>(PeerId peer, Reason reason) ->
-          hub.as("swarm").disconnect(peer, reason);
-      default -> throw new AssertionError("a dialer talks to nobody: " + effect);
+          swarm.swarmFor("swarm").disconnect(peer, reason);
+      default -> throw new AssertionError("unexpected effect of the dialer: " + effect);
     }
   }
 
-  private void happened(DialEvent event) {
+  private void onEvent(DialEvent event) {
     switch (event) {
-      case DialEvent.Resolve(long resolution, Multiaddr name, int most) ->
-          resolve(resolution, name, most);
+      case DialEvent.Resolve(long resolution, Multiaddr name, int maxAddresses) ->
+          resolve(resolution, name, maxAddresses);
       case DialEvent.StopResolving stop -> {}
       case DialEvent.StartAttempt(long attempt, Multiaddr address, Optional<PeerId> expected) ->
-          attempt(attempt, address, expected);
+          startAttempt(attempt, address, expected);
       case DialEvent.StopAttempt(long attempt) -> {
         PendingDial pending = attempts.get(attempt);
         if (pending != null) {
@@ -320,113 +321,119 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
       case DialEvent.CloseConnection(long attempt) -> {
         Connection late = established.remove(attempt);
         if (late != null) {
-          Reason why = new Reason(ErrorCode.SUPPLANTED, "another connection was faster");
-          hub.table().close(late, why);
+          connections.close(
+              late, new Reason(ErrorCode.SUPPLANTED, "another connection was established first"));
         }
       }
       case DialEvent.KeepConnection(long attempt, PeerId peer) -> established.remove(attempt);
-      case DialEvent.Succeeded(List<Long> winners, PeerId peer, OptionalLong attempt) ->
-          succeeded(winners, peer, attempt);
-      case DialEvent.Failed(List<Long> losers, var failure) -> {
-        hub.tools().counters().count("dial.failed." + failure.kind());
-        losers.forEach(
-            ticket -> answer(ticket).completeExceptionally(new SwarmException.DialFailed(failure)));
+      case DialEvent.Succeeded(List<Long> tickets, PeerId peer, OptionalLong attempt) ->
+          onDialSucceeded(tickets, peer, attempt);
+      case DialEvent.Failed(List<Long> tickets, var failure) -> {
+        swarm.tools.counters().count("dial.failed." + failure.kind());
+        for (long ticket : tickets) {
+          takeResult(ticket).completeExceptionally(new SwarmException.DialFailed(failure));
+        }
       }
       case DialEvent.WrongPeer(PeerId expected, Multiaddr address, Optional<PeerId> actual) -> {
-        hub.tools().counters().count("dial.wrong_peer");
-        hub.peerstore().update((peerstore, nowMs) -> peerstore.remove(expected, address));
+        swarm.tools.counters().count("dial.wrong_peer");
+        swarm.peerstore().update((peerstore, nowMs) -> peerstore.remove(expected, address));
       }
     }
   }
 
-  private void resolve(long resolution, Multiaddr name, int most) {
+  private void resolve(long resolution, Multiaddr name, int maxAddresses) {
     var unused =
-        hub.names()
-            .resolve(name, most)
+        swarm
+            .settings
+            .names()
+            .resolve(name, maxAddresses)
             .<DialCommand>thenApply(addresses -> new DialCommand.Resolved(resolution, addresses))
             .exceptionally(
                 cause -> {
-                  String why = String.valueOf(SwarmException.causeOf(cause).getMessage());
-                  return new DialCommand.ResolveFailed(resolution, why);
+                  String detail = String.valueOf(SwarmException.causeOf(cause).getMessage());
+                  return new DialCommand.ResolveFailed(resolution, detail);
                 })
-            .thenAccept(this::later);
+            .thenAccept(this::submit);
   }
 
-  private void attempt(long attempt, Multiaddr address, Optional<PeerId> expected) {
+  private void startAttempt(long attempt, Multiaddr address, Optional<PeerId> expected) {
     Optional<Transport> transport =
-        hub.transports().stream().filter(one -> one.dials(address)).findFirst();
+        swarm.transports.stream().filter(candidate -> candidate.dials(address)).findFirst();
     if (transport.isEmpty()) {
       String detail = DialFailure.AddressFailure.UNSUPPORTED;
-      later(DialCommand.AttemptFailed.of(attempt, AttemptError.UNSUPPORTED, detail));
+      submit(DialCommand.AttemptFailed.of(attempt, AttemptError.UNSUPPORTED, detail));
       return;
     }
     try {
-      hub.intake().checkDial(address, expected);
-    } catch (RefusedException why) {
-      String detail = why.reason().detail();
-      later(DialCommand.AttemptFailed.of(attempt, AttemptError.NOT_ALLOWED, detail));
+      swarm.admission().checkAllowed(address, expected);
+    } catch (RefusedException e) {
+      submit(DialCommand.AttemptFailed.of(attempt, AttemptError.NOT_ALLOWED, e.reason().detail()));
       return;
     }
-    if (hub.self().listenAddresses().contains(address.withoutPeerId())) {
+    if (swarm.self().listenAddresses().contains(address.withoutPeerId())) {
       AttemptError error = expected.isPresent() ? AttemptError.WRONG_PEER : AttemptError.SELF;
       String detail = "this peer itself listens there";
-      Optional<PeerId> actual = Optional.of(hub.self().id());
-      later(new DialCommand.AttemptFailed(attempt, error, detail, actual));
+      Optional<PeerId> actual = Optional.of(swarm.self().id());
+      submit(new DialCommand.AttemptFailed(attempt, error, detail, actual));
       return;
     }
     if (LOG.isDebugEnabled()) {
       expected.stream()
-          .flatMap(peer -> hub.beliefs().why(peer).reversed().stream())
+          .flatMap(peer -> swarm.beliefs.why(peer).reversed().stream())
           .filter(decision -> decision.what().contains(address + " "))
           .findFirst()
           .ifPresent(decision -> LOG.debug("to reach {}, {}", expected.get(), decision));
     }
-    Dial to = Dial.to(address);
-    PendingDial pending = transport.get().dial(expected.map(to::expecting).orElse(to));
+    Dial dial = Dial.to(address);
+    PendingDial pending = transport.get().dial(expected.map(dial::expecting).orElse(dial));
     attempts.put(attempt, pending);
     var unused =
         pending
             .connection()
-            .thenApply(hub.intake()::takeOutbound)
-            .whenComplete((connection, cause) -> step(() -> attempted(attempt, connection, cause)));
+            .thenApply(swarm.admission()::admitOutbound)
+            .whenComplete(
+                (connection, cause) -> execute(() -> onAttemptEnded(attempt, connection, cause)));
   }
 
-  /** An attempt has ended; its connection, if there is one, is in the table already. */
-  private void attempted(long attempt, @Nullable Connection connection, @Nullable Throwable cause) {
+  /** Reports an attempt to the dialer. Its connection, if it has one, has already been admitted. */
+  private void onAttemptEnded(
+      long attempt, @Nullable Connection connection, @Nullable Throwable cause) {
     attempts.remove(attempt);
     if (connection != null) {
       established.put(attempt, connection);
-      hub.peerstore().update((store, nowMs) -> remember(store, connection, nowMs));
+      swarm.peerstore().update((store, nowMs) -> addDialedAddress(store, connection, nowMs));
       command(new DialCommand.Established(attempt, connection.remotePeer()));
     } else if (cause != null) {
-      command(failure(attempt, SwarmException.causeOf(cause)));
+      command(toFailure(attempt, SwarmException.causeOf(cause)));
     }
   }
 
-  /** Who refuses us may be gone before the peerstore hears of it from the table. */
-  private static void remember(Peerstore store, Connection connection, long nowMs) {
+  /**
+   * Records the address of a successful dial. The peerstore actor does that too, but misses a peer
+   * that rejects us and disconnects at once.
+   */
+  private static void addDialedAddress(Peerstore store, Connection connection, long nowMs) {
     if (!connection.relayed()) {
-      Multiaddr there = connection.remoteAddress();
-      store.add(connection.remotePeer(), List.of(there), Provenance.CONNECTION, nowMs);
+      Multiaddr address = connection.remoteAddress();
+      store.add(connection.remotePeer(), List.of(address), Provenance.CONNECTION, nowMs);
     }
   }
 
-  private static DialCommand failure(long attempt, Throwable cause) {
+  private static DialCommand toFailure(long attempt, Throwable cause) {
     AttemptError error =
         switch (cause) {
-          case TransportException.PeerIdMismatch mismatch -> AttemptError.WRONG_PEER;
-          case TransportException.DialTimeout late -> AttemptError.TIMEOUT;
-          case TransportException.HandshakeFailed broken -> AttemptError.HANDSHAKE;
-          case TransportException.NoCommonSecurity refused -> AttemptError.HANDSHAKE;
-          case TransportException.Unsupported unknown -> AttemptError.UNSUPPORTED;
-          case SwarmException.NotAllowed refused -> AttemptError.NOT_ALLOWED;
-          case TransportException.Refused refused when refused.hasNoRoute() ->
-              AttemptError.NO_ROUTE;
+          case TransportException.PeerIdMismatch e -> AttemptError.WRONG_PEER;
+          case TransportException.DialTimeout e -> AttemptError.TIMEOUT;
+          case TransportException.HandshakeFailed e -> AttemptError.HANDSHAKE;
+          case TransportException.NoCommonSecurity e -> AttemptError.HANDSHAKE;
+          case TransportException.Unsupported e -> AttemptError.UNSUPPORTED;
+          case SwarmException.NotAllowed e -> AttemptError.NOT_ALLOWED;
+          case TransportException.Refused e when e.hasNoRoute() -> AttemptError.NO_ROUTE;
           default -> AttemptError.UNREACHABLE;
         };
     String detail =
-        cause instanceof SwarmException.NotAllowed refused
-            ? refused.reason().detail()
+        cause instanceof SwarmException.NotAllowed notAllowed
+            ? notAllowed.reason().detail()
             : String.valueOf(cause.getMessage());
     Optional<PeerId> actual =
         cause instanceof TransportException.PeerIdMismatch mismatch
@@ -435,21 +442,21 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     return new DialCommand.AttemptFailed(attempt, error, detail, actual);
   }
 
-  private void succeeded(List<Long> winners, PeerId peer, OptionalLong attempt) {
-    Connection won = attempt.isPresent() ? established.remove(attempt.getAsLong()) : null;
-    Connection way = won != null ? won : hub.table().preferred(peer).orElse(null);
-    for (long ticket : winners) {
-      if (way != null) {
-        answer(ticket).complete(way);
+  private void onDialSucceeded(List<Long> tickets, PeerId peer, OptionalLong attempt) {
+    Connection dialed = attempt.isPresent() ? established.remove(attempt.getAsLong()) : null;
+    Connection connection = dialed != null ? dialed : connections.preferred(peer).orElse(null);
+    for (long ticket : tickets) {
+      if (connection != null) {
+        takeResult(ticket).complete(connection);
       } else {
-        answer(ticket).completeExceptionally(new SwarmException.NotConnected(peer));
+        takeResult(ticket).completeExceptionally(new SwarmException.NotConnected(peer));
       }
     }
   }
 
-  /** Removed first, so that completing it is not taken for its caller's leaving. */
-  private CompletableFuture<Connection> answer(long ticket) {
-    CompletableFuture<Connection> answer = answers.remove(ticket);
-    return answer == null ? new CompletableFuture<>() : answer;
+  /** Removes a result before it is completed, so that a failure is not taken for a cancellation. */
+  private CompletableFuture<Connection> takeResult(long ticket) {
+    CompletableFuture<Connection> result = results.remove(ticket);
+    return result == null ? new CompletableFuture<>() : result;
   }
 }

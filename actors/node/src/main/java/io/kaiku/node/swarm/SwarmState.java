@@ -5,18 +5,14 @@ import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.net.Circuits;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Listener;
-import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.PeerConfig;
-import io.kaiku.node.PeerSettings;
-import io.kaiku.node.TransportFactory.Transports;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Notes;
+import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.protocol.Tools;
@@ -30,7 +26,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -39,154 +34,150 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts of a swarm, put together once per peer. Thread-safe; older than every actor.
- *
- * @param settings of the peer
- * @param tools clock, randomness, counters and logs of the swarm
- * @param self what we say of ourselves
- * @param table the connections
- * @param intake takes connections over
- * @param transports the ways out, to which protocols add theirs
- * @param names looks names up
- * @param circuits makes connections by way of relays
- * @param peerstore knows addresses
- * @param beliefs how tries have ended
- * @param upgrades says when a punch that is under way to a peer is over
- * @param actor reaches the swarm actor, whichever holds its place
- * @param asked dials that are not answered yet
- * @param dialed takes how long dials took, in nanoseconds
- * @param notDialed the same of those that failed
+ * The state of a swarm that outlives its actors, and its life cycle from listening to shutdown.
+ * There is one instance per peer. Thread-safe.
  */
-public record SwarmState(
-    PeerSettings settings,
-    Tools tools,
-    LocalPeer self,
-    ConnectionManager table,
-    ConnectionAdmission intake,
-    List<Transport> transports,
-    NameResolver names,
-    Optional<Circuits> circuits,
-    Peerbook peerstore,
-    Beliefs beliefs,
-    AtomicReference<Function<PeerId, CompletionStage<?>>> upgrades,
-    Consumer<SwarmActor.Command> actor,
-    Set<SwarmActor.Reach> asked,
-    LongConsumer dialed,
-    LongConsumer notDialed) {
+public final class SwarmState {
 
-  /** How much longer than its deadline a dial may take to be answered, before it counts as lost. */
-  private static final long GRACE_MS = 1_000;
+  /** How long after the dial timeout a request fails if the swarm actor has not completed it. */
+  private static final long DIAL_GRACE_MS = 1_000;
 
   private static final String ANY_IP4 = "/ip4/0.0.0.0/";
   private static final String ANY_IP6 = "/ip6/::/";
+
   private static final Logger LOG = LoggerFactory.getLogger(SwarmState.class);
 
-  /** Puts the parts together. */
-  public static SwarmState of(
-      PeerSettings settings, Tools tools, Peerbook peerstore, Consumer<SwarmActor.Command> actor) {
-    PeerConfig config = settings.config();
-    LocalPeer self = new LocalPeer(settings.identity(), config.network(), config.announce(), tools);
-    for (var module : settings.modules()) {
+  final SwarmSettings settings;
+  final Tools tools;
+  final List<Transport> transports;
+  final Beliefs beliefs = new Beliefs();
+
+  /** The dial requests that have not completed. A new swarm actor starts by processing them. */
+  final Set<SwarmActor.DialRequest> pendingDials = ConcurrentHashMap.newKeySet();
+
+  /** Implements {@link Swarm#upgraded}. */
+  volatile Function<PeerId, CompletionStage<?>> awaitHolePunch = CompletableFuture::completedFuture;
+
+  private final LocalPeer self;
+  private final ConnectionManager connections;
+  private final ConnectionAdmission admission;
+  private final Peerbook peerstore;
+  private final Consumer<SwarmActor.Command> actor;
+  private final LongConsumer successfulDials =
+      Metrics.timer(MetricNames.DIAL, Map.of("outcome", "connected"));
+  private final LongConsumer failedDials =
+      Metrics.timer(MetricNames.DIAL, Map.of("outcome", "failed"));
+
+  /**
+   * Creates a swarm that is not listening yet.
+   *
+   * @param actor sends a command to the current swarm actor
+   */
+  public SwarmState(
+      SwarmSettings settings, Tools tools, Peerbook peerstore, Consumer<SwarmActor.Command> actor) {
+    this.settings = settings;
+    this.tools = tools;
+    this.peerstore = peerstore;
+    this.actor = actor;
+    this.transports = new CopyOnWriteArrayList<>(settings.transports());
+    this.self = new LocalPeer(settings.identity(), settings.network(), settings.announce(), tools);
+    for (ProtocolModule<?> module : settings.modules()) {
       self.inbound().reserve(module.name(), module.protocols());
       module.protocols().forEach(id -> self.withhold(id, module.isWithheldAtFirst()));
     }
-    ConnectionManager table =
-        new ConnectionManager(config.swarm().connections(), settings.dialing());
-    ConnectionAdmission intake =
-        new ConnectionAdmission(self, config.swarm().access(), table, tools);
-    Transports transports =
-        settings
-            .transports()
-            .create(
-                settings.identity(), config.network(), config.swarm().access().membership()::keys);
-    Beliefs beliefs = new Beliefs();
+    this.connections = new ConnectionManager(settings.pruning(), settings.dialPolicy());
+    this.admission = new ConnectionAdmission(self, settings.access(), connections, tools);
     tools.notes().forEach(beliefs::recall);
-    return new SwarmState(
-        settings,
-        tools,
-        self,
-        table,
-        intake,
-        new CopyOnWriteArrayList<>(transports.all()),
-        transports.names(),
-        settings.transports().circuits(settings.identity(), config.network()),
-        peerstore,
-        beliefs,
-        new AtomicReference<>(CompletableFuture::completedFuture),
-        actor,
-        ConcurrentHashMap.newKeySet(),
-        Metrics.timer(MetricNames.DIAL, Map.of("outcome", "connected")),
-        Metrics.timer(MetricNames.DIAL, Map.of("outcome", "failed")));
   }
 
-  /** The swarm for one owner of inbound protocols. */
-  public Swarm as(String owner) {
+  /** Returns the swarm as seen by one owner of protocol handlers and peer values. */
+  public Swarm swarmFor(String owner) {
     return new Swarm(this, owner);
   }
 
-  /** An open connection on which anything may be opened, so that none has to be dialed. */
-  Optional<Connection> usable(PeerId peer) {
-    return open(peer).filter(way -> !way.limited());
+  public LocalPeer self() {
+    return self;
   }
 
-  /** An open connection that is what somebody wishes for. */
-  Optional<Connection> satisfying(SwarmActor.Reach wish) {
-    return wish.peer()
-        .flatMap(this::open)
-        .filter(way -> !wish.direct() || !(way.relayed() || way.limited()));
+  public ConnectionManager connections() {
+    return connections;
   }
 
-  /** The preferred connection, unless it or this peer is closing. */
-  Optional<Connection> open(PeerId peer) {
-    return table.preferred(peer).filter(way -> !intake.isClosed() && !way.isClosed());
+  public ConnectionAdmission admission() {
+    return admission;
+  }
+
+  public Peerbook peerstore() {
+    return peerstore;
+  }
+
+  /** Adds the transport of a protocol module. */
+  public void addTransport(Transport transport) {
+    transports.add(transport);
+  }
+
+  /** Returns the preferred connection to a peer, unless it is closed or the swarm is stopping. */
+  Optional<Connection> usableConnection(PeerId peer) {
+    return connections.preferred(peer).filter(one -> !admission.isClosed() && !one.isClosed());
+  }
+
+  /** Returns an open connection that satisfies a dial request. */
+  Optional<Connection> existingConnection(SwarmActor.DialRequest request) {
+    return request
+        .peer()
+        .flatMap(this::usableConnection)
+        .filter(one -> !request.direct() || !(one.relayed() || one.limited()));
   }
 
   /**
-   * What is asked while the actor is being replaced is asked again of its successor; what was under
-   * way in it is failed by it; and whatever goes wrong beyond that, there is a deadline.
+   * Passes a dial request to the swarm actor. The result always completes: an actor that stops
+   * fails the requests in progress, its replacement takes over those that it has not seen, and a
+   * timeout covers everything else.
    */
-  CompletionStage<Connection> ask(SwarmActor.Reach wish) {
-    SwarmException interrupted = new SwarmException.Interrupted("the dial of " + wish.target());
-    if (intake.isClosed()) {
+  CompletionStage<Connection> submit(SwarmActor.DialRequest request) {
+    SwarmException interrupted = new SwarmException.Interrupted("the dial of " + request.target());
+    if (admission.isClosed()) {
       return CompletableFuture.failedFuture(interrupted);
     }
-    asked.add(wish);
-    long beganNanos = System.nanoTime();
-    long deadlineMs = settings.config().swarm().dial().timeout().toMillis() + GRACE_MS;
-    Registration alarm =
-        tools.alarms().in(deadlineMs, () -> wish.answer().completeExceptionally(interrupted));
+    pendingDials.add(request);
+    long startNanos = System.nanoTime();
+    long timeoutMs = settings.dial().timeout().toMillis() + DIAL_GRACE_MS;
+    Registration timer =
+        tools.alarms().in(timeoutMs, () -> request.result().completeExceptionally(interrupted));
     var unused =
-        wish.answer()
+        request
+            .result()
             .whenComplete(
                 (connection, cause) -> {
-                  asked.remove(wish);
-                  (cause == null ? dialed : notDialed).accept(System.nanoTime() - beganNanos);
-                  alarm.close();
+                  pendingDials.remove(request);
+                  long nanos = System.nanoTime() - startNanos;
+                  (cause == null ? successfulDials : failedDials).accept(nanos);
+                  timer.close();
                 });
-    actor.accept(wish);
-    return wish.answer();
+    actor.accept(request);
+    return request.result();
   }
 
-  /** A figure of all open connections together. */
-  public long sum(ToLongFunction<Connection.Stats> figure) {
-    return table.connections().stream().mapToLong(way -> figure.applyAsLong(way.stats())).sum();
+  /** Sums a statistic over all open connections. */
+  public long sum(ToLongFunction<Connection.Stats> statistic) {
+    return connections.all().stream().mapToLong(one -> statistic.applyAsLong(one.stats())).sum();
   }
 
   /**
-   * Binds every configured address, one after the other so that others hear of them in that order;
-   * fails if one cannot be bound, and then nothing listens. The IPv6 half of a pair of wildcard
-   * addresses is skipped instead, because the host may have no IPv6.
+   * Binds the configured addresses one after another, so that they are advertised in that order,
+   * and fails at the first that cannot be bound. The IPv6 half of a pair of wildcard addresses is
+   * skipped instead, because the host may have no IPv6.
    */
   public CompletionStage<Void> listen() {
     CompletionStage<Void> bound = CompletableFuture.completedFuture(null);
-    for (Multiaddr address : settings.config().listen()) {
-      bound = bound.thenCompose(before -> listen(address));
+    for (Multiaddr address : settings.listen()) {
+      bound = bound.thenCompose(previous -> listen(address));
     }
     return bound.thenRun(() -> self.watchInterfaces(beliefs::doubt));
   }
 
   private CompletionStage<Void> listen(Multiaddr address) {
-    CompletionStage<Void> bound = bind(address).thenAccept(self::listening);
+    CompletionStage<Void> bound = bind(address).thenAccept(self::addListener);
     if (!isOptional(address)) {
       return bound;
     }
@@ -202,59 +193,64 @@ public record SwarmState(
   private boolean isOptional(Multiaddr address) {
     String text = address.toString();
     return text.startsWith(ANY_IP6)
-        && settings.config().listen().contains(Multiaddr.of(text.replace(ANY_IP6, ANY_IP4)));
+        && settings.listen().contains(Multiaddr.of(text.replace(ANY_IP6, ANY_IP4)));
   }
 
   private CompletionStage<Listener> bind(Multiaddr address) {
     try {
-      settings.config().swarm().access().membership().check(address);
-    } catch (RefusedException why) {
-      return CompletableFuture.failedFuture(new TransportException.ListenFailed(address, why));
+      settings.access().check(address);
+    } catch (RefusedException e) {
+      return CompletableFuture.failedFuture(new TransportException.ListenFailed(address, e));
     }
     Optional<Transport> transport =
         transports.stream().filter(candidate -> candidate.listens(address)).findFirst();
     return transport.isPresent()
-        ? transport.get().listen(address, intake)
+        ? transport.get().listen(address, admission)
         : CompletableFuture.failedFuture(new TransportException.Unsupported(address));
   }
 
   /**
-   * Takes nothing in any more; what is connected stays so.
+   * Closes the listeners, and rejects new connections and new inbound substreams for the
+   * application. Existing connections stay open.
    *
-   * @return completes when the substreams have ended that others have opened with users
+   * @return completes when the inbound substreams that the application is serving have ended
    */
   public CompletionStage<Void> stopAccepting() {
-    intake.close();
+    admission.close();
     self.stopListening();
     return self.inbound().drain();
   }
 
   /**
-   * Completes when every connected peer has received what was written to it, or is gone; never
-   * fails. What a peer has in its kernel only is lost when our socket closes while it still sends.
+   * Returns a stage that completes, never exceptionally, when each connected peer has read
+   * everything written so far or has disconnected. Without this wait, closing our socket while a
+   * peer is still sending would discard the data in that peer's kernel buffer.
    */
-  public CompletionStage<Void> received() {
-    return all(table.connections(), SwarmState::received);
+  public CompletionStage<Void> awaitReceipt() {
+    return allOf(connections.all(), SwarmState::pingTwice);
   }
 
-  /** A ping joins the one in flight: only the second is surely sent after what was written. */
-  private static CompletionStage<Duration> received(Connection connection) {
+  /** Pings twice, because the first ping may join one that was sent before the last data. */
+  private static CompletionStage<Duration> pingTwice(Connection connection) {
     return connection
         .ping()
         .thenCompose(roundTrip -> connection.ping())
-        .exceptionally(gone -> Duration.ZERO);
+        .exceptionally(closed -> Duration.ZERO);
   }
 
-  /** Closes every connection and every transport, first those that others carry; never fails. */
+  /**
+   * Closes all connections and transports. Relayed connections go first, because other connections
+   * carry them. The result never fails.
+   */
   public CompletionStage<Void> closeAll() {
-    List<Connection> relayed = table.connections().stream().filter(Connection::relayed).toList();
+    List<Connection> relayed = connections.all().stream().filter(Connection::relayed).toList();
     relayed.forEach(SwarmState::close);
-    return all(relayed, Connection::closed)
+    return allOf(relayed, Connection::closed)
         .thenCompose(
             done -> {
-              table.connections().forEach(SwarmState::close);
+              connections.all().forEach(SwarmState::close);
               self.inbound().close();
-              return all(transports, Transport::close);
+              return allOf(transports, Transport::close);
             });
   }
 
@@ -262,36 +258,36 @@ public record SwarmState(
     connection.close(ErrorCode.SHUTDOWN, "the peer is stopping");
   }
 
-  /** Keeps the beliefs for the next life of the peer, if it has a data folder. */
-  void noteBeliefs() {
-    Notes notes = tools.notes();
-    if (!notes.equals(Notes.NONE)) {
+  /** Writes the changes of the dial statistics to the datastore, if the peer has one. */
+  void saveBeliefs() {
+    Notes datastore = tools.notes();
+    if (!datastore.equals(Notes.NONE)) {
       Map<Bytes, Bytes> changed = beliefs.notes();
-      notes.forEach(
-          (subject, note) -> {
-            if (!changed.containsKey(subject)) {
-              notes.remove(subject);
+      datastore.forEach(
+          (key, value) -> {
+            if (!changed.containsKey(key)) {
+              datastore.remove(key);
             }
-            changed.remove(subject, note);
+            changed.remove(key, value);
           });
-      changed.forEach(notes::put);
+      changed.forEach(datastore::put);
     }
   }
 
-  /** Fails whatever is asked and not yet answered: the peer has ended. */
-  public void ended() {
-    noteBeliefs();
+  /** Saves the dial statistics and fails pending requests, after the peer's actors have stopped. */
+  public void onStopped() {
+    saveBeliefs();
     peerstore.close();
-    for (SwarmActor.Reach pending : asked) {
-      pending.answer().completeExceptionally(new SwarmException.Interrupted("a dial"));
+    for (SwarmActor.DialRequest request : pendingDials) {
+      request.result().completeExceptionally(new SwarmException.Interrupted("a dial"));
     }
   }
 
-  private static <X> CompletionStage<Void> all(
-      List<X> things, Function<X, CompletionStage<?>> begin) {
+  private static <X> CompletionStage<Void> allOf(
+      List<X> items, Function<X, CompletionStage<?>> operation) {
     return CompletableFuture.allOf(
-        things.stream()
-            .map(thing -> begin.apply(thing).toCompletableFuture())
+        items.stream()
+            .map(item -> operation.apply(item).toCompletableFuture())
             .toArray(CompletableFuture[]::new));
   }
 }

@@ -60,7 +60,7 @@ class LinkCarrierTest {
   @Test
   void aPeerIsUpWhenItIsKnownToSpeakTheProtocolAndGetsTheHello() throws InterruptedException {
     StubConnection way = swarm.connect(ALICE);
-    swarm.table.identified(ALICE.peerId(), List.of("/other", ChatModule.ID));
+    swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of("/other", ChatModule.ID));
     expect("up " + A);
 
     TextStream far = openLink(way);
@@ -361,7 +361,7 @@ class LinkCarrierTest {
     TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("still here");
     expect(A + ": still here");
-    swarm.table.remove(way, End.FINISHED);
+    swarm.connections.remove(way, End.FINISHED);
     settle();
     actor.tell(new ChatModule.Crash());
     expect("stopped");
@@ -405,7 +405,7 @@ class LinkCarrierTest {
     TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("still here");
     expect(A + ": still here");
-    swarm.table.remove(way, End.FINISHED);
+    swarm.connections.remove(way, End.FINISHED);
     settle();
 
     actor.tell(new ChatModule.Say(ALICE.peerId(), "anybody?"));
@@ -419,7 +419,7 @@ class LinkCarrierTest {
     PipedSubstream link = answer(way);
     new TextStream(link).skip("hello");
 
-    swarm.table.identified(ALICE.peerId(), List.of("/other"));
+    swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of("/other"));
 
     expect("down " + A);
     assertThat(link.ended()).isNotNull();
@@ -436,7 +436,7 @@ class LinkCarrierTest {
       far.send("n" + i);
     }
     link.reset(ErrorCode.NO_ERROR);
-    swarm.table.remove(way, End.FINISHED);
+    swarm.connections.remove(way, End.FINISHED);
     far.send("goodbye");
     far.finish();
 
@@ -454,7 +454,7 @@ class LinkCarrierTest {
     TextStream far = new TextStream(way.inbound(ChatModule.ID));
     far.send("still here");
     expect(A + ": still here");
-    swarm.table.remove(way, End.FINISHED);
+    swarm.connections.remove(way, End.FINISHED);
     settle();
 
     time.timePasses(Duration.ofSeconds(5));
@@ -464,7 +464,7 @@ class LinkCarrierTest {
 
   private StubConnection up() throws InterruptedException {
     StubConnection way = swarm.connect(ALICE);
-    swarm.table.identified(ALICE.peerId(), List.of(ChatModule.ID));
+    swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of(ChatModule.ID));
     expect("up " + A);
     return way;
   }

@@ -117,7 +117,7 @@ class LinkRecoveryTest {
     actor.tell(new ChatModule.Say(ALICE.peerId(), "unacknowledged"));
     before.skip("unacknowledged");
 
-    swarm.table.remove(first, LOST);
+    swarm.connections.remove(first, LOST);
     pipe.ours().closed().toCompletableFuture().complete(LOST);
     actor.tell(new ChatModule.Say(ALICE.peerId(), "queued"));
     advance(Duration.ofSeconds(10));
@@ -142,11 +142,11 @@ class LinkRecoveryTest {
     before.skip("unacknowledged");
 
     if (wasOnlyConnection) {
-      swarm.table.remove(first, SUPPLANTED);
+      swarm.connections.remove(first, SUPPLANTED);
     }
     StubConnection second = connect(PRIVATE);
     expect("again " + NAME);
-    swarm.table.remove(first, SUPPLANTED);
+    swarm.connections.remove(first, SUPPLANTED);
     pipe.ours().closed().toCompletableFuture().complete(SUPPLANTED);
 
     new TextStream(accept(second).theirs()).skip("hello", "unacknowledged");
@@ -177,7 +177,7 @@ class LinkRecoveryTest {
     actor.tell(new ChatModule.IsSlow(ALICE.peerId()));
     expect("slow false");
 
-    swarm.table.remove(connection, LOST);
+    swarm.connections.remove(connection, LOST);
     pipe.ours().closed().toCompletableFuture().complete(LOST);
     advance(Duration.ofMillis(1));
 
@@ -191,16 +191,16 @@ class LinkRecoveryTest {
     expect("up " + NAME);
     new TextStream(accept(connection).theirs()).skip("hello");
 
-    swarm.table.remove(connection, LOST);
+    swarm.connections.remove(connection, LOST);
 
     expect("down " + NAME);
   }
 
   private StubConnection connect(String address) {
     StubConnection connection = new StubConnection(ALICE, Direction.INBOUND, false, address);
-    swarm.intake.connected(
-        connection, swarm.intake.admit(connection.remoteAddress(), () -> {}).orElseThrow());
-    swarm.table.identified(ALICE.peerId(), List.of(PROTOCOL));
+    swarm.admission.connected(
+        connection, swarm.admission.admit(connection.remoteAddress(), () -> {}).orElseThrow());
+    swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of(PROTOCOL));
     return connection;
   }
 

@@ -35,11 +35,11 @@ class ConnectionAdmissionTest {
   @Test
   void halfOpenConnectionsAreBoundedAndTheOldestGivesWay() {
     AtomicInteger gone = new AtomicInteger();
-    Permit first = swarm.intake.admit(FROM, gone::incrementAndGet).orElseThrow();
+    Permit first = swarm.admission.admit(FROM, gone::incrementAndGet).orElseThrow();
     first.release();
     first.release();
     for (int i = 0; i < 5; i++) {
-      assertThat(swarm.intake.admit(FROM, gone::incrementAndGet)).isPresent();
+      assertThat(swarm.admission.admit(FROM, gone::incrementAndGet)).isPresent();
     }
     assertThat(gone).hasValue(2);
     assertThat(swarm.tools.count("gate.gave_way")).isEqualTo(2);
@@ -48,17 +48,17 @@ class ConnectionAdmissionTest {
   /** It may give way in the moment in which its handshake ends; its socket is closed then. */
   @Test
   void whatHasGivenWayHoldsNothing() {
-    Permit early = swarm.intake.admit(FROM, () -> {}).orElseThrow();
+    Permit early = swarm.admission.admit(FROM, () -> {}).orElseThrow();
     for (int i = 0; i < 3; i++) {
-      swarm.intake.admit(FROM, () -> {});
+      swarm.admission.admit(FROM, () -> {});
     }
     StubConnection late = StubConnection.from(ALICE);
-    swarm.intake.connected(late, early);
-    swarm.hub.as("user").handle(List.of("/echo"), substream -> {});
+    swarm.admission.connected(late, early);
+    swarm.state.swarmFor("user").handle(List.of("/echo"), substream -> {});
 
     assertThat(late.inbound("/echo").ended()).isNull();
     late.close(ErrorCode.NO_ERROR, "");
-    assertThat(swarm.table.peers()).isEmpty();
+    assertThat(swarm.connections.peers()).isEmpty();
   }
 
   @Test
@@ -66,7 +66,7 @@ class ConnectionAdmissionTest {
     for (int i = 1; i < 8; i++) {
       assertThat(swarm.connect(Keys.of(i)).ended()).isNull();
     }
-    assertThat(swarm.table.peers()).hasSize(7);
+    assertThat(swarm.connections.peers()).hasSize(7);
   }
 
   @Test
@@ -75,7 +75,7 @@ class ConnectionAdmissionTest {
     swarm.connect(ALICE);
     StubConnection third = swarm.connect(ALICE);
     assertThat(third.ended().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
-    assertThat(swarm.table.peer(ALICE.peerId()).orElseThrow().connections()).hasSize(2);
+    assertThat(swarm.connections.peer(ALICE.peerId()).orElseThrow().connections()).hasSize(2);
 
     first.close(ErrorCode.NO_ERROR, "");
 
@@ -85,7 +85,7 @@ class ConnectionAdmissionTest {
   @Test
   void inboundSubstreamsOfOneProtocolAreBoundedPerPeer() {
     List<Substream> taken = new ArrayList<>();
-    swarm.hub.as("user").handle(List.of("/echo"), taken::add);
+    swarm.state.swarmFor("user").handle(List.of("/echo"), taken::add);
     StubConnection way = swarm.connect(ALICE);
 
     PipedSubstream first = way.inbound("/echo");
@@ -119,14 +119,14 @@ class ConnectionAdmissionTest {
 
   private CompletableFuture<Substream> open(StubConnection way, Substream answer)
       throws InterruptedException {
-    var opened = swarm.hub.as("user").openConnected(ALICE.peerId(), List.of("/echo"));
+    var opened = swarm.state.swarmFor("user").openConnected(ALICE.peerId(), List.of("/echo"));
     way.nextOpening().answer().complete(answer);
     return opened.toCompletableFuture();
   }
 
   @Test
   void onlyKnownProtocolsAreSupportedAndTheOthersCounted() {
-    swarm.hub.as("user").handle(List.of("/echo"), substream -> {});
+    swarm.state.swarmFor("user").handle(List.of("/echo"), substream -> {});
     StubConnection way = swarm.connect(ALICE);
 
     assertThat(way.handler().supports("/echo")).isTrue();
@@ -138,11 +138,11 @@ class ConnectionAdmissionTest {
   void whoIsDeniedIsDisconnectedAndStaysOut() {
     StubConnection way = swarm.connect(ALICE);
 
-    swarm.hub.as("user").gate(gater -> gater.deny(ALICE.peerId()));
+    swarm.state.swarmFor("user").gate(gater -> gater.deny(ALICE.peerId()));
 
     assertThat(way.ended().code()).isEqualTo(ErrorCode.GATED);
     assertThat(swarm.connect(ALICE).ended().code()).isEqualTo(ErrorCode.GATED);
-    assertThatThrownBy(() -> swarm.intake.checkDial(FROM, Optional.of(ALICE.peerId())))
+    assertThatThrownBy(() -> swarm.admission.checkAllowed(FROM, Optional.of(ALICE.peerId())))
         .isInstanceOf(RefusedException.class);
   }
 
@@ -150,15 +150,15 @@ class ConnectionAdmissionTest {
   void whoeverHasOurOwnIdentityIsRefusedAndCounted() {
     assertThat(swarm.connect(swarm.self).ended().code()).isEqualTo(ErrorCode.GATED);
     assertThat(swarm.tools.count("connection.refused.kaiku.node.self")).isEqualTo(1);
-    assertThat(swarm.table.peers()).isEmpty();
+    assertThat(swarm.connections.peers()).isEmpty();
   }
 
   @Test
   void nothingComesInAfterItIsClosed() {
-    swarm.intake.close();
+    swarm.admission.close();
 
-    assertThat(swarm.intake.admit(FROM, () -> {})).isEmpty();
-    assertThatThrownBy(() -> swarm.intake.checkDial(FROM, Optional.empty()))
+    assertThat(swarm.admission.admit(FROM, () -> {})).isEmpty();
+    assertThatThrownBy(() -> swarm.admission.checkAllowed(FROM, Optional.empty()))
         .isInstanceOf(RefusedException.class);
   }
 
@@ -169,7 +169,7 @@ class ConnectionAdmissionTest {
       swarm.tools.advanceMs(10_000);
     }
 
-    assertThat(swarm.table.connections()).isEmpty();
-    assertThat(swarm.table.peers()).isEmpty();
+    assertThat(swarm.connections.all()).isEmpty();
+    assertThat(swarm.connections.peers()).isEmpty();
   }
 }

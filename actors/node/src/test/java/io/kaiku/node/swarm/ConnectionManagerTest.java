@@ -63,15 +63,15 @@ class ConnectionManagerTest {
     PeerFeed feed = table.feed(wakes::incrementAndGet);
 
     table.add(StubConnection.from(ALICE), 0);
-    table.identified(ALICE.peerId(), List.of("/a", "/b"));
-    table.seen(ALICE.peerId(), "/c");
+    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a", "/b"));
+    table.addNegotiatedProtocol(ALICE.peerId(), "/c");
 
     assertThat(wakes).hasValue(1);
     List<PeerState> states = feed.drain();
     assertThat(states).hasSize(1);
     assertThat(states.getFirst().protocols()).containsExactly("/a", "/b", "/c");
     assertThat(states.getFirst().identified()).isTrue();
-    table.seen(ALICE.peerId(), "/d");
+    table.addNegotiatedProtocol(ALICE.peerId(), "/d");
     assertThat(wakes).hasValue(2);
   }
 
@@ -105,12 +105,12 @@ class ConnectionManagerTest {
   @Test
   void whatAPeerWithdrawsItNoLongerSpeaks() {
     table.add(StubConnection.from(ALICE), 0);
-    table.seen(ALICE.peerId(), "/early");
-    table.identified(ALICE.peerId(), List.of("/a"));
+    table.addNegotiatedProtocol(ALICE.peerId(), "/early");
+    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
     assertThat(table.peer(ALICE.peerId()).orElseThrow().protocols())
         .containsExactly("/a", "/early");
 
-    table.identified(ALICE.peerId(), List.of("/b"));
+    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/b"));
 
     assertThat(table.peer(ALICE.peerId()).orElseThrow().protocols()).containsExactly("/b");
   }
@@ -119,7 +119,7 @@ class ConnectionManagerTest {
   void aPeerThatComesBackHasAnotherEpochAndMustTellItsProtocolsAgain() {
     StubConnection first = StubConnection.from(ALICE);
     table.add(first, 0);
-    table.identified(ALICE.peerId(), List.of("/a"));
+    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
     long before = table.peer(ALICE.peerId()).orElseThrow().epoch();
 
     table.remove(first, End.FINISHED);
@@ -146,8 +146,8 @@ class ConnectionManagerTest {
 
   @Test
   void whatIsSaidOfStrangersIsNotKept() {
-    table.identified(ALICE.peerId(), List.of("/a"));
-    table.seen(ALICE.peerId(), "/a");
+    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
+    table.addNegotiatedProtocol(ALICE.peerId(), "/a");
 
     assertThat(table.peer(ALICE.peerId())).isEmpty();
     assertThat(table.peers()).isEmpty();
@@ -157,7 +157,8 @@ class ConnectionManagerTest {
   void protocolsOfOnePeerAreBounded() {
     table.add(StubConnection.from(ALICE), 0);
 
-    table.identified(ALICE.peerId(), IntStream.range(0, 5_000).mapToObj(i -> "/p" + i).toList());
+    table.setAnnouncedProtocols(
+        ALICE.peerId(), IntStream.range(0, 5_000).mapToObj(i -> "/p" + i).toList());
 
     assertThat(table.peer(ALICE.peerId()).orElseThrow().protocols()).hasSize(1_024);
   }
@@ -201,17 +202,17 @@ class ConnectionManagerTest {
     Registration mesh = table.protect(all.get(5).remotePeer(), "mesh");
     Registration seed = table.protect(all.get(5).remotePeer(), "seed");
     mesh.close();
-    table.value(all.get(4).remotePeer(), "mesh", 10);
-    table.value(all.get(4).remotePeer(), "dht", -3);
-    table.value(all.get(0).remotePeer(), "gone", 50);
-    table.value(all.get(0).remotePeer(), "gone", 0);
+    table.tag(all.get(4).remotePeer(), "mesh", 10);
+    table.tag(all.get(4).remotePeer(), "dht", -3);
+    table.tag(all.get(0).remotePeer(), "gone", 50);
+    table.tag(all.get(0).remotePeer(), "gone", 0);
 
     assertThat(table.prune(60_000)).isEqualTo(4);
 
     assertThat(all.get(4).ended()).isNull();
     assertThat(all.get(5).ended()).isNull();
     seed.close();
-    table.value(all.get(5).remotePeer(), "dht", -1);
+    table.tag(all.get(5).remotePeer(), "dht", -1);
     connected(3);
     assertThat(table.prune(90_000)).isEqualTo(3);
     assertThat(all.get(5).ended()).as("no longer protected").isNotNull();

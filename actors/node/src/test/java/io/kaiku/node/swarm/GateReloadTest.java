@@ -8,6 +8,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Inbound.Permit;
 import io.kaiku.node.PeerConfig;
+import io.kaiku.node.SwarmWiring;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.StubConnection;
@@ -21,12 +22,12 @@ class GateReloadTest {
   @Test
   void inboundConnectionIsRejectedWhenItsHandshakeCompletes() {
     StubConnection connection = StubConnection.from(Keys.of(1));
-    Permit permit = swarm.intake.admit(connection.remoteAddress(), () -> {}).orElseThrow();
+    Permit permit = swarm.admission.admit(connection.remoteAddress(), () -> {}).orElseThrow();
     denyNetwork();
 
-    swarm.intake.connected(connection, permit);
+    swarm.admission.connected(connection, permit);
 
-    assertThat(swarm.table.peers()).isEmpty();
+    assertThat(swarm.connections.peers()).isEmpty();
     assertThat(connection.ended().code()).isEqualTo(ErrorCode.GATED);
   }
 
@@ -36,13 +37,14 @@ class GateReloadTest {
         new StubConnection(Keys.of(1), Direction.OUTBOUND, false, "/ip4/192.0.2.1/tcp/4001");
     denyNetwork();
 
-    assertThatThrownBy(() -> swarm.intake.takeOutbound(connection))
+    assertThatThrownBy(() -> swarm.admission.admitOutbound(connection))
         .hasCauseInstanceOf(SwarmException.NotAllowed.class);
-    assertThat(swarm.table.peers()).isEmpty();
+    assertThat(swarm.connections.peers()).isEmpty();
   }
 
   private void denyNetwork() {
     String setting = "kaiku.swarm.gater.deny-networks = [\"192.0.2.0/24\"]";
-    swarm.intake.reload(PeerConfig.parse(ConfigFactory.parseString(setting)).swarm().access());
+    swarm.admission.reload(
+        SwarmWiring.accessPolicy(PeerConfig.parse(ConfigFactory.parseString(setting))));
   }
 }

@@ -37,21 +37,21 @@ class LocalPeerTest {
   void tellsWhenAnInterfaceHasComeOrGone() {
     var listener = new AllInterfaces();
     listener.addresses.add(Multiaddr.of("/ip4/10.0.0.1/tcp/4001"));
-    peer.listening(listener);
+    peer.addListener(listener);
     peer.watchInterfaces(() -> {});
     var changes = new AtomicInteger();
     peer.onChange(changes::incrementAndGet);
 
-    tools.advanceMs(LocalPeer.LOOK_MS);
+    tools.advanceMs(LocalPeer.INTERFACE_POLL_MS);
     assertThat(changes).hasValue(0);
 
     listener.addresses.add(Multiaddr.of("/ip4/10.1.0.1/tcp/4001"));
-    tools.advanceMs(LocalPeer.LOOK_MS);
-    tools.advanceMs(LocalPeer.LOOK_MS);
+    tools.advanceMs(LocalPeer.INTERFACE_POLL_MS);
+    tools.advanceMs(LocalPeer.INTERFACE_POLL_MS);
     assertThat(changes).hasValue(1);
 
     peer.stopListening();
-    tools.advanceMs(LocalPeer.LOOK_MS);
+    tools.advanceMs(LocalPeer.INTERFACE_POLL_MS);
     assertThat(tools.alarms()).isZero();
   }
 }

@@ -19,7 +19,7 @@ class SwarmTest {
     int before = connection.waiting();
 
     for (int i = 0; i < 100; i++) {
-      var unused = swarm.hub.as("user").open(connection.remotePeer(), List.of("/echo"));
+      var unused = swarm.state.swarmFor("user").open(connection.remotePeer(), List.of("/echo"));
       assertThat(connection.nextOpening().protocols()).containsExactly("/echo");
     }
 

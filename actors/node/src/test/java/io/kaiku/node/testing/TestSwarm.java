@@ -5,6 +5,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerSettings;
+import io.kaiku.node.SwarmWiring;
 import io.kaiku.node.TransportFactory.Transports;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -20,9 +21,9 @@ public final class TestSwarm {
 
   public final TestTools tools = new TestTools();
   public final Identity self = Keys.of(1_000);
-  public final SwarmState hub;
-  public final ConnectionManager table;
-  public final ConnectionAdmission intake;
+  public final SwarmState state;
+  public final ConnectionManager connections;
+  public final ConnectionAdmission admission;
 
   public TestSwarm() {
     this("");
@@ -41,20 +42,22 @@ public final class TestSwarm {
     Peerbook peerbook =
         new Peerbook(
             work -> work.apply(peerstore, tools.tools().clock().nowMs()), tools.tools().alarms());
-    hub = SwarmState.of(peer, tools.tools(), peerbook, command -> {});
-    table = hub.table();
-    intake = hub.intake();
+    state = new SwarmState(SwarmWiring.settings(peer), tools.tools(), peerbook, command -> {});
+    connections = state.connections();
+    admission = state.admission();
   }
 
   /** Takes a connection in, as a transport would deliver it. */
   public StubConnection connect(Identity remote) {
     StubConnection connection = StubConnection.from(remote);
-    intake.connected(connection, intake.admit(connection.remoteAddress(), () -> {}).orElseThrow());
+    admission.connected(
+        connection, admission.admit(connection.remoteAddress(), () -> {}).orElseThrow());
     return connection;
   }
 
   /** The context of a module. */
   public ProtocolContext context(String module) {
-    return new ProtocolContext(module, hub.self(), hub.as(module), hub.peerstore(), tools.tools());
+    return new ProtocolContext(
+        module, state.self(), state.swarmFor(module), state.peerstore(), tools.tools());
   }
 }

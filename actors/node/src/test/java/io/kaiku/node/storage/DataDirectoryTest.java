@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

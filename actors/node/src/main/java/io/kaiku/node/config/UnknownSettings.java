@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.config;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -12,14 +12,17 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Refuses settings below {@code kaiku} that nobody reads: most of them are misspelt, and would be
- * ignored in silence.
+ * Rejects unknown settings below {@code kaiku}. Most of them are misspellings, which would
+ * otherwise be ignored silently.
  */
-final class UnknownSettings {
+public final class UnknownSettings {
 
   private static final String ROOT = "kaiku";
 
-  /** Limits follow from the process where they are not set, so {@code reference.conf} has none. */
+  /**
+   * The resource limits, which are missing from {@code reference.conf} because their defaults are
+   * computed.
+   */
   private static final Pattern LIMIT =
       Pattern.compile(
           Arrays.stream(ScopeKind.values())
@@ -30,35 +33,38 @@ final class UnknownSettings {
                       "swarm\\.limits\\.(",
                       ")\\.(connections|streams)\\.(inbound|outbound|total)")));
 
-  /** System properties give lists item by item, such as {@code listen.0}. */
+  /** The index of a list element that is set by a system property, such as {@code listen.0}. */
   private static final Pattern ITEM = Pattern.compile("\\.\\d+$");
 
-  /** Users name topics, whose settings are checked where they are read. */
+  /** The settings of user-named topics, which are checked where they are parsed. */
   private static final Pattern TOPIC = Pattern.compile("streams\\.topics\\..+");
 
-  /** Users name further DHTs, which have the settings of the first. */
-  private static final Pattern FURTHER_DHT = Pattern.compile("^dht\\.more\\.[^.]+\\.");
+  /**
+   * The prefix of an additional, user-named DHT, which has the same settings as the default one.
+   */
+  private static final Pattern NAMED_DHT = Pattern.compile("^dht\\.more\\.[^.]+\\.");
 
   private UnknownSettings() {}
 
   /**
-   * Checks every section that a {@code reference.conf} has; others belong to somebody else.
+   * Checks the sections that a {@code reference.conf} defines, and their likely misspellings. Other
+   * sections may belong to the application and are ignored.
    *
-   * @throws IllegalArgumentException naming the setting, and the one that may be meant
+   * @throws IllegalArgumentException with the unknown setting and the closest known one
    */
-  static void refuse(Config settings) {
-    ClassLoader classes = UnknownSettings.class.getClassLoader();
+  public static void reject(Config settings) {
+    ClassLoader loader = UnknownSettings.class.getClassLoader();
     Set<String> known =
-        keys(ConfigFactory.defaultReferenceUnresolved(classes).withOnlyPath(ROOT).resolve());
+        keys(ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath(ROOT).resolve());
     Set<String> sections =
         known.stream().map(UnknownSettings::section).collect(Collectors.toCollection(TreeSet::new));
     for (String given : keys(settings)) {
-      String key = FURTHER_DHT.matcher(given).replaceFirst("dht.");
-      boolean read =
+      String key = NAMED_DHT.matcher(given).replaceFirst("dht.");
+      boolean valid =
           known.contains(ITEM.matcher(key).replaceFirst(""))
               || LIMIT.matcher(key).matches()
               || TOPIC.matcher(key).matches();
-      if (!read
+      if (!valid
           && (sections.contains(section(key))
               || Spelling.closestMatch(section(key), sections).isPresent())) {
         throw new IllegalArgumentException(
@@ -67,8 +73,8 @@ final class UnknownSettings {
                 + key
                 + " is not a setting; "
                 + Spelling.closestMatch(key, known)
-                    .map(meant -> "did you mean " + ROOT + "." + meant + "?")
-                    .orElse("reference.conf has them all"));
+                    .map(match -> "did you mean " + ROOT + "." + match + "?")
+                    .orElse("reference.conf lists all settings"));
       }
     }
   }

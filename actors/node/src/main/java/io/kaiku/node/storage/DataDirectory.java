@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.storage;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.UnusableFileException;
@@ -35,14 +35,14 @@ import org.slf4j.LoggerFactory;
  * <p>Entries have no checksum. One that makes its module throw is skipped, because the module would
  * otherwise restart forever. It is not deleted, because the fault may be in the module.
  */
-final class DataDirectory implements Notes.Book {
+public final class DataDirectory implements Notes.Book {
   private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
   private static final String FILE = "known.db";
   private static final int CACHE_MIB = 4;
 
   private final Path file;
-  private final AtomicBoolean writes = new AtomicBoolean();
+  private final AtomicBoolean writable = new AtomicBoolean();
   private volatile MVStore store;
 
   /** Guarded by this. */
@@ -57,14 +57,14 @@ final class DataDirectory implements Notes.Book {
       if (!isCorruption(e)) {
         throw e;
       }
-      setAside(e);
+      quarantine(e);
       opened = openStore();
     }
     store = opened;
     if (opened.isReadOnly()) {
       LOG.warn("{} is read-only for this user, so changes are lost at the next restart", file);
     }
-    writes.set(true);
+    writable.set(true);
   }
 
   /**
@@ -72,18 +72,18 @@ final class DataDirectory implements Notes.Book {
    *
    * @throws UnusableFileException if the directory is inaccessible, in use, or of a newer format
    */
-  static DataDirectory open(Path folder) {
+  public static DataDirectory open(Path directory) {
     DataDirectory opened;
     try {
-      Files.createDirectories(DataFormat.check(folder));
-      opened = new DataDirectory(folder.resolve(FILE).toAbsolutePath());
+      Files.createDirectories(DataFormat.check(directory));
+      opened = new DataDirectory(directory.resolve(FILE).toAbsolutePath());
     } catch (IOException | MVStoreException e) {
-      throw unusable(folder, e);
+      throw unusable(directory, e);
     }
     try {
-      DataFormat.record(folder);
+      DataFormat.record(directory);
     } catch (IOException e) { // harmless as long as a missing version means the current one
-      LOG.warn("Cannot write the format version of {}: {}", folder, TextReader.describe(e));
+      LOG.warn("Cannot write the format version of {}: {}", directory, TextReader.describe(e));
     }
     return opened;
   }
@@ -97,14 +97,14 @@ final class DataDirectory implements Notes.Book {
       opened =
           new MVStore.Builder()
               .adoptFileStore(fileStore)
-              .backgroundExceptionHandler((thread, failure) -> complainUnlessCorrupt(failure))
+              .backgroundExceptionHandler((thread, failure) -> logUnlessCorrupt(failure))
               .open();
       for (String module : opened.getMapNames()) {
         MVMap<byte[], byte[]> map = map(opened, module);
         if (!module.equals(map.getName())) {
           throw new IllegalStateException(module + " refers to the map of " + map.getName());
         }
-        map.forEach((key, note) -> {});
+        map.forEach((key, value) -> {});
       }
       return opened;
     } catch (RuntimeException | AssertionError | OutOfMemoryError e) {
@@ -156,62 +156,66 @@ final class DataDirectory implements Notes.Book {
     };
   }
 
-  private void setAside(Throwable damage) throws IOException {
-    Path aside = file.resolveSibling(FILE + ".broken-" + System.currentTimeMillis());
-    Files.move(file, aside);
+  private void quarantine(Throwable damage) throws IOException {
+    Path renamed = file.resolveSibling(FILE + ".broken-" + System.currentTimeMillis());
+    Files.move(file, renamed);
     LOG.warn(
         "{} is corrupt and was renamed to {}; its peers and records are lost. Cause: {}",
         file,
-        aside.getFileName(),
+        renamed.getFileName(),
         damage.toString());
   }
 
-  private static UnusableFileException unusable(Path folder, Exception failure) {
+  private static UnusableFileException unusable(Path directory, Exception failure) {
     int code = failure instanceof MVStoreException e ? e.getErrorCode() : 0;
     Exception cause = failure.getCause() instanceof IOException io ? io : failure;
-    String why =
+    String problem =
         cause instanceof FileAlreadyExistsException
             ? "it is not a directory"
             : TextReader.describe(cause);
     return switch (code) {
       case DataUtils.ERROR_FILE_LOCKED ->
-          unusable(folder, "another peer uses it", "give each peer a folder of its own", failure);
+          unusable(directory, "another peer uses it", "give each peer its own directory", failure);
       case DataUtils.ERROR_UNSUPPORTED_FORMAT ->
-          unusable(folder, why, "use the version of h2-mvstore that wrote " + FILE, failure);
-      default -> unusable(folder, why, "give one that it may write to", failure);
+          unusable(directory, problem, "use the version of h2-mvstore that wrote " + FILE, failure);
+      default ->
+          unusable(directory, problem, "name a directory that this user can write to", failure);
     };
   }
 
   private static UnusableFileException unusable(
-      Path folder, String why, String remedy, Throwable cause) {
+      Path directory, String problem, String remedy, Throwable cause) {
     return new UnusableFileException(
-        PeerHandle.DATA_FOLDER, "the folder " + folder + " cannot be used: " + why, remedy, cause);
+        DataFormat.SETTING,
+        "the data directory " + directory + " cannot be used: " + problem,
+        remedy,
+        cause);
   }
 
   @Override
   public Notes of(String module) {
     return new Notes() {
       @Override
-      public void put(Bytes key, Bytes note) {
-        attempt(module, notes -> notes.put(key.toArray(), note.toArray()));
+      public void put(Bytes key, Bytes value) {
+        attempt(module, entries -> entries.put(key.toArray(), value.toArray()));
       }
 
       @Override
       public void remove(Bytes key) {
-        attempt(module, notes -> notes.remove(key.toArray()));
+        attempt(module, entries -> entries.remove(key.toArray()));
       }
 
       @Override
-      public void forEach(BiConsumer<Bytes, Bytes> each) {
-        attempt(module, notes -> visit(notes, each));
+      public void forEach(BiConsumer<Bytes, Bytes> action) {
+        attempt(module, entries -> visit(entries, action));
       }
     };
   }
 
-  private void visit(MVMap<byte[], byte[]> notes, BiConsumer<Bytes, Bytes> visitor) {
+  private void visit(MVMap<byte[], byte[]> entries, BiConsumer<Bytes, Bytes> visitor) {
     int skipped = 0;
     RuntimeException lastFailure = null;
-    for (Map.Entry<byte[], byte[]> entry : notes.entrySet()) {
+    for (Map.Entry<byte[], byte[]> entry : entries.entrySet()) {
       try {
         visitor.accept(Bytes.wrap(entry.getKey()), Bytes.wrap(entry.getValue()));
       } catch (RuntimeException e) {
@@ -221,7 +225,11 @@ final class DataDirectory implements Notes.Book {
     }
     if (lastFailure != null) {
       LOG.warn(
-          "Skipped {} unreadable entries of {} in {}", skipped, notes.getName(), file, lastFailure);
+          "Skipped {} unreadable entries of {} in {}",
+          skipped,
+          entries.getName(),
+          file,
+          lastFailure);
     }
   }
 
@@ -231,56 +239,61 @@ final class DataDirectory implements Notes.Book {
     try {
       operation.accept(map(target, module));
     } catch (RuntimeException | AssertionError e) {
-      failed(target, e);
+      onFailure(target, e);
     }
   }
 
-  private synchronized void failed(MVStore target, Throwable failure) {
+  private synchronized void onFailure(MVStore target, Throwable failure) {
     if (!target.equals(store)) {
       return; // another thread has replaced it
     }
     if (!mayReplace || target.isReadOnly() || !isCorruption(failure)) {
-      complain(failure);
+      logWriteFailure(failure);
       return;
     }
     mayReplace = false;
     try {
       target.closeImmediately();
-      setAside(failure);
+      quarantine(failure);
       store = openStore();
     } catch (IOException | MVStoreException e) {
-      complain(e);
+      logWriteFailure(e);
     }
   }
 
-  /** Corruption is left to the next operation, because the store cannot be closed from within. */
-  private void complainUnlessCorrupt(Throwable failure) {
+  /**
+   * Logs a background failure. Corruption is left to the next operation, because the store cannot
+   * be closed from within.
+   */
+  private void logUnlessCorrupt(Throwable failure) {
     if (!isCorruption(failure)) {
-      complain(failure);
+      logWriteFailure(failure);
     }
   }
 
-  private void complain(Throwable failure) {
-    if (writes.compareAndSet(true, false)) {
-      LOG.error(
-          "{} is not written any more: after a restart this peer will know less", file, failure);
+  private void logWriteFailure(Throwable failure) {
+    if (writable.compareAndSet(true, false)) {
+      LOG.error("cannot write to {}; further changes are lost at the next restart", file, failure);
     }
   }
 
-  /** What others still want to write then is of no interest, and no error. */
+  /** Closes the database. Later writes are ignored and not logged. */
   @Override
   public synchronized void close() {
     mayReplace = false;
-    boolean whole = writes.getAndSet(false);
+    boolean wasWritable = writable.getAndSet(false);
     try {
       closeStore();
     } catch (IOException | RuntimeException e) {
-      writes.set(whole);
-      complain(e);
+      writable.set(wasWritable);
+      logWriteFailure(e);
     }
   }
 
-  /** Damage to the allocation tables shows only when the store is written, at the latest here. */
+  /**
+   * Closes the store. Damage to the allocation tables shows only when the store is written, at the
+   * latest here.
+   */
   private void closeStore() throws IOException {
     try {
       store.close();
@@ -289,7 +302,7 @@ final class DataDirectory implements Notes.Book {
         throw e;
       }
       store.closeImmediately();
-      setAside(e);
+      quarantine(e);
     }
   }
 }

@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.config;
 
 import com.typesafe.config.Config;
 import io.kaiku.netty.config.DnsConfig;
@@ -17,15 +17,15 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** Reads {@code kaiku.netty}. */
-final class TransportConfigParser {
+/** Parses the settings below {@code kaiku.netty}. */
+public final class TransportConfigParser {
 
   private static final String KEY = "kaiku.netty.";
   private static final int DNS_PORT = 53;
 
   private TransportConfigParser() {}
 
-  static NettyConfig transports(Config netty) {
+  public static NettyConfig transports(Config netty) {
     int threads = netty.getInt("threads.count");
     return new NettyConfig(
         netty.getStringList("security").stream().map(TransportConfigParser::security).toList(),
@@ -36,9 +36,9 @@ final class TransportConfigParser {
             threads == 0 ? Runtime.getRuntime().availableProcessors() : threads),
         new SocketConfig(
             netty.getInt("sockets.backlog"),
-            bytes(netty, KEY, "sockets.max-read"),
-            bytes(netty, KEY, "sockets.write-low-water"),
-            bytes(netty, KEY, "sockets.write-high-water")),
+            ConfigValues.bytes(netty, KEY, "sockets.max-read"),
+            ConfigValues.bytes(netty, KEY, "sockets.write-low-water"),
+            ConfigValues.bytes(netty, KEY, "sockets.write-high-water")),
         new TimeoutConfig(
             millis(netty, "deadlines.connect"),
             millis(netty, "deadlines.upgrade"),
@@ -54,7 +54,7 @@ final class TransportConfigParser {
         new YamuxConfig(
             YamuxConfig.Sending.defaults(),
             new YamuxConfig.Windows(
-                bytes(netty, KEY, "yamux.max-stream-window"),
+                ConfigValues.bytes(netty, KEY, "yamux.max-stream-window"),
                 netty.getBytes("yamux.connection-budget")),
             new YamuxConfig.Limits(
                 netty.getInt("yamux.ack-backlog"),
@@ -72,11 +72,11 @@ final class TransportConfigParser {
     return Optional.of(netty.getString(key)).filter(name -> !name.isEmpty()).map(Path::of);
   }
 
-  static DnsConfig names(Config netty) {
+  public static DnsConfig names(Config netty) {
     return new DnsConfig(
         netty.getStringList("dns.servers").stream().map(TransportConfigParser::server).toList(),
         millis(netty, "dns.deadline"),
-        bytes(netty, KEY, "dns.max-text"));
+        ConfigValues.bytes(netty, KEY, "dns.max-text"));
   }
 
   private static Security security(String name) {
@@ -85,7 +85,7 @@ final class TransportConfigParser {
       case "tls" -> Security.TLS;
       default ->
           throw new IllegalArgumentException(
-              "kaiku.netty.security knows noise and tls, not " + name);
+              "kaiku.netty.security accepts noise and tls, not " + name);
     };
   }
 
@@ -94,7 +94,7 @@ final class TransportConfigParser {
       return IoEngine.valueOf(name.toUpperCase(Locale.ROOT));
     } catch (IllegalArgumentException unknown) {
       throw new IllegalArgumentException(
-          "kaiku.netty.threads.engines knows epoll, nio and io_uring, not " + name, unknown);
+          "kaiku.netty.threads.engines accepts epoll, nio and io_uring, not " + name, unknown);
     }
   }
 
@@ -108,25 +108,11 @@ final class TransportConfigParser {
           : new InetSocketAddress(text, DNS_PORT);
     } catch (IllegalArgumentException malformed) {
       throw new IllegalArgumentException(
-          "kaiku.netty.dns.servers takes host or host:port, not " + text, malformed);
+          "kaiku.netty.dns.servers accepts host or host:port, not " + text, malformed);
     }
   }
 
   private static long millis(Config config, String key) {
     return config.getDuration(key, TimeUnit.MILLISECONDS);
-  }
-
-  /**
-   * A size that fits an int.
-   *
-   * @param name of the section, for the message
-   */
-  static int bytes(Config section, String name, String key) {
-    long bytes = section.getBytes(key);
-    if (bytes != (int) bytes) {
-      throw new IllegalArgumentException(
-          name + key + " must be below 2 GiB, but is " + bytes + " bytes");
-    }
-    return (int) bytes;
   }
 }

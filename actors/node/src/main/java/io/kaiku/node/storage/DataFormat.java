@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.storage;
 
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.CREATE;
@@ -19,7 +19,10 @@ import java.nio.file.Path;
  *
  * <p>The version is not stored in the database, because opening the database modifies it.
  */
-final class DataFormat {
+public final class DataFormat {
+  /** The setting that names the data directory. */
+  public static final String SETTING = "kaiku.node.data-folder";
+
   private static final int CURRENT = 1;
   private static final String FILE = "format-version";
   private static final int MAX_BYTES = 4 << 10;
@@ -32,11 +35,11 @@ final class DataFormat {
    * @return the directory
    * @throws UnusableFileException if it is a file, or its version is newer or cannot be read
    */
-  static Path check(Path directory) {
+  public static Path check(Path directory) {
     if (Files.isRegularFile(directory)) {
       throw new UnusableFileException(
-          PeerHandle.DATA_FOLDER,
-          "the folder " + directory + " cannot be used: it is not a directory",
+          SETTING,
+          "the data directory " + directory + " cannot be used: it is not a directory",
           "name a directory, which need not exist yet",
           null);
     }
@@ -47,7 +50,7 @@ final class DataFormat {
     int version = read(file);
     if (version > CURRENT) {
       throw new UnusableFileException(
-          PeerHandle.DATA_FOLDER,
+          SETTING,
           "the data directory "
               + directory
               + " has format version "
@@ -64,9 +67,9 @@ final class DataFormat {
   static void record(Path directory) throws IOException {
     Path file = directory.resolve(FILE);
     if (!Files.exists(file)) {
-      Path draft = directory.resolve(FILE + ".new");
-      Files.writeString(draft, CURRENT + "\n", CREATE, TRUNCATE_EXISTING, WRITE, SYNC);
-      Files.move(draft, file, ATOMIC_MOVE);
+      Path temporary = directory.resolve(FILE + ".new");
+      Files.writeString(temporary, CURRENT + "\n", CREATE, TRUNCATE_EXISTING, WRITE, SYNC);
+      Files.move(temporary, file, ATOMIC_MOVE);
     }
   }
 
@@ -80,7 +83,7 @@ final class DataFormat {
       return Integer.parseInt(text);
     } catch (IOException | MalformedException e) {
       throw new UnusableFileException(
-          PeerHandle.DATA_FOLDER,
+          SETTING,
           "the format version in " + file + " cannot be read: " + TextReader.describe(e),
           "restore that file, or use another directory",
           e);
