@@ -9,13 +9,13 @@ class AnchoredClockTest {
   private final AnchoredClock clock = new AnchoredClock(1_000, () -> nanos);
 
   @Test
-  void goesOnFromWhereItBegan() {
+  void advancesFromItsStartTime() {
     nanos += 5_000_000;
     assertThat(clock.nowMs()).isEqualTo(1_005);
   }
 
   @Test
-  void catchesUpWithWhatAMachineHasSleptAndNeverGoesBack() {
+  void catchesUpAfterSleepAndNeverGoesBackwards() {
     clock.catchUp(61_000);
     assertThat(clock.nowMs()).isEqualTo(61_000);
     clock.catchUp(2_000);

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Whole peers over TCP: what is written before a peer stops is received by others. */
+/** Complete peers on TCP: data that is written before a peer stops reaches the remote peer. */
 class GracefulShutdownTest {
 
   private static final String SINK = "/sink/1.0.0";
@@ -28,7 +28,7 @@ class GracefulShutdownTest {
   private static final int BYTES = 192 * 1024;
 
   private final Peers peers = new Peers(SETTINGS);
-  private final NodeTransports hasty =
+  private final NodeTransports shortLinger =
       NodeTransports.start(ConfigFactory.parseString("kaiku.netty.deadlines.linger = 1ms"));
   private final CountDownLatch stalled = new CountDownLatch(1);
   private final BlockingQueue<CompletableFuture<Integer>> received = new LinkedBlockingQueue<>();
@@ -37,14 +37,14 @@ class GracefulShutdownTest {
   void stop() {
     stalled.countDown();
     peers.close();
-    Peers.await(hasty.close().toCompletableFuture());
+    Peers.await(shortLinger.close().toCompletableFuture());
   }
 
   @Test
-  void whatASlowPeerHasNotYetReadIsNotLostByStopping() throws InterruptedException {
+  void stopDoesNotLoseDataThatASlowPeerHasNotReadYet() throws InterruptedException {
     PeerHandle bob = peers.start(Keys.of(2), "/ip4/127.0.0.1/tcp/0", peers.transports);
     bob.swarm().handle(List.of(SINK), this::sink);
-    PeerHandle alice = peers.start(Keys.of(1), "/ip4/127.0.0.1/tcp/0", hasty);
+    PeerHandle alice = peers.start(Keys.of(1), "/ip4/127.0.0.1/tcp/0", shortLinger);
     Peers.connect(alice, bob);
     List<Substream> substreams = new ArrayList<>();
     for (int i = 0; i < SUBSTREAMS; i++) {
@@ -72,11 +72,13 @@ class GracefulShutdownTest {
     publisher.close();
   }
 
-  /** Reads everything, once it is let; meanwhile its connection reads nothing at all. */
+  /**
+   * Counts the inbound bytes. Until the latch opens, it blocks the event loop of the connection.
+   */
   private void sink(Substream substream) {
     var count = new CompletableFuture<Integer>();
     received.add(count);
-    substream.outbound().onSubscribe(new Nothing());
+    substream.outbound().onSubscribe(new NoopSubscription());
     substream.outbound().onComplete();
     substream.inbound().subscribe(new Counter(count, this::stall));
   }
@@ -121,7 +123,7 @@ class GracefulShutdownTest {
     }
   }
 
-  private static final class Nothing implements Flow.Subscription {
+  private static final class NoopSubscription implements Flow.Subscription {
     @Override
     public void request(long n) {}
 

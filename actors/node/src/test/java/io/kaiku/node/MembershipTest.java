@@ -27,10 +27,10 @@ class MembershipTest {
   private static final NetworkKey OLD = NetworkKey.generate(new SplittableRandom(1));
   private static final NetworkKey NEW = NetworkKey.generate(new SplittableRandom(2));
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @Test
-  void withoutFilesEverybodyMayJoin() throws RefusedException {
+  void withoutFilesAnyPeerMayJoin() throws RefusedException {
     Membership open = read("", "");
 
     open.check(ALICE);
@@ -39,7 +39,7 @@ class MembershipTest {
   }
 
   @Test
-  void whoIsOnTheListMayJoin() throws Exception {
+  void onlyListedPeersMayJoin() throws Exception {
     Membership membership = read("", write("members", "# eu\n" + ALICE + " # eu-1\n\n"));
 
     membership.check(ALICE);
@@ -49,9 +49,9 @@ class MembershipTest {
         .hasMessageContaining(BOB + " is not in the file of kaiku.node.members-file");
   }
 
-  /** QUIC has no keys of private networks, so that only a list keeps others out. */
+  /** QUIC does not support pre-shared keys, so only a member list can protect it. */
   @Test
-  void quicNeedsAList() throws Exception {
+  void quicWithANetworkKeyNeedsAMemberList() throws Exception {
     Multiaddr quic = Multiaddr.of("/ip4/192.0.2.1/udp/4001/quic-v1");
     String keyFile = write("keys", OLD.encoded());
 
@@ -64,7 +64,7 @@ class MembershipTest {
   }
 
   @Test
-  void changesHoldWhenTwoLooksHaveFoundTheSame() throws Exception {
+  void changeAppliesAfterTwoPollsWithTheSameContent() throws Exception {
     Membership membership = read(write("keys", OLD.encoded()), write("members", ALICE.toString()));
 
     write("keys", NEW.encoded() + OLD.encoded());
@@ -80,7 +80,7 @@ class MembershipTest {
   }
 
   @Test
-  void whatCannotBeReadChangesNothing() throws Exception {
+  void invalidFileKeepsThePreviousMembers() throws Exception {
     Membership membership = read("", write("members", ALICE.toString()));
 
     for (String text : List.of("", "# nobody", "12D3KooWnonsense")) {
@@ -90,7 +90,7 @@ class MembershipTest {
       assertThatThrownBy(membership::reload).isInstanceOf(UnusableFileException.class);
       membership.check(ALICE);
     }
-    Files.delete(folder.resolve("members"));
+    Files.delete(directory.resolve("members"));
     membership.poll();
     membership.check(ALICE);
 
@@ -103,13 +103,13 @@ class MembershipTest {
   @CsvSource({
     "network-key-file, missing, there is no file, kaiku key network",
     "network-key-file, nonsense, a network key has three lines, kaiku key network",
-    "members-file, missing, there is no file, one a line",
-    "members-file, nonsense, cannot be used, one a line"
+    "members-file, missing, there is no file, one per line",
+    "members-file, nonsense, cannot be used, one per line"
   })
-  void aFileThatCannotBeUsedIsRefusedWithTheRemedy(
-      String key, String file, String problem, String remedy) throws IOException {
+  void unusableFileIsRejectedWithARemedy(String key, String file, String problem, String remedy)
+      throws IOException {
     write("nonsense", "nonsense");
-    String path = folder.resolve(file).toString();
+    String path = directory.resolve(file).toString();
 
     assertThatThrownBy(
             () -> PeerConfig.parse(ConfigFactory.parseMap(Map.of("kaiku.node." + key, path))))
@@ -126,6 +126,6 @@ class MembershipTest {
   }
 
   private String write(String name, String text) throws IOException {
-    return Files.writeString(folder.resolve(name), text).toString();
+    return Files.writeString(directory.resolve(name), text).toString();
   }
 }

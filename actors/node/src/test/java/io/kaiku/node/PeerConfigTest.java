@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class PeerConfigTest {
 
   @Test
-  void theReferenceSaysWhatTheCodeHasAsDefaults() {
+  void referenceConfMatchesTheDefaultsInCode() {
     SwarmConfig swarm = PeerConfig.load().swarm();
 
     assertThat(swarm.dial()).isEqualTo(DialConfig.defaults());
@@ -25,7 +25,7 @@ class PeerConfigTest {
   }
 
   @Test
-  void singleLimitsReplaceWhatFollowsFromTheProcess() {
+  void configuredLimitOverridesOnlyItsOwnDefault() {
     var limits = parse("kaiku.swarm.limits.peer.connections.total = 3").swarm().access().limits();
 
     assertThat(limits.of(ScopeKind.PEER).connections().total()).isEqualTo(3);
@@ -34,20 +34,21 @@ class PeerConfigTest {
 
   @ParameterizedTest
   @CsvSource({"100, 60, 75", "5242, 3146, 3932", "100000, 3200, 4000"})
-  void connectionsAreClosedBeforeNewcomersAreRefused(int most, int low, int high) {
-    var kept = parse("kaiku.swarm.limits.system.connections.total = " + most).swarm().connections();
+  void watermarksStayBelowTheConnectionLimit(int limit, int low, int high) {
+    var pruning =
+        parse("kaiku.swarm.limits.system.connections.total = " + limit).swarm().connections();
 
-    assertThat(kept)
+    assertThat(pruning)
         .isEqualTo(new PrunerConfig(low, high, Duration.ofSeconds(20), Duration.ofSeconds(10)));
   }
 
   @Test
-  void oneAddressMayHaveHalfOfThePlacesUnlessTold() {
-    String most = "kaiku.swarm.limits.system.connections.inbound = 600";
-    assertThat(parse(most).swarm().access().limits().prefixes())
+  void oneAddressGetsHalfOfTheInboundLimitByDefault() {
+    String limit = "kaiku.swarm.limits.system.connections.inbound = 600";
+    assertThat(parse(limit).swarm().access().limits().prefixes())
         .isEqualTo(PrefixLimitsConfig.of(300));
     assertThat(
-            parse(most + ", kaiku.swarm.limits.prefix.connections = 5")
+            parse(limit + ", kaiku.swarm.limits.prefix.connections = 5")
                 .swarm()
                 .access()
                 .limits()
@@ -57,15 +58,15 @@ class PeerConfigTest {
   }
 
   @Test
-  void howManyConnectionsAreKeptCanBeSaid() {
-    var kept = parse("kaiku.swarm.connections { low = 5, high = 9 }").swarm().connections();
+  void watermarksAreConfigurable() {
+    var pruning = parse("kaiku.swarm.connections { low = 5, high = 9 }").swarm().connections();
 
-    assertThat(kept.low()).isEqualTo(5);
-    assertThat(kept.high()).isEqualTo(9);
+    assertThat(pruning.low()).isEqualTo(5);
+    assertThat(pruning.high()).isEqualTo(9);
   }
 
   @Test
-  void whoIsDeniedIsRead() {
+  void denyListIsParsedFromAListOrFromIndexedProperties() {
     var access = parse("kaiku.swarm.gater.deny-networks = [\"192.0.2.0/24\"]").swarm().access();
     var byProperty = parse("kaiku.swarm.gater.deny-networks.0 = \"192.0.2.0/24\"").swarm().access();
 
@@ -89,7 +90,7 @@ class PeerConfigTest {
           kaiku.swarm.limits.prefix.free = ["10/8"]       | kaiku.swarm.limits.prefix.free
           kaiku.swarm.peerstore.per-peer.max-bytes = 4GiB | kaiku.swarm.peerstore.per-peer.max-bytes
           """)
-  void whatCannotWorkIsRefusedByName(String setting, String key) {
+  void invalidValueIsRejectedWithItsKey(String setting, String key) {
     assertThatThrownBy(() -> parse(setting))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(key);
@@ -108,14 +109,14 @@ class PeerConfigTest {
           kaiku.netty.threads = 4                         | kaiku.netty.threads is not a setting
           kaiku.swarm.unheard-of = 4                      | kaiku.swarm.unheard-of is not a setting
           """)
-  void whatNobodyReadsIsRefusedByName(String setting, String said) {
+  void unknownSettingIsRejectedWithItsKey(String setting, String message) {
     assertThatThrownBy(() -> parse(setting))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining(said);
+        .hasMessageContaining(message);
   }
 
   @Test
-  void whatBelongsToOthersIsLeftAlone() {
+  void settingsOfTheApplicationAreIgnored() {
     assertThat(parse("kaiku.dashboard.colour = green, other.node.lissten = 1")).isNotNull();
   }
 
@@ -130,7 +131,7 @@ class PeerConfigTest {
           kaiku.netty.yamux.max-stream-window = 4 GiB     | kaiku.netty.yamux.max-stream-window
           kaiku.netty.threads.engines = [kqueue]          | kaiku.netty.threads.engines
           """)
-  void whatTransportsCannotDoIsRefusedByName(String setting, String key) {
+  void invalidTransportSettingIsRejectedWithItsKey(String setting, String key) {
     assertThatThrownBy(() -> NodeTransports.start(ConfigFactory.parseString(setting)))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(key);

@@ -40,16 +40,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Whole peers over the in-memory transport: life, death and resurrection of every actor of the
- * tree.
+ * Complete peers on the in-memory transport: start, stop, and the failure and recovery of each
+ * actor.
  */
 class PeerSupervisorTest {
 
   private final Peers peers =
       new Peers("kaiku.node { identify-deadline = 50ms, restart.max-backoff = 1s }");
   private final Eventually eventually = new Eventually(peers.system);
-  private final ChatModule chatOfAlice = new ChatModule();
-  private final ChatModule chatOfBob = new ChatModule();
+  private final ChatModule aliceChat = new ChatModule();
+  private final ChatModule bobChat = new ChatModule();
 
   @AfterEach
   void stop() {
@@ -72,11 +72,11 @@ class PeerSupervisorTest {
     assertThat(seen.connections()).hasSize(1);
   }
 
-  /** Who only asks others has no protocol of its own that peers could be asked for. */
+  /** A client-only module has no protocol ids to probe for, and must be skipped. */
   @Test
-  void aModuleThatServesNothingKeepsNobodyFromBeingKnown() {
-    PeerHandle alice = peers.start(Keys.of(1), new Quiet(), chatOfAlice);
-    PeerHandle bob = peers.start(Keys.of(2), new Quiet(), chatOfBob);
+  void clientOnlyModuleDoesNotStopTheProbingOfProtocols() {
+    PeerHandle alice = peers.start(Keys.of(1), new IdleModule(), aliceChat);
+    PeerHandle bob = peers.start(Keys.of(2), new IdleModule(), bobChat);
     Peers.connect(alice, bob);
 
     eventually.holds(
@@ -87,9 +87,9 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void whatIsWithheldAtFirstIsNotToldWhateverItsActorDoes() {
-    var shy =
-        new Quiet() {
+  void withheldProtocolIsNotAdvertisedUntilItIsEnabled() {
+    var withheld =
+        new IdleModule() {
           @Override
           public List<String> protocols() {
             return List.of("/shy");
@@ -100,14 +100,14 @@ class PeerSupervisorTest {
             return true;
           }
         };
-    var self = peers.start(Keys.of(1), shy).self();
+    var self = peers.start(Keys.of(1), withheld).self();
     assertThat(self.protocols()).isEmpty();
 
     self.withhold("/shy", false);
     assertThat(self.protocols()).containsExactly("/shy");
   }
 
-  private static class Quiet implements ProtocolModule<Void> {
+  private static class IdleModule implements ProtocolModule<Void> {
     @Override
     public String name() {
       return "quiet";
@@ -125,7 +125,7 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void openingDialsThePeerThatIsNotConnected() throws InterruptedException {
+  void openDialsAPeerThatIsNotConnected() throws InterruptedException {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
@@ -142,7 +142,7 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void whatCannotBeDialedSaysWhy() {
+  void failedDialReportsItsCause() {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
 
@@ -174,7 +174,7 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void anUnknownProtocolIsRefusedByName() {
+  void unsupportedProtocolIsNamedInTheFailure() {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     Peers.connect(alice, bob);
@@ -185,33 +185,33 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void peersThatNeverIdentifyAreAskedForOurProtocols() throws InterruptedException {
+  void peersWithoutIdentifyAreProbedForTheirProtocols() throws InterruptedException {
     connectedPair();
 
-    expect(chatOfAlice, "started", "up " + name(2));
-    expect(chatOfBob, "started", "up " + name(1));
-    expect(chatOfAlice, name(2) + ": hello");
-    expect(chatOfBob, name(1) + ": hello");
+    expect(aliceChat, "started", "up " + name(2));
+    expect(bobChat, "started", "up " + name(1));
+    expect(aliceChat, name(2) + ": hello");
+    expect(bobChat, name(1) + ": hello");
   }
 
   @Test
-  void disconnectingTellsTheReason() throws Throwable {
+  void disconnectSendsTheErrorCode() throws Throwable {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     Peers.connect(alice, bob);
     eventually.holds(() -> assertThat(bob.swarm().peers()).hasSize(1));
-    Connection way = bob.swarm().peers().getFirst().connections().getFirst();
+    Connection connection = bob.swarm().peers().getFirst().connections().getFirst();
 
     alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.PROTOCOL_VIOLATION, "a test"));
 
-    var closed = Peers.await(way.closed().toCompletableFuture());
+    var closed = Peers.await(connection.closed().toCompletableFuture());
     assertThat(closed.code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(closed.byRemote()).isTrue();
     eventually.holds(() -> assertThat(alice.swarm().peers()).isEmpty());
   }
 
   @Test
-  void anAddressInUseFailsTheStartAndLeavesNothing() {
+  void addressInUseFailsTheStart() {
     PeerHandle alice = peers.start(Keys.of(1));
     String taken = alice.self().listenAddresses().getFirst().toString();
 
@@ -221,7 +221,7 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void whatWasBoundIsFreeAgainWhenAStartHasFailed() {
+  void failedStartReleasesItsBoundAddresses() {
     PeerHandle alice = peers.start(Keys.of(1), "/ip4/127.0.0.1/tcp/0", peers.transports);
     Multiaddr taken = alice.self().listenAddresses().getFirst();
     PeerHandle probe = peers.start(Keys.of(2), "/ip4/127.0.0.1/tcp/0", peers.transports);
@@ -245,7 +245,7 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void aStoppedPeerAnswersAtOnce() {
+  void operationsOfAStoppedPeerFailImmediately() {
     PeerHandle alice = peers.start(Keys.of(1));
     Peers.await(alice.stop().toCompletableFuture());
 
@@ -256,110 +256,106 @@ class PeerSupervisorTest {
   }
 
   @Test
-  void anEndedSystemRingsEveryAlarm() {
+  void timerFiresImmediatelyAfterTheSystemHasTerminated() {
     PeerHandle alice = peers.start(Keys.of(1));
     peers.system.terminate();
     Peers.await(peers.system.getWhenTerminated().toCompletableFuture());
-    CompletableFuture<String> rung = new CompletableFuture<>();
+    CompletableFuture<String> fired = new CompletableFuture<>();
 
-    alice.tools().alarms().in(60_000, () -> rung.complete("at once"));
+    alice.tools().alarms().in(60_000, () -> fired.complete("at once"));
 
-    assertThat(rung).isCompletedWithValue("at once");
+    assertThat(fired).isCompletedWithValue("at once");
   }
 
   @Test
-  void stoppingSaysGoodbyeAndClosesWithShutdown() throws Throwable {
-    PeerHandle alice = peers.start(Keys.of(1), chatOfAlice);
-    PeerHandle bob = peers.start(Keys.of(2), chatOfBob);
+  void stopFlushesMessagesAndClosesWithShutdown() throws Throwable {
+    PeerHandle alice = peers.start(Keys.of(1), aliceChat);
+    PeerHandle bob = peers.start(Keys.of(2), bobChat);
     Peers.connect(alice, bob);
-    expect(chatOfBob, "started", "up " + name(1), name(1) + ": hello");
-    Connection way = bob.swarm().peers().getFirst().connections().getFirst();
-    alice.protocol(chatOfAlice).tell(new ChatModule.Say(bob.id(), "last words"));
+    expect(bobChat, "started", "up " + name(1), name(1) + ": hello");
+    Connection connection = bob.swarm().peers().getFirst().connections().getFirst();
+    alice.protocol(aliceChat).tell(new ChatModule.Send(bob.id(), "last words"));
 
     Peers.await(alice.stop().toCompletableFuture());
 
-    expect(chatOfBob, name(1) + ": last words", "down " + name(1));
-    assertThat(Peers.await(way.closed().toCompletableFuture()).code())
+    expect(bobChat, name(1) + ": last words", "down " + name(1));
+    assertThat(Peers.await(connection.closed().toCompletableFuture()).code())
         .isEqualTo(ErrorCode.SHUTDOWN);
     assertThat(failure(alice.swarm().dial(Peers.address(bob)))).isInstanceOf(Exception.class);
   }
 
-  /**
-   * The child that is killed, and how: stopped by somebody else, or by an exception that nobody
-   * expects.
-   */
+  /** Each actor is first stopped from outside, and then fails with an unexpected exception. */
   @ParameterizedTest
   @ValueSource(strings = {"chat", "swarm", "peerstore", "swarm/remote-*"})
-  void everyActorMayBeKilledWhileConnectionsAndSubstreamsLiveOn(String victim) throws Throwable {
-    PeerHandle alice = peers.start(Keys.of(1), chatOfAlice);
-    PeerHandle bob = peers.start(Keys.of(2), chatOfBob);
+  void connectionsAndSubstreamsSurviveTheKillingOfAnyActor(String victim) throws Throwable {
+    PeerHandle alice = peers.start(Keys.of(1), aliceChat);
+    PeerHandle bob = peers.start(Keys.of(2), bobChat);
     PeerHandle carol = peers.start(Keys.of(3), new ChatModule());
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
     Peers.connect(alice, bob);
     TextStream stream = open(alice, bob);
     stream.send("before");
     assertThat(stream.next()).isEqualTo("before");
-    expect(chatOfAlice, "started", "up " + name(2), name(2) + ": hello");
-    Connection way = alice.swarm().peer(bob.id()).orElseThrow().connections().getFirst();
+    expect(aliceChat, "started", "up " + name(2), name(2) + ": hello");
+    Connection connection = alice.swarm().peer(bob.id()).orElseThrow().connections().getFirst();
 
     for (Object poison : List.of(PoisonPill.getInstance(), Kill.getInstance())) {
       child(alice, victim).tell(poison, ActorRef.noSender());
       if (victim.equals("chat")) {
-        expect(chatOfAlice, "stopped", "started", "up " + name(2));
+        expect(aliceChat, "stopped", "started", "up " + name(2));
       }
       stream.send("after " + poison);
       assertThat(stream.next()).isEqualTo("after " + poison);
     }
 
-    assertThat(way.closed().toCompletableFuture()).isNotDone();
-    eventually.holds(() -> assertThat(answer(alice, bob)).isEqualTo("again"));
+    assertThat(connection.closed().toCompletableFuture()).isNotDone();
+    eventually.holds(() -> assertThat(echoOnce(alice, bob)).isEqualTo("again"));
     eventually.holds(() -> assertThat(Peers.await(dial(alice, carol))).isNotNull());
     eventually.holds(
-        () ->
-            assertThat(chatOfAlice.log.poll(1, TimeUnit.MILLISECONDS)).isEqualTo("up " + name(3)));
+        () -> assertThat(aliceChat.log.poll(1, TimeUnit.MILLISECONDS)).isEqualTo("up " + name(3)));
   }
 
   @Test
-  void aProtocolThatThrowsComesBackWithEveryPeerAndTheOthersGoOn() throws Throwable {
+  void protocolThatThrowsRestartsAndRecoversItsPeers() throws Throwable {
     PeerHandle alice = connectedPair();
-    expect(chatOfAlice, "started", "up " + name(2), name(2) + ": hello");
-    expect(chatOfBob, "started", "up " + name(1), name(1) + ": hello");
+    expect(aliceChat, "started", "up " + name(2), name(2) + ": hello");
+    expect(bobChat, "started", "up " + name(1), name(1) + ": hello");
 
-    alice.protocol(chatOfAlice).tell(new ChatModule.Crash());
+    alice.protocol(aliceChat).tell(new ChatModule.Crash());
 
-    expect(chatOfAlice, "stopped", "started", "up " + name(2));
-    expect(chatOfBob, "down " + name(1), "up " + name(1), name(1) + ": hello");
-    expect(chatOfAlice, name(2) + ": hello");
+    expect(aliceChat, "stopped", "started", "up " + name(2));
+    expect(bobChat, "down " + name(1), "up " + name(1), name(1) + ": hello");
+    expect(aliceChat, name(2) + ": hello");
   }
 
   @Test
-  void whatIsToldWhileAnActorIsStartedAgainWaitsForIt() {
-    PeerHandle alice = peers.start(Keys.of(1), chatOfAlice);
-    alice.protocol(chatOfAlice).tell(new ChatModule.Crash());
+  void messagesSentDuringARestartAreDelivered() {
+    PeerHandle alice = peers.start(Keys.of(1), aliceChat);
+    alice.protocol(aliceChat).tell(new ChatModule.Crash());
     IntStream.range(0, 5_000)
-        .forEach(i -> alice.protocol(chatOfAlice).tell(new ChatModule.Ring(0, "ring " + i)));
+        .forEach(i -> alice.protocol(aliceChat).tell(new ChatModule.StartTimer(0, "ring " + i)));
 
     eventually.holds(
         () ->
-            assertThat(chatOfAlice.log)
+            assertThat(aliceChat.log)
                 .filteredOn(entry -> entry.startsWith("fired ring"))
                 .hasSize(5_000));
   }
 
   @Test
-  void aProtocolThatAPeerMakesThrowDoesNotTakeOthersAlong() throws Throwable {
+  void crashCausedByARemotePeerLeavesOtherSubstreamsOpen() throws Throwable {
     PeerHandle alice = connectedPair();
-    expect(chatOfBob, "started", "up " + name(1), name(1) + ": hello");
+    expect(bobChat, "started", "up " + name(1), name(1) + ": hello");
     TextStream stream = open(alice, Keys.of(2).peerId());
-    alice.protocol(chatOfAlice).tell(new ChatModule.Say(Keys.of(2).peerId(), "crash"));
+    alice.protocol(aliceChat).tell(new ChatModule.Send(Keys.of(2).peerId(), "crash"));
 
-    expect(chatOfBob, "stopped", "started", "up " + name(1));
+    expect(bobChat, "stopped", "started", "up " + name(1));
     stream.send("still there?");
     assertThat(stream.next()).isEqualTo("still there?");
   }
 
   @Test
-  void aPeerWhoseRootIsKilledIsGoneAndSaysSo() throws Throwable {
+  void killingTheRootActorStopsThePeerWithAFailure() throws Throwable {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     Peers.connect(alice, bob);
@@ -368,12 +364,12 @@ class PeerSupervisorTest {
     child(alice, "").tell(PoisonPill.getInstance(), ActorRef.noSender());
 
     assertThatThrownBy(() -> Peers.await(alice.stopped().toCompletableFuture()))
-        .hasMessageContaining("unasked");
+        .hasMessageContaining("unexpectedly");
     eventually.holds(() -> assertThat(bob.swarm().peers()).isEmpty());
   }
 
   @Test
-  void severalPeersLiveInOneSystem() throws Throwable {
+  void severalPeersRunInOneActorSystem() throws Throwable {
     List<PeerHandle> many = IntStream.range(1, 11).mapToObj(i -> peers.start(Keys.of(i))).toList();
     for (PeerHandle peer : many.subList(1, 10)) {
       Peers.connect(peer, many.getFirst());
@@ -386,8 +382,8 @@ class PeerSupervisorTest {
   }
 
   private PeerHandle connectedPair() {
-    PeerHandle alice = peers.start(Keys.of(1), chatOfAlice);
-    PeerHandle bob = peers.start(Keys.of(2), chatOfBob);
+    PeerHandle alice = peers.start(Keys.of(1), aliceChat);
+    PeerHandle bob = peers.start(Keys.of(2), bobChat);
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
     Peers.connect(alice, bob);
     return alice;
@@ -406,13 +402,13 @@ class PeerSupervisorTest {
         Peers.await(from.swarm().open(to, List.of("/echo/1.0.0")).toCompletableFuture()));
   }
 
-  private static String answer(PeerHandle from, PeerHandle to) throws InterruptedException {
+  private static String echoOnce(PeerHandle from, PeerHandle to) throws InterruptedException {
     TextStream stream = open(from, to);
     stream.send("again");
     return stream.next();
   }
 
-  /** Sends back whatever comes, as it comes. */
+  /** Echoes all inbound bytes. */
   private static void echo(Substream substream) {
     substream.inbound().subscribe(substream.outbound());
   }
@@ -428,8 +424,8 @@ class PeerSupervisorTest {
   }
 
   /**
-   * The next things that happen to a protocol; greetings may come at any time and are skipped
-   * unless awaited.
+   * Asserts the next log entries of a module. Greetings may arrive at any time and are skipped
+   * unless expected.
    */
   private static void expect(ChatModule chat, String... what) throws InterruptedException {
     for (String next : what) {

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Connections of whole peers over the in-memory transport: limits, pruning, churn, and a swarm that
- * is shot at.
+ * Complete peers on the in-memory transport: gating, pruning, churn, and restarts of the swarm
+ * actor.
  */
 class SwarmLifecycleTest {
 
@@ -42,15 +42,16 @@ class SwarmLifecycleTest {
   }
 
   @Test
-  void whoIsDeniedIsNeitherDialedNorLetIn() {
+  void deniedPeerIsNeitherDialedNorAccepted() {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     Peers.connect(alice, bob);
-    Connection way = alice.swarm().peer(bob.id()).orElseThrow().connections().getFirst();
+    Connection connection = alice.swarm().peer(bob.id()).orElseThrow().connections().getFirst();
 
     alice.swarm().gate(gater -> gater.deny(bob.id()));
 
-    assertThat(Peers.await(way.closed().toCompletableFuture()).code()).isEqualTo(ErrorCode.GATED);
+    assertThat(Peers.await(connection.closed().toCompletableFuture()).code())
+        .isEqualTo(ErrorCode.GATED);
     assertThat(failure(alice.swarm().dial(Peers.address(bob)).toCompletableFuture()))
         .isInstanceOf(SwarmException.DialFailed.class)
         .hasMessageContaining("kaiku.swarm.gater.deny-peers");
@@ -61,7 +62,7 @@ class SwarmLifecycleTest {
   }
 
   @Test
-  void tooManyConnectionsAreReducedToThoseThatMatter() {
+  void pruningKeepsProtectedAndValuablePeers() {
     PeerHandle hub = peers.start(Keys.of(100));
     List<PeerHandle> others = IntStream.range(1, 6).mapToObj(i -> peers.start(Keys.of(i))).toList();
     others.forEach(other -> Peers.connect(hub, other));
@@ -78,13 +79,14 @@ class SwarmLifecycleTest {
   }
 
   @Test
-  void connectionsComeAndGoWithoutATrace() {
+  void connectionChurnLeavesNoState() {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     for (int i = 0; i < 200; i++) {
-      Connection way = Peers.await(alice.swarm().dial(Peers.address(bob)).toCompletableFuture());
+      Connection connection =
+          Peers.await(alice.swarm().dial(Peers.address(bob)).toCompletableFuture());
       alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "a test"));
-      Peers.await(way.closed().toCompletableFuture());
+      Peers.await(connection.closed().toCompletableFuture());
     }
 
     eventually.holds(
@@ -97,10 +99,10 @@ class SwarmLifecycleTest {
   }
 
   /**
-   * Every dial is answered, whatever happens to the one who dials; and in the end dialing works.
+   * Each dial succeeds or fails, however often its actor is killed, and dialing works afterwards.
    */
   @Test
-  void aSwarmThatIsShotAtAnswersEveryDial() {
+  void everyDialCompletesWhileTheSwarmIsKilledRepeatedly() {
     PeerHandle alice = peers.start(Keys.of(1));
     List<PeerHandle> others = IntStream.range(2, 6).mapToObj(i -> peers.start(Keys.of(i))).toList();
     List<CompletableFuture<Connection>> dials = new ArrayList<>();
@@ -114,7 +116,7 @@ class SwarmLifecycleTest {
     }
 
     for (CompletableFuture<Connection> dial : dials) {
-      String answer = Peers.await(dial.handle((way, cause) -> "answered"));
+      String answer = Peers.await(dial.handle((connection, cause) -> "answered"));
       assertThat(answer).isEqualTo("answered");
     }
     for (PeerHandle other : others) {

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What reaches a swarm that was begun anew, but was meant for the one before. */
+/** Messages that reach a restarted swarm actor but were meant for its previous incarnation. */
 class SwarmRestartTest {
 
   private final Peers peers = new Peers("kaiku.node.restart.min-backoff = 10ms");
@@ -29,22 +29,22 @@ class SwarmRestartTest {
     peers.close();
   }
 
-  /** Both lives count their lookups from one. */
+  /** Both incarnations number their DNS lookups from one. */
   @Test
-  void anAnswerToAnEarlierLifeIsNotTakenForOneToThisLife() throws InterruptedException {
-    SlowNames names = new SlowNames();
+  void resolutionForAnEarlierIncarnationIsIgnored() throws InterruptedException {
+    ManualResolver names = new ManualResolver();
     PeerHandle alice = start(names);
     PeerHandle bob = peers.start(Keys.of(2), "/ip4/127.0.0.1/tcp/0", peers.transports);
     PeerHandle carol = peers.start(Keys.of(3), "/ip4/127.0.0.1/tcp/0", peers.transports);
     CompletableFuture<Connection> first = dial(alice, "bob.test");
-    CompletableFuture<List<Multiaddr>> whereBobIs = names.asked();
+    CompletableFuture<List<Multiaddr>> bobLookup = names.nextLookup();
 
     var unused = dial(alice, "broken.test");
     assertThatThrownBy(() -> Peers.await(first)).hasMessageContaining("interrupted");
     CompletableFuture<Connection> second = dial(alice, "carol.test");
-    CompletableFuture<List<Multiaddr>> whereCarolIs = names.asked();
-    whereBobIs.complete(bob.self().listenAddresses());
-    whereCarolIs.complete(carol.self().listenAddresses());
+    CompletableFuture<List<Multiaddr>> carolLookup = names.nextLookup();
+    bobLookup.complete(bob.self().listenAddresses());
+    carolLookup.complete(carol.self().listenAddresses());
 
     PeerId reached = Peers.await(second).remotePeer();
     assertThat(reached).isEqualTo(carol.id());
@@ -62,13 +62,13 @@ class SwarmRestartTest {
     return from.swarm().dial(Multiaddr.of("/dns4/" + name + "/tcp/1")).toCompletableFuture();
   }
 
-  /** Names that stand for what the test says, when it says it. */
-  private static final class SlowNames implements NameResolver {
+  /** A resolver whose lookups the test completes. */
+  private static final class ManualResolver implements NameResolver {
     private final BlockingQueue<CompletableFuture<List<Multiaddr>>> lookups =
         new LinkedBlockingQueue<>();
 
-    CompletableFuture<List<Multiaddr>> asked() throws InterruptedException {
-      return Objects.requireNonNull(lookups.poll(20, TimeUnit.SECONDS), "nobody asked");
+    CompletableFuture<List<Multiaddr>> nextLookup() throws InterruptedException {
+      return Objects.requireNonNull(lookups.poll(20, TimeUnit.SECONDS), "no lookup was started");
     }
 
     @Override
@@ -76,9 +76,9 @@ class SwarmRestartTest {
       if (name.toString().contains("broken")) {
         throw new IllegalStateException("a broken resolver, which restarts the swarm");
       }
-      CompletableFuture<List<Multiaddr>> answer = new CompletableFuture<>();
-      lookups.add(answer);
-      return answer;
+      CompletableFuture<List<Multiaddr>> result = new CompletableFuture<>();
+      lookups.add(result);
+      return result;
     }
 
     @Override

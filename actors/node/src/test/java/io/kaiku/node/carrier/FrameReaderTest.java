@@ -19,16 +19,16 @@ class FrameReaderTest {
   private static final FrameReader.Credit CREDIT = new FrameReader.Credit(1_000, 4, 2_000);
 
   private final ByteBudget budget = new ByteBudget(1 << 20);
-  private final Taker taker = new Taker();
+  private final RecordingSink sink = new RecordingSink();
   private final Source source = new Source();
 
   @Test
-  void handsOverWhatArrivesAndAsksForMore() {
+  void deliversMessagesAndRequestsTheNextChunk() {
     FrameReader reader = reading();
 
     source.send(framed("one", "two"));
 
-    assertThat(taker.texts()).containsExactly("one", "two");
+    assertThat(sink.texts()).containsExactly("one", "two");
     assertThat(source.requested).isEqualTo(2);
     reader.release(3);
     reader.release(3);
@@ -37,9 +37,9 @@ class FrameReaderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 7, 100, 4_096})
-  void putsMessagesTogetherHoweverTheStreamIsCut(int chunk) {
+  void reassemblesMessagesForAnyChunkSize(int chunk) {
     FrameReader reader = reading();
-    taker.reader = reader;
+    sink.reader = reader;
     List<String> sent = IntStream.range(0, 50).mapToObj(i -> "x".repeat(i * 20)).toList();
     Bytes all = framed(sent.toArray(String[]::new));
 
@@ -48,59 +48,59 @@ class FrameReaderTest {
     }
     source.subscriber.onComplete();
 
-    assertThat(taker.texts()).isEqualTo(sent);
-    assertThat(taker.ended).isTrue();
+    assertThat(sink.texts()).isEqualTo(sent);
+    assertThat(sink.ended).isTrue();
     assertThat(budget.usedBytes()).isZero();
   }
 
   @Test
-  void stopsAtTheCreditInMessagesEvenInsideOneChunk() {
+  void stopsAtTheMessageLimitEvenInsideOneChunk() {
     FrameReader reader = reading();
 
     source.send(framed("a", "b", "c", "d", "e", "f"));
 
-    assertThat(taker.texts()).containsExactly("a", "b", "c", "d");
+    assertThat(sink.texts()).containsExactly("a", "b", "c", "d");
     assertThat(source.requested).isEqualTo(1);
     reader.release(1);
-    assertThat(taker.texts()).containsExactly("a", "b", "c", "d", "e");
+    assertThat(sink.texts()).containsExactly("a", "b", "c", "d", "e");
     reader.release(1);
     reader.release(1);
-    assertThat(taker.texts()).hasSize(6);
+    assertThat(sink.texts()).hasSize(6);
     assertThat(source.requested).isEqualTo(2);
   }
 
   @Test
-  void stopsAtTheCreditInBytes() {
+  void stopsAtTheByteLimit() {
     FrameReader reader = reading();
 
     source.send(framed("x".repeat(1_000), "y".repeat(1_000), "z"));
 
-    assertThat(taker.messages).hasSize(2);
+    assertThat(sink.messages).hasSize(2);
     assertThat(source.requested).isEqualTo(1);
     reader.release(1_000);
-    assertThat(taker.messages).hasSize(3);
+    assertThat(sink.messages).hasSize(3);
   }
 
   @Test
-  void refusesALongMessageByItsLengthAlone() {
+  void rejectsAnOversizedMessageByItsLengthPrefix() {
     reading();
 
     source.send(Varint.encode(1_001));
 
-    assertThat(taker.failure).isInstanceOf(MalformedException.class).hasMessageContaining("1000");
+    assertThat(sink.failure).isInstanceOf(MalformedException.class).hasMessageContaining("1000");
     assertThat(source.cancelled).isTrue();
     assertThat(budget.usedBytes()).isZero();
   }
 
   @Test
-  void refusesALengthThatNeverEnds() {
+  void rejectsAnOverlongLengthPrefix() {
     reading();
     byte[] endless = new byte[10];
     java.util.Arrays.fill(endless, (byte) 0x80);
 
     source.send(Bytes.wrap(endless));
 
-    assertThat(taker.failure).isInstanceOf(MalformedException.class);
+    assertThat(sink.failure).isInstanceOf(MalformedException.class);
   }
 
   @Test
@@ -110,18 +110,18 @@ class FrameReaderTest {
     source.send(framed("whole").concat(Bytes.fromHex("05ff")));
     source.subscriber.onComplete();
 
-    assertThat(taker.texts()).containsExactly("whole");
-    assertThat(taker.failure).isInstanceOf(MalformedException.class);
-    assertThat(taker.ended).isFalse();
+    assertThat(sink.texts()).containsExactly("whole");
+    assertThat(sink.failure).isInstanceOf(MalformedException.class);
+    assertThat(sink.ended).isFalse();
   }
 
   @Test
-  void givesUpWhenTheSharedBudgetIsSpent() {
+  void failsWhenTheSharedBudgetIsExhausted() {
     ByteBudget small = new ByteBudget(1_000);
-    FrameReader first = new FrameReader(CREDIT, small, taker);
+    FrameReader first = new FrameReader(CREDIT, small, sink);
     source.connect(first);
     source.send(framed("x".repeat(500)));
-    Taker other = new Taker();
+    RecordingSink other = new RecordingSink();
     Source otherSource = new Source();
     otherSource.connect(new FrameReader(CREDIT, small, other));
 
@@ -134,21 +134,21 @@ class FrameReaderTest {
     assertThat(small.usedBytes()).isZero();
   }
 
-  /** Or whoever opens a substream again and again could fill a mailbox with nothing. */
+  /** Otherwise a peer that keeps opening substreams could fill a mailbox with empty messages. */
   @Test
-  void emptyMessagesTakeOfTheBudgetToo() {
+  void emptyMessagesCountAgainstTheBudget() {
     ByteBudget small = new ByteBudget(3 * FrameReader.OVERHEAD + 10);
-    source.connect(new FrameReader(CREDIT, small, taker));
+    source.connect(new FrameReader(CREDIT, small, sink));
 
     source.send(Bytes.fromHex("00000000"));
 
-    assertThat(taker.messages).hasSize(3);
-    assertThat(taker.failure).isInstanceOf(ByteBudget.ExhaustedException.class);
+    assertThat(sink.messages).hasSize(3);
+    assertThat(sink.failure).isInstanceOf(ByteBudget.ExhaustedException.class);
     assertThat(small.usedBytes()).isEqualTo(3 * FrameReader.OVERHEAD);
   }
 
   @Test
-  void saysNothingAfterItIsCancelled() {
+  void deliversNothingAfterCancel() {
     FrameReader reader = reading();
     source.send(framed("a").concat(Bytes.fromHex("05")));
 
@@ -156,8 +156,8 @@ class FrameReaderTest {
     source.subscriber.onNext(framed("b"));
     source.subscriber.onComplete();
 
-    assertThat(taker.texts()).containsExactly("a");
-    assertThat(taker.ended).isFalse();
+    assertThat(sink.texts()).containsExactly("a");
+    assertThat(sink.ended).isFalse();
     assertThat(source.cancelled).isTrue();
     reader.release(1);
     assertThat(budget.usedBytes()).isZero();
@@ -169,15 +169,15 @@ class FrameReaderTest {
 
     source.send(framed("tiny", "x".repeat(900)));
 
-    assertThat(taker.messages.getFirst().array()).hasSize(4);
-    assertThat(taker.messages.get(1).array().length).isGreaterThan(900);
+    assertThat(sink.messages.getFirst().array()).hasSize(4);
+    assertThat(sink.messages.get(1).array().length).isGreaterThan(900);
   }
 
   @Test
-  void survivesAnyBytes() {
+  void releasesItsBudgetForRandomInput() {
     for (long seed = 0; seed < 2_000; seed++) {
       Random random = new Random(seed);
-      Taker any = new Taker();
+      RecordingSink any = new RecordingSink();
       Source from = new Source();
       ByteBudget bounded = new ByteBudget(200_000);
       FrameReader reader = new FrameReader(CREDIT, bounded, any);
@@ -195,7 +195,7 @@ class FrameReaderTest {
   }
 
   private FrameReader reading() {
-    FrameReader reader = new FrameReader(CREDIT, budget, taker);
+    FrameReader reader = new FrameReader(CREDIT, budget, sink);
     source.connect(reader);
     return reader;
   }
@@ -208,7 +208,7 @@ class FrameReaderTest {
     return all;
   }
 
-  /** The outside of a substream, which delivers only under demand. */
+  /** The inbound side of a substream, which asserts that each chunk was requested. */
   private static final class Source implements Flow.Subscription {
     Flow.Subscriber<? super Bytes> subscriber;
     long requested;
@@ -239,7 +239,7 @@ class FrameReaderTest {
     }
   }
 
-  private static final class Taker implements FrameReader.Sink {
+  private static final class RecordingSink implements FrameReader.Sink {
     final List<Bytes> messages = new ArrayList<>();
     FrameReader reader;
     boolean ended;

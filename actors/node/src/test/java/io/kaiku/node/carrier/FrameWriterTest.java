@@ -20,7 +20,7 @@ class FrameWriterTest {
   private final FrameWriter writer = new FrameWriter(window, waiting::poll);
 
   @Test
-  void takesFromTheSourceOnlyWhatCanBeWritten() {
+  void pollsTheSourceOnlyUnderDemand() {
     waiting.add(Bytes.utf8("a"));
     waiting.add(Bytes.utf8("b"));
 
@@ -33,7 +33,7 @@ class FrameWriterTest {
   }
 
   @Test
-  void writesWhatComesLaterWhenItIsWoken() {
+  void writesNewMessagesAfterWake() {
     writer.start();
     window.subscription.request(5);
     waiting.add(Bytes.utf8("a"));
@@ -60,7 +60,7 @@ class FrameWriterTest {
   }
 
   @Test
-  void leavesTheSourceAloneOnceItIsCancelled() {
+  void doesNotPollTheSourceAfterCancel() {
     waiting.add(Bytes.utf8("a"));
     writer.start();
     window.subscription.cancel();
@@ -72,7 +72,7 @@ class FrameWriterTest {
   }
 
   @Test
-  void aDemandWithoutEndDoesNotOverflow() {
+  void unboundedDemandDoesNotOverflow() {
     writer.start();
     window.subscription.request(Long.MAX_VALUE);
     window.subscription.request(Long.MAX_VALUE);
@@ -83,13 +83,13 @@ class FrameWriterTest {
     assertThat(window.written).hasSize(1);
   }
 
-  /** Else the queue of a peer that reads no more would drain into its substream. */
+  /** Otherwise the queue of a peer that has stopped reading would drain into its substream. */
   @Test
-  void aSubstreamThatStallsTakesLittleMoreThanItCanWrite() {
+  void stalledSubstreamPullsLittleMoreThanItsWindow() {
     long[] taken = {0};
     FrameWriter toStalled =
         new FrameWriter(
-            new OutboundSubscriber(new HereLane(), new Stalling()),
+            new OutboundSubscriber(new DirectExecutor(), new StallingWriter()),
             () -> {
               Bytes next = Bytes.wrap(new byte[taken[0] < 10_000 ? 100 : 1 << 20]);
               taken[0] += next.size();
@@ -101,8 +101,8 @@ class FrameWriterTest {
     assertThat(taken[0]).isBetween(256L << 10, 2L << 20);
   }
 
-  /** Takes 256 KiB and no more. */
-  private static final class Stalling implements OutboundSubscriber.Writer {
+  /** Becomes unwritable after 256 KiB. */
+  private static final class StallingWriter implements OutboundSubscriber.Writer {
     private int queued;
 
     @Override
@@ -127,7 +127,7 @@ class FrameWriterTest {
     public void reset(ErrorCode code) {}
   }
 
-  private static final class HereLane implements SubstreamExecutor {
+  private static final class DirectExecutor implements SubstreamExecutor {
     @Override
     public boolean inEventLoop() {
       return true;

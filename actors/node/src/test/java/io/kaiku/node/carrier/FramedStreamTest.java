@@ -12,16 +12,16 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class FramedStreamTest {
-  /** In a relay the thread that is kept here would wait for the other one: a deadlock. */
+  /** In a relay, two event loops call into each other's stream, so blocking here would deadlock. */
   @Test
-  void nobodyWaitsForAThreadThatIsCallingOut() {
-    var way = StubConnection.from(Identity.ed25519(Bytes.wrap(new byte[32])));
-    var pipe = PipedSubstream.pair("/test", way, way);
-    var opening = new FramedStream(pipe.ours(), 100);
-    var heard = new FramedStream(pipe.theirs(), 100).read();
+  void callDoesNotBlockWhileAnotherThreadIsInACallback() {
+    var connection = StubConnection.from(Identity.ed25519(Bytes.wrap(new byte[32])));
+    var pipe = PipedSubstream.pair("/test", connection, connection);
+    var stream = new FramedStream(pipe.ours(), 100);
+    var read = new FramedStream(pipe.theirs(), 100).read();
     var hasEnded = new CompletableFuture<Boolean>();
 
-    opening
+    stream
         .outbound()
         .onSubscribe(
             new Flow.Subscription() {
@@ -30,7 +30,7 @@ class FramedStreamTest {
                 Thread.ofPlatform()
                     .start(
                         () -> {
-                          opening.outbound().onComplete();
+                          stream.outbound().onComplete();
                           hasEnded.complete(true);
                         });
                 hasEnded.completeOnTimeout(false, 20, TimeUnit.SECONDS).join();
@@ -41,6 +41,6 @@ class FramedStreamTest {
             });
 
     assertThat(hasEnded).isCompletedWithValue(true);
-    assertThat(heard).as("the end has arrived").isCompletedExceptionally();
+    assertThat(read).as("the end has arrived").isCompletedExceptionally();
   }
 }

@@ -38,13 +38,13 @@ class LinkCarrierTest {
   private final ManualTime time = ManualTime.get(kit.system());
   private final ChatModule chat = new ChatModule();
   private final TestSwarm swarm = new TestSwarm("", chat);
-  private ActorRef<ChatModule.Ask> actor;
+  private ActorRef<ChatModule.Command> actor;
 
   @BeforeEach
   void start() throws InterruptedException {
-    Behavior<ChatModule.Ask> behavior =
+    Behavior<ChatModule.Command> behavior =
         Behaviors.supervise(
-                Behaviors.<ChatModule.Ask>setup(self -> chat.behavior(swarm.context("chat"))))
+                Behaviors.<ChatModule.Command>setup(self -> chat.behavior(swarm.context("chat"))))
             .onFailure(
                 SupervisorStrategy.restartWithBackoff(
                     Duration.ofMillis(100), Duration.ofSeconds(1), 0));
@@ -58,18 +58,18 @@ class LinkCarrierTest {
   }
 
   @Test
-  void aPeerIsUpWhenItIsKnownToSpeakTheProtocolAndGetsTheHello() throws InterruptedException {
-    StubConnection way = swarm.connect(ALICE);
+  void peerThatSupportsTheProtocolIsUpAndReceivesTheHello() throws InterruptedException {
+    StubConnection connection = swarm.connect(ALICE);
     swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of("/other", ChatModule.ID));
     expect("up " + A);
 
-    TextStream far = openLink(way);
+    TextStream remote = openLink(connection);
 
-    assertThat(far.next()).isEqualTo("hello");
+    assertThat(remote.next()).isEqualTo("hello");
   }
 
   @Test
-  void aFurtherConnectionIsNoFurtherPeerButTold() throws InterruptedException {
+  void additionalConnectionIsReportedWithoutASecondPeerUp() throws InterruptedException {
     up();
     swarm.connect(ALICE);
 
@@ -77,45 +77,44 @@ class LinkCarrierTest {
   }
 
   @Test
-  void whatIsQueuedBeforeTheSubstreamIsOpenIsWrittenInOrderOfPriority()
-      throws InterruptedException {
-    StubConnection way = up();
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "one"));
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "two"));
+  void messagesQueuedBeforeTheSubstreamOpensAreWrittenByPriority() throws InterruptedException {
+    StubConnection connection = up();
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "one"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "two"));
 
-    TextStream far = openLink(way);
+    TextStream remote = openLink(connection);
 
-    assertThat(far.next()).isEqualTo("hello");
-    assertThat(far.next()).isEqualTo("one");
-    assertThat(far.next()).isEqualTo("two");
+    assertThat(remote.next()).isEqualTo("hello");
+    assertThat(remote.next()).isEqualTo("one");
+    assertThat(remote.next()).isEqualTo("two");
     expect("written one");
     expect("written two");
   }
 
   @Test
-  void whatIsSentWhileTheLoopIsBusyTakesOneTask() throws InterruptedException {
-    StubConnection way = up();
-    TextStream far = openLink(way);
-    far.skip("hello");
+  void messagesSentWhileTheEventLoopIsBusyShareOneTask() throws InterruptedException {
+    StubConnection connection = up();
+    TextStream remote = openLink(connection);
+    remote.skip("hello");
     Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-    way.loop = tasks::add;
+    connection.loop = tasks::add;
 
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "one"));
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "two"));
-    actor.tell(new ChatModule.Say(Keys.of(2).peerId(), "last"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "one"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "two"));
+    actor.tell(new ChatModule.Send(Keys.of(2).peerId(), "last"));
     expect("lost last DISCONNECTED");
 
     assertThat(tasks).hasSize(1);
     tasks.remove().run();
-    far.skip("one", "two");
+    remote.skip("one", "two");
   }
 
   @Test
-  void aPeerThatDoesNotReadLosesTheOldestAndTheUserIsTold() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream deaf = answer(way);
+  void peerThatDoesNotReadLosesTheOldestMessagesAndTheLossIsReported() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream unread = acceptLink(connection);
     for (int i = 0; i < 20; i++) {
-      actor.tell(new ChatModule.Say(ALICE.peerId(), "m" + i));
+      actor.tell(new ChatModule.Send(ALICE.peerId(), "m" + i));
     }
 
     // The window takes the hello and three messages, the queue holds ten; the oldest six that
@@ -126,66 +125,66 @@ class LinkCarrierTest {
     for (int i = 3; i < 9; i++) {
       expect("lost m" + i + " OVERFLOW");
     }
-    TextStream far = new TextStream(deaf);
-    far.skip("hello", "m0", "m1", "m2");
+    TextStream remote = new TextStream(unread);
+    remote.skip("hello", "m0", "m1", "m2");
     for (int i = 10; i < 20; i++) {
-      assertThat(far.next()).isEqualTo("m" + i);
+      assertThat(remote.next()).isEqualTo("m" + i);
     }
     assertThat(swarm.tools.count("link.lost.overflow")).isEqualTo(7);
   }
 
   @Test
-  void aGoodbyeWaitsForALinkThatIsStillBeingOpenedAndForItsReader() throws Exception {
-    StubConnection way = up();
+  void flushWaitsForTheLinkToOpenAndForThePeerToCloseIt() throws Exception {
+    StubConnection connection = up();
     CompletableFuture<String> flushed = new CompletableFuture<>();
-    actor.tell(new ChatModule.Bye(() -> flushed.complete("flushed")));
+    actor.tell(new ChatModule.Flush(() -> flushed.complete("flushed")));
     settle();
     time.timePasses(Duration.ofMillis(10));
     settle();
     assertThat(flushed).isNotDone();
 
-    TextStream far = openLink(way);
-    assertThat(far.next()).isEqualTo("hello");
+    TextStream remote = openLink(connection);
+    assertThat(remote.next()).isEqualTo("hello");
     time.timePasses(Duration.ofMillis(10));
-    assertThat(far.next()).isEqualTo("<end>");
+    assertThat(remote.next()).isEqualTo("<end>");
     settle();
     assertThat(flushed).isNotDone();
 
-    far.finish();
+    remote.finish();
     assertThat(flushed.get(5, TimeUnit.SECONDS)).isEqualTo("flushed");
   }
 
   @Test
-  void whatWaitsCanBeCancelled() throws InterruptedException {
-    StubConnection way = up();
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "secret"));
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "cancel secret"));
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "public"));
+  void queuedMessageCanBeCancelled() throws InterruptedException {
+    StubConnection connection = up();
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "secret"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "cancel secret"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "public"));
     expect("lost secret CANCELLED");
 
-    TextStream far = openLink(way);
+    TextStream remote = openLink(connection);
 
-    assertThat(far.next()).isEqualTo("hello");
-    assertThat(far.next()).isEqualTo("public");
+    assertThat(remote.next()).isEqualTo("hello");
+    assertThat(remote.next()).isEqualTo("public");
   }
 
   @Test
-  void aSubstreamThatComesInIsASignThatThePeerSpeaksTheProtocol() throws InterruptedException {
-    StubConnection way = swarm.connect(ALICE);
+  void inboundSubstreamBringsThePeerUp() throws InterruptedException {
+    StubConnection connection = swarm.connect(ALICE);
 
-    TextStream far = new TextStream(way.inbound(ChatModule.ID));
-    far.send("good morning");
+    TextStream remote = new TextStream(connection.inbound(ChatModule.ID));
+    remote.send("good morning");
 
     expect("up " + A);
     expect(A + ": good morning");
   }
 
   @Test
-  void theSenderIsStoppedByItsWindowWhileTheMachineIsBusy() throws InterruptedException {
-    StubConnection way = up();
-    TextStream far = new TextStream(way.inbound(ChatModule.ID));
+  void burstBeyondTheCreditIsDeliveredInOrder() throws InterruptedException {
+    StubConnection connection = up();
+    TextStream remote = new TextStream(connection.inbound(ChatModule.ID));
     for (int i = 0; i < 50; i++) {
-      far.send("n" + i);
+      remote.send("n" + i);
     }
 
     for (int i = 0; i < 50; i++) {
@@ -195,15 +194,15 @@ class LinkCarrierTest {
 
   @Test
   void aMalformedMessageResetsTheSubstreamAndTheThirdDisconnects() throws InterruptedException {
-    StubConnection way = up();
+    StubConnection connection = up();
     for (int i = 0; i < 3; i++) {
-      PipedSubstream stream = way.inbound(ChatModule.ID);
+      PipedSubstream stream = connection.inbound(ChatModule.ID);
       new TextStream(stream).send("bad " + i);
       expect("violated " + A);
       assertThat(stream.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     }
 
-    assertThat(way.closed().toCompletableFuture())
+    assertThat(connection.closed().toCompletableFuture())
         .succeedsWithin(Duration.ofSeconds(5))
         .matches(end -> end.code().equals(ErrorCode.PROTOCOL_VIOLATION));
     assertThat(swarm.tools.count("link.malformed")).isEqualTo(3);
@@ -211,9 +210,9 @@ class LinkCarrierTest {
   }
 
   @Test
-  void aLongMessageIsRefusedByItsLength() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream stream = way.inbound(ChatModule.ID);
+  void oversizedMessageIsRejectedByItsLengthPrefix() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream stream = connection.inbound(ChatModule.ID);
     new TextStream(stream).sendRaw(Varint.encode(101));
 
     expect("violated " + A);
@@ -221,10 +220,10 @@ class LinkCarrierTest {
   }
 
   @Test
-  void theNewestInboundSubstreamCounts() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream old = way.inbound(ChatModule.ID);
-    TextStream newer = new TextStream(way.inbound(ChatModule.ID));
+  void newerInboundSubstreamReplacesTheOlder() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream old = connection.inbound(ChatModule.ID);
+    TextStream newer = new TextStream(connection.inbound(ChatModule.ID));
     newer.send("still here");
 
     expect(A + ": still here");
@@ -232,98 +231,98 @@ class LinkCarrierTest {
   }
 
   @Test
-  void aNewerSubstreamThatSaysNothingDoesNotCount() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream first = way.inbound(ChatModule.ID);
-    TextStream far = new TextStream(first);
-    PipedSubstream probe = way.inbound(ChatModule.ID);
-    PipedSubstream another = way.inbound(ChatModule.ID);
+  void newerSubstreamWithoutAMessageDoesNotReplaceTheOlder() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream first = connection.inbound(ChatModule.ID);
+    TextStream remote = new TextStream(first);
+    PipedSubstream probe = connection.inbound(ChatModule.ID);
+    PipedSubstream another = connection.inbound(ChatModule.ID);
     assertThat(probe.ended().code()).isEqualTo(ErrorCode.SUPPLANTED);
     another.reset(ErrorCode.NO_ERROR);
 
-    far.send("still here");
+    remote.send("still here");
 
     expect(A + ": still here");
     assertThat(first.ended()).isNull();
   }
 
   @Test
-  void aBrokenLinkIsOpenedAgainAndThePeerGetsAnotherHello() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream first = answer(way);
+  void brokenLinkIsReopenedAndThePeerReceivesAnotherHello() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream first = acceptLink(connection);
     new TextStream(first).skip("hello");
 
     breakLink(first);
-    TextStream second = openLink(way);
+    TextStream second = openLink(connection);
 
     expect("up " + A);
     assertThat(second.next()).isEqualTo("hello");
   }
 
   @Test
-  void aBrokenLinkEndsTheOtherDirectionSoThatThePeerSaysEverythingAgain()
+  void brokenLinkResetsTheInboundSubstreamSoThatThePeerResendsItsState()
       throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream link = answer(way);
+    StubConnection connection = up();
+    PipedSubstream link = acceptLink(connection);
     new TextStream(link).skip("hello");
-    PipedSubstream stale = way.inbound(ChatModule.ID);
+    PipedSubstream stale = connection.inbound(ChatModule.ID);
     new TextStream(stale).send("said once");
     expect(A + ": said once");
 
     breakLink(link);
 
     assertThat(stale.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
-    PipedSubstream fresh = way.inbound(ChatModule.ID);
-    openLink(way);
+    PipedSubstream fresh = connection.inbound(ChatModule.ID);
+    openLink(connection);
     expect("up " + A);
     new TextStream(fresh).send("said again");
     expect(A + ": said again");
   }
 
   @Test
-  void whatABrokenPeerSendsIsHeardAndItsHelloWaitsForTheNewLink() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream first = answer(way);
+  void messageFromABrokenPeerBringsItUpAndTheHelloWaitsForTheNewLink() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream first = acceptLink(connection);
     new TextStream(first).skip("hello");
     breakLink(first);
 
-    new TextStream(way.inbound(ChatModule.ID)).send("I am back");
+    new TextStream(connection.inbound(ChatModule.ID)).send("I am back");
 
     expect("up " + A);
     expect(A + ": I am back");
-    TextStream second = openLink(way);
+    TextStream second = openLink(connection);
     assertThat(second.next()).isEqualTo("hello");
     assertThat(chat.log).isEmpty();
   }
 
   @Test
-  void aPeerThatTakesNoSubstreamIsAskedAFewTimesAndThenAwaited() throws InterruptedException {
-    StubConnection way = up();
+  void peerThatRejectsSubstreamsIsDownUntilItOpensOne() throws InterruptedException {
+    StubConnection connection = up();
     for (int i = 0; i < 6; i++) {
-      way.nextOpening().answer().completeExceptionally(new IllegalStateException("no"));
+      connection.nextOpen().result().completeExceptionally(new IllegalStateException("no"));
       settle();
       time.timePasses(Duration.ofSeconds(6));
     }
-    way.nextOpening().answer().completeExceptionally(new IllegalStateException("no"));
+    connection.nextOpen().result().completeExceptionally(new IllegalStateException("no"));
     expect("down " + A);
     assertThat(swarm.tools.count("link.given_up")).isEqualTo(1);
 
-    TextStream far = new TextStream(way.inbound(ChatModule.ID));
-    TextStream link = openLink(way);
-    far.send("back again");
+    TextStream remote = new TextStream(connection.inbound(ChatModule.ID));
+    TextStream link = openLink(connection);
+    remote.send("back again");
 
     expect("up " + A);
     assertThat(link.next()).isEqualTo("hello");
   }
 
   @Test
-  void aCrashIsFollowedByAFreshIncarnationWithEveryPeer() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream first = answer(way);
-    actor.tell(new ChatModule.Ring(10, "stale"));
+  void restartedActorRecoversItsPeersAndParkedSubstreams() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream first = acceptLink(connection);
+    actor.tell(new ChatModule.StartTimer(10, "stale"));
     actor.tell(new ChatModule.Crash());
     expect("stopped");
-    PipedSubstream meanwhile = way.inbound(ChatModule.ID);
+    PipedSubstream meanwhile = connection.inbound(ChatModule.ID);
     new TextStream(meanwhile).send("are you there?");
     time.timePasses(Duration.ofMillis(100));
 
@@ -331,37 +330,35 @@ class LinkCarrierTest {
     expect("up " + A);
     expect(A + ": are you there?");
     assertThat(first.ended()).isNotNull();
-    assertThat(way.ended()).isNull();
-    assertThat(openLink(way).next()).isEqualTo("hello");
+    assertThat(connection.ended()).isNull();
+    assertThat(openLink(connection).next()).isEqualTo("hello");
     time.timePasses(Duration.ofSeconds(1));
     assertThat(chat.log).isEmpty();
   }
 
-  /**
-   * Who tells the actor something about a peer has seen it, whatever the actor has heard so far.
-   */
+  /** A caller may know of a peer before the actor has processed its connection. */
   @Test
-  void whatIsToldBeforeTheActorHasHeardOfThePeerReachesThePeer() throws InterruptedException {
-    StubConnection way = up();
-    answer(way);
+  void commandThatOvertakesPeerUpReachesThePeer() throws InterruptedException {
+    StubConnection connection = up();
+    acceptLink(connection);
     actor.tell(new ChatModule.Crash());
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "one"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "one"));
     expect("stopped");
     time.timePasses(Duration.ofMillis(100));
 
     expect("started");
     expect("up " + A);
-    openLink(way).skip("hello", "one");
+    openLink(connection).skip("hello", "one");
   }
 
   @Test
-  void nothingOfAFormerLifeReachesTheNext() throws InterruptedException {
-    StubConnection way = up();
-    answer(way);
-    TextStream far = new TextStream(way.inbound(ChatModule.ID));
-    far.send("still here");
+  void tasksOfAnEarlierIncarnationAreDropped() throws InterruptedException {
+    StubConnection connection = up();
+    acceptLink(connection);
+    TextStream remote = new TextStream(connection.inbound(ChatModule.ID));
+    remote.send("still here");
     expect(A + ": still here");
-    swarm.connections.remove(way, End.FINISHED);
+    swarm.connections.remove(connection, End.FINISHED);
     settle();
     actor.tell(new ChatModule.Crash());
     expect("stopped");
@@ -373,10 +370,10 @@ class LinkCarrierTest {
   }
 
   @Test
-  void equalTimersAreAllHandedBack() throws InterruptedException {
-    actor.tell(new ChatModule.Ring(10, "tick"));
-    actor.tell(new ChatModule.Ring(10, "tick"));
-    actor.tell(new ChatModule.Ring(20, "tock"));
+  void equalTimersAllFire() throws InterruptedException {
+    actor.tell(new ChatModule.StartTimer(10, "tick"));
+    actor.tell(new ChatModule.StartTimer(10, "tick"));
+    actor.tell(new ChatModule.StartTimer(20, "tock"));
     settle();
 
     time.timePasses(Duration.ofMillis(20));
@@ -387,58 +384,58 @@ class LinkCarrierTest {
   }
 
   @Test
-  void aDepartedPeerIsDownAndItsMessagesAreNotHeard() throws InterruptedException {
-    StubConnection way = up();
+  void disconnectedPeerIsDownAndMessagesToItAreLost() throws InterruptedException {
+    StubConnection connection = up();
 
-    way.close(ErrorCode.NO_ERROR, "gone");
+    connection.close(ErrorCode.NO_ERROR, "gone");
 
     expect("down " + A);
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "anybody?"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "anybody?"));
     expect("lost anybody? DISCONNECTED");
   }
 
-  /** Until all is heard that it has said, the machine counts on it. */
+  /** The machine sees the peer as up until its remaining messages have been delivered. */
   @Test
-  void whatIsSaidToAPeerThatIsGoingIsLostAtOnce() throws InterruptedException {
-    StubConnection way = up();
-    answer(way);
-    TextStream far = new TextStream(way.inbound(ChatModule.ID));
-    far.send("still here");
+  void messageToADrainingPeerIsLostImmediately() throws InterruptedException {
+    StubConnection connection = up();
+    acceptLink(connection);
+    TextStream remote = new TextStream(connection.inbound(ChatModule.ID));
+    remote.send("still here");
     expect(A + ": still here");
-    swarm.connections.remove(way, End.FINISHED);
+    swarm.connections.remove(connection, End.FINISHED);
     settle();
 
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "anybody?"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "anybody?"));
 
     expect("lost anybody? DISCONNECTED");
   }
 
   @Test
-  void theSubstreamToAPeerThatSpeaksTheProtocolNoMoreIsEnded() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream link = answer(way);
+  void substreamIsResetWhenThePeerWithdrawsTheProtocol() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream link = acceptLink(connection);
     new TextStream(link).skip("hello");
 
     swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of("/other"));
 
     expect("down " + A);
     assertThat(link.ended()).isNotNull();
-    assertThat(way.ended()).isNull();
+    assertThat(connection.ended()).isNull();
   }
 
   @Test
-  void whatAPeerSaidBeforeItWentIsHeardBeforeItIsDown() throws InterruptedException {
-    StubConnection way = up();
-    PipedSubstream link = answer(way);
-    PipedSubstream last = way.inbound(ChatModule.ID);
-    TextStream far = new TextStream(last);
+  void lastMessagesOfAPeerPrecedeItsPeerDown() throws InterruptedException {
+    StubConnection connection = up();
+    PipedSubstream link = acceptLink(connection);
+    PipedSubstream last = connection.inbound(ChatModule.ID);
+    TextStream remote = new TextStream(last);
     for (int i = 0; i < 50; i++) {
-      far.send("n" + i);
+      remote.send("n" + i);
     }
     link.reset(ErrorCode.NO_ERROR);
-    swarm.connections.remove(way, End.FINISHED);
-    far.send("goodbye");
-    far.finish();
+    swarm.connections.remove(connection, End.FINISHED);
+    remote.send("goodbye");
+    remote.finish();
 
     for (int i = 0; i < 50; i++) {
       expect(A + ": n" + i);
@@ -448,13 +445,13 @@ class LinkCarrierTest {
   }
 
   @Test
-  void aPeerWhoseSubstreamDoesNotEndIsDownSoonAfterItWent() throws InterruptedException {
-    StubConnection way = up();
-    answer(way);
-    TextStream far = new TextStream(way.inbound(ChatModule.ID));
-    far.send("still here");
+  void disconnectedPeerIsDownAfterTheDrainTimeout() throws InterruptedException {
+    StubConnection connection = up();
+    acceptLink(connection);
+    TextStream remote = new TextStream(connection.inbound(ChatModule.ID));
+    remote.send("still here");
     expect(A + ": still here");
-    swarm.connections.remove(way, End.FINISHED);
+    swarm.connections.remove(connection, End.FINISHED);
     settle();
 
     time.timePasses(Duration.ofSeconds(5));
@@ -463,13 +460,13 @@ class LinkCarrierTest {
   }
 
   private StubConnection up() throws InterruptedException {
-    StubConnection way = swarm.connect(ALICE);
+    StubConnection connection = swarm.connect(ALICE);
     swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of(ChatModule.ID));
     expect("up " + A);
-    return way;
+    return connection;
   }
 
-  /** Ends the link to the peer, and lets the time pass until it is opened again. */
+  /** Resets the outbound substream, and advances the time to the next attempt. */
   private void breakLink(PipedSubstream link) throws InterruptedException {
     link.reset(ErrorCode.NO_ERROR);
     settle();
@@ -478,19 +475,19 @@ class LinkCarrierTest {
     expect("down " + A);
   }
 
-  private TextStream openLink(StubConnection way) throws InterruptedException {
-    return new TextStream(answer(way));
+  private TextStream openLink(StubConnection connection) throws InterruptedException {
+    return new TextStream(acceptLink(connection));
   }
 
-  private PipedSubstream answer(StubConnection way) throws InterruptedException {
-    PipedSubstream.Pair pair = PipedSubstream.pair(ChatModule.ID, way, way);
-    way.nextOpening().answer().complete(pair.ours());
+  private PipedSubstream acceptLink(StubConnection connection) throws InterruptedException {
+    PipedSubstream.Pair pair = PipedSubstream.pair(ChatModule.ID, connection, connection);
+    connection.nextOpen().result().complete(pair.ours());
     return pair.theirs();
   }
 
-  /** Awaits that the actor has worked off its mailbox. */
+  /** Waits until the actor has processed its mailbox. */
   private void settle() throws InterruptedException {
-    actor.tell(new ChatModule.Ring(0, "settled"));
+    actor.tell(new ChatModule.StartTimer(0, "settled"));
     time.timePasses(Duration.ofMillis(1));
     String next = chat.log.poll(5, TimeUnit.SECONDS);
     assertThat(next).isEqualTo("fired settled");

@@ -19,7 +19,7 @@ class LinkQueueTest {
       new LinkQueue(100, 5, (what, why) -> lost.add(what.framed().utf8() + " " + why));
 
   @Test
-  void importantFirstThenOldest() {
+  void pollsByPriorityAndThenByAge() {
     offer("late", 2);
     offer("first", 0);
     offer("early", 1);
@@ -30,7 +30,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void overflowDropsTheOldestOfTheLeastImportant() {
+  void overflowDropsTheOldestFrameOfTheLowestPriority() {
     offer("old gossip", 3);
     offer("new gossip", 3);
     offer("publish 1", 1);
@@ -45,7 +45,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void whatIsLessImportantThanEverythingIsNotTaken() {
+  void fullQueueRejectsAFrameOfLowerPriority() {
     for (int i = 0; i < 5; i++) {
       offer("control " + i, 0);
     }
@@ -57,7 +57,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void theBoundInBytesHoldsToo() {
+  void enforcesTheByteLimit() {
     offer("x".repeat(60), 1);
     offer("y".repeat(60), 1);
     offer("z".repeat(101), 0);
@@ -67,7 +67,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void whatHasWaitedTooLongIsNotWritten() {
+  void expiredFrameIsDropped() {
     queue.offer(new Frame(Bytes.utf8("old"), 0, 10, null, false), 0);
     queue.offer(new Frame(Bytes.utf8("fresh"), 0, 1_000, null, false), 0);
 
@@ -79,7 +79,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void aTimeToLiveWithoutEndDoesNotOverflow() {
+  void unlimitedTimeToLiveDoesNotOverflow() {
     queue.offer(new Frame(Bytes.utf8("kept"), 0, Long.MAX_VALUE, null, false), 1_700_000_000_000L);
 
     assertThat(queue.poll(1_700_000_100_000L)).isNotNull();
@@ -100,7 +100,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void whatWasTakenCannotBeCancelled() {
+  void polledFrameCannotBeCancelled() {
     queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
     drain();
 
@@ -110,7 +110,7 @@ class LinkQueueTest {
   }
 
   @Test
-  void clearingLosesEverythingOnce() {
+  void clearReportsEachFrameOnce() {
     offer("a", 0);
     queue.offer(new Frame(Bytes.utf8("b"), 1, TTL_MS, "id", true), 0);
     queue.cancel("id");
@@ -122,12 +122,9 @@ class LinkQueueTest {
     assertThat(queue.isEmpty()).isTrue();
   }
 
-  /**
-   * Whatever is done to it: it stays within its bounds, and everything offered is written or lost,
-   * once.
-   */
+  /** Random operations also keep the queue within its limits. */
   @Test
-  void accountsForEverything() {
+  void everyFrameIsPolledOrDroppedExactlyOnce() {
     for (long seed = 0; seed < 300; seed++) {
       Random random = new Random(seed);
       int[] outcomes = new int[1];

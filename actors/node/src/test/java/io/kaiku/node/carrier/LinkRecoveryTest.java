@@ -43,7 +43,7 @@ class LinkRecoveryTest {
   private final ManualTime time = ManualTime.get(kit.system());
   private final ChatModule chat = new ChatModule(LinkConfig.of(List.of(PROTOCOL), 1_000));
   private final TestSwarm swarm = new TestSwarm("", chat);
-  private ActorRef<ChatModule.Ask> actor;
+  private ActorRef<ChatModule.Command> actor;
 
   @BeforeEach
   void start() throws InterruptedException {
@@ -62,7 +62,7 @@ class LinkRecoveryTest {
     expect("up " + NAME);
     PipedSubstream inbound = connection.inbound(PROTOCOL);
     for (int failure = 1; failure <= 40; failure++) {
-      connection.nextOpening().answer().completeExceptionally(new IllegalStateException("reset"));
+      connection.nextOpen().result().completeExceptionally(new IllegalStateException("reset"));
       if (failure == 7) {
         expect("down " + NAME);
       }
@@ -114,12 +114,12 @@ class LinkRecoveryTest {
     PipedSubstream.Pair pipe = accept(first);
     TextStream before = new TextStream(pipe.theirs());
     before.skip("hello", "");
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "unacknowledged"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "unacknowledged"));
     before.skip("unacknowledged");
 
     swarm.connections.remove(first, LOST);
     pipe.ours().closed().toCompletableFuture().complete(LOST);
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "queued"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "queued"));
     advance(Duration.ofSeconds(10));
     StubConnection second = connect(host + "/tcp/4002");
 
@@ -135,10 +135,10 @@ class LinkRecoveryTest {
     StubConnection first = connect(PRIVATE);
     expect("up " + NAME);
     PipedSubstream.Pair pipe = PipedSubstream.pair(PROTOCOL, failingPings(first), first);
-    first.nextOpening().answer().complete(pipe.ours());
+    first.nextOpen().result().complete(pipe.ours());
     TextStream before = new TextStream(pipe.theirs());
     before.skip("hello", "");
-    actor.tell(new ChatModule.Say(ALICE.peerId(), "unacknowledged"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "unacknowledged"));
     before.skip("unacknowledged");
 
     if (wasOnlyConnection) {
@@ -206,7 +206,7 @@ class LinkRecoveryTest {
 
   private static PipedSubstream.Pair accept(StubConnection connection) throws InterruptedException {
     PipedSubstream.Pair pipe = PipedSubstream.pair(PROTOCOL, connection, connection);
-    connection.nextOpening().answer().complete(pipe.ours());
+    connection.nextOpen().result().complete(pipe.ours());
     return pipe;
   }
 
@@ -226,7 +226,7 @@ class LinkRecoveryTest {
   /** Lets the actor drain its mailbox and start its timers, then advances the time. */
   private void advance(Duration duration) throws InterruptedException {
     for (int round = 0; round < 4; round++) {
-      actor.tell(new ChatModule.Ring(0, "idle"));
+      actor.tell(new ChatModule.StartTimer(0, "idle"));
       expect("fired idle");
     }
     time.timePasses(duration);

@@ -26,51 +26,51 @@ class RequestsTest {
   private static final Frames THREE_UNTIL_END = new Frames(3, 100, 150, true);
 
   private final TestSwarm swarm = new TestSwarm();
-  private final StubConnection way = swarm.connect(Keys.of(1));
-  private final Actor actor = new Actor();
+  private final StubConnection connection = swarm.connect(Keys.of(1));
+  private final RecordingHost host = new RecordingHost();
 
   @Test
-  void asksAndReadsUntilTheEnd() throws InterruptedException {
-    TextStream far = new TextStream(ask(ONE, THREE_UNTIL_END));
+  void readsAResponseUntilTheStreamEnds() throws InterruptedException {
+    TextStream remote = new TextStream(ask(ONE, THREE_UNTIL_END));
 
-    far.skip("question", "<end>");
-    far.send("one");
-    far.send("two");
-    assertThat(actor.heard).isEmpty();
-    far.finish();
+    remote.skip("question", "<end>");
+    remote.send("one");
+    remote.send("two");
+    assertThat(host.log).isEmpty();
+    remote.finish();
 
-    assertThat(actor.heard).containsExactly("answered: one two");
+    assertThat(host.log).containsExactly("answered: one two");
     assertThat(swarm.tools.alarms()).isZero();
   }
 
   @Test
-  void readsNoFurtherThanItNeedsButWaitsNotForEver() throws InterruptedException {
-    PipedSubstream asked = ask(ONE, ONE);
-    new TextStream(asked).send("one");
-    assertThat(actor.heard).containsExactly("answered: one");
+  void completesAtTheLastFrameAndResetsAnOpenStreamAtTheDeadline() throws InterruptedException {
+    PipedSubstream stream = ask(ONE, ONE);
+    new TextStream(stream).send("one");
+    assertThat(host.log).containsExactly("answered: one");
 
     swarm.tools.advanceMs(5_000);
 
-    assertThat(asked.ended()).as("the other side left it open").isNotNull();
-    assertThat(actor.heard).hasSize(1);
+    assertThat(stream.ended()).as("the other side left it open").isNotNull();
+    assertThat(host.log).hasSize(1);
   }
 
   @Test
-  void silenceEndsAtTheDeadline() throws InterruptedException {
-    PipedSubstream asked = ask(ONE, THREE_UNTIL_END);
+  void requestWithoutAResponseTimesOut() throws InterruptedException {
+    PipedSubstream stream = ask(ONE, THREE_UNTIL_END);
     swarm.tools.advanceMs(4_999);
-    assertThat(actor.heard).isEmpty();
+    assertThat(host.log).isEmpty();
 
     swarm.tools.advanceMs(1);
 
-    assertThat(actor.heard.getFirst()).startsWith("failed: ").contains("5000 ms");
-    assertThat(asked.ended()).isNotNull();
+    assertThat(host.log.getFirst()).startsWith("failed: ").contains("5000 ms");
+    assertThat(stream.ended()).isNotNull();
   }
 
   @Test
-  void answersBeyondTheirBoundsAreRefused() throws InterruptedException {
-    PipedSubstream asked = ask(ONE, THREE_UNTIL_END);
-    TextStream many = new TextStream(asked);
+  void responsesBeyondTheirLimitsAreRejected() throws InterruptedException {
+    PipedSubstream stream = ask(ONE, THREE_UNTIL_END);
+    TextStream many = new TextStream(stream);
     for (int i = 0; i < 4; i++) {
       many.send("x");
     }
@@ -79,71 +79,72 @@ class RequestsTest {
     large.send("x".repeat(90));
     new TextStream(ask(ONE, THREE_UNTIL_END)).sendRaw(Varint.encode(101));
 
-    assertThat(actor.heard).hasSize(3).allMatch(heard -> heard.startsWith("failed: "));
-    assertThat(actor.heard.get(0)).contains("more than 3 messages");
-    assertThat(actor.heard.get(1)).contains("more than 150 bytes");
-    assertThat(actor.heard.get(2)).contains("101");
-    assertThat(asked.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+    assertThat(host.log).hasSize(3).allMatch(log -> log.startsWith("failed: "));
+    assertThat(host.log.get(0)).contains("more than 3 messages");
+    assertThat(host.log.get(1)).contains("more than 150 bytes");
+    assertThat(host.log.get(2)).contains("101");
+    assertThat(stream.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
 
   @Test
-  void nobodyIsAskedWhoIsNotThere() {
-    actor.ask(serve(10, 10, ONE, ONE), Keys.of(2).peerId());
+  void requestToADisconnectedPeerFails() {
+    host.ask(serve(10, 10, ONE, ONE), Keys.of(2).peerId());
 
-    assertThat(actor.heard.getFirst()).startsWith("failed: ");
+    assertThat(host.log.getFirst()).startsWith("failed: ");
   }
 
   @Test
-  void answersAndCloses() throws InterruptedException {
+  void respondsAndClosesTheStream() throws InterruptedException {
     Requests<String> requests = serve(1, 10, ONE, ONE);
-    PipedSubstream asked = way.inbound("/ask");
-    TextStream client = new TextStream(asked);
+    PipedSubstream stream = connection.inbound("/ask");
+    TextStream client = new TextStream(stream);
     client.send("hi");
     client.finish();
-    assertThat(actor.heard).containsExactly("asked 1: hi");
+    assertThat(host.log).containsExactly("asked 1: hi");
 
     requests.reply(1, "echo");
 
     client.skip("echo", "<end>");
-    assertThat(asked.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(stream.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
-  /** Whoever asks reads until the end, and would wait for it. */
+  /** The requester reads until the stream ends, so the responder must close it. */
   @Test
-  void toOpenCanBeToAsk() throws InterruptedException {
+  void openingAStreamCanBeTheRequest() throws InterruptedException {
     Requests<String> requests = serve(2, 10, Frames.NONE, ONE);
-    TextStream client = new TextStream(way.inbound("/ask"));
-    assertThat(actor.heard).containsExactly("asked 1: ");
+    TextStream client = new TextStream(connection.inbound("/ask"));
+    assertThat(host.log).containsExactly("asked 1: ");
     requests.reply(1, "me");
     client.skip("me", "<end>");
 
-    PipedSubstream rude = way.inbound("/ask");
-    new TextStream(rude).send("listen!");
-    assertThat(rude.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+    PipedSubstream unexpectedData = connection.inbound("/ask");
+    new TextStream(unexpectedData).send("listen!");
+    assertThat(unexpectedData.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
 
-  /** Opening and resetting must not let questions pile up in the mailbox. */
+  /** Opening and resetting streams must not let requests pile up in the mailbox. */
   @Test
-  void whoLeavesBeforeTheQuestionIsHeardStillHasAsked() {
+  void resetRequestCountsAgainstTheQuotaUntilItIsHandled() {
     serve(2, 10, Frames.NONE, ONE);
     for (int i = 0; i < 5; i++) {
-      way.inbound("/ask").reset(ErrorCode.NO_ERROR);
+      connection.inbound("/ask").reset(ErrorCode.NO_ERROR);
     }
-    assertThat(actor.heard).hasSize(2);
+    assertThat(host.log).hasSize(2);
     assertThat(swarm.tools.count("requests.refused")).isEqualTo(3);
 
-    actor.unheard.removeFirst().run();
-    way.inbound("/ask");
+    host.unhandled.removeFirst().run();
+    connection.inbound("/ask");
 
-    assertThat(actor.heard).hasSize(3);
+    assertThat(host.log).hasSize(3);
   }
 
   @Test
-  void answersOnlySoManyAtATime() {
+  void enforcesTheQuotaPerPeerAndInTotal() {
     serve(2, 3, ONE, ONE);
-    PipedSubstream first = way.inbound("/ask");
-    way.inbound("/ask");
-    assertThat(way.inbound("/ask").ended().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+    PipedSubstream first = connection.inbound("/ask");
+    connection.inbound("/ask");
+    assertThat(connection.inbound("/ask").ended().code())
+        .isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     PipedSubstream other = swarm.connect(Keys.of(2)).inbound("/ask");
     PipedSubstream tooMany = swarm.connect(Keys.of(3)).inbound("/ask");
     assertThat(other.ended()).isNull();
@@ -151,106 +152,107 @@ class RequestsTest {
 
     first.reset(ErrorCode.NO_ERROR);
 
-    assertThat(way.inbound("/ask").ended()).isNull();
+    assertThat(connection.inbound("/ask").ended()).isNull();
   }
 
   @Test
-  void doesNotWaitForEverForAQuestionOrAnAnswer() {
+  void inboundStreamTimesOutWithoutARequestOrAResponse() {
     serve(1, 1, ONE, ONE);
-    PipedSubstream silent = way.inbound("/ask");
+    PipedSubstream silent = connection.inbound("/ask");
     swarm.tools.advanceMs(5_000);
     assertThat(silent.ended()).isNotNull();
 
-    PipedSubstream unanswered = way.inbound("/ask");
-    new TextStream(unanswered).send("hi");
-    actor.unheard.removeFirst().run();
+    PipedSubstream withoutResponse = connection.inbound("/ask");
+    new TextStream(withoutResponse).send("hi");
+    host.unhandled.removeFirst().run();
     swarm.tools.advanceMs(5_000);
 
-    assertThat(unanswered.ended()).isNotNull();
-    assertThat(way.inbound("/ask").ended()).isNull();
+    assertThat(withoutResponse.ended()).isNotNull();
+    assertThat(connection.inbound("/ask").ended()).isNull();
   }
 
   @Test
-  void aConversationIsOneQuestionAfterTheOther() throws InterruptedException {
-    Requests<String> requests = converse();
-    PipedSubstream asked = way.inbound("/ask");
-    TextStream client = new TextStream(asked);
+  void persistentStreamServesRequestsOneAtATime() throws InterruptedException {
+    Requests<String> requests = servePersistent();
+    PipedSubstream stream = connection.inbound("/ask");
+    TextStream client = new TextStream(stream);
     client.send("one");
     client.send("two");
-    assertThat(actor.heard).containsExactly("asked 1: one");
+    assertThat(host.log).containsExactly("asked 1: one");
     requests.reply(1, "answer one");
     client.skip("answer one");
-    assertThat(actor.heard).as("its place is still taken").hasSize(2);
-    actor.unheard.forEach(Runnable::run);
+    assertThat(host.log).as("the first request still holds its slot").hasSize(2);
+    host.unhandled.forEach(Runnable::run);
     requests.reply(2, "answer two");
     client.skip("answer two");
     swarm.tools.advanceMs(59_000);
     client.send("three");
     client.finish();
-    actor.unheard.getLast().run();
+    host.unhandled.getLast().run();
     requests.reply(3, "answer three");
     client.skip("answer three", "<end>");
 
-    assertThat(asked.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(stream.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
     assertThat(swarm.tools.alarms()).isZero();
   }
 
   @Test
-  void aConversationEndsWithAQuestionThatHasNoAnswerOrWithSilence() throws InterruptedException {
-    Requests<String> requests = converse();
-    PipedSubstream refused = way.inbound("/ask");
+  void persistentStreamEndsAfterAnEmptyResponseOrWhenIdle() throws InterruptedException {
+    Requests<String> requests = servePersistent();
+    PipedSubstream refused = connection.inbound("/ask");
     TextStream client = new TextStream(refused);
     client.send("one");
     requests.reply(1, "");
     client.skip("<end>");
-    PipedSubstream silent = way.inbound("/ask");
+    PipedSubstream silent = connection.inbound("/ask");
     new TextStream(silent).send("two");
-    actor.unheard.forEach(Runnable::run);
+    host.unhandled.forEach(Runnable::run);
     requests.reply(2, "answer");
 
     swarm.tools.advanceMs(60_000);
 
     assertThat(silent.ended()).isNotNull();
-    assertThat(way.inbound("/ask").ended()).isNull();
+    assertThat(connection.inbound("/ask").ended()).isNull();
   }
 
-  private Requests<String> converse() {
+  private Requests<String> servePersistent() {
     Requests<String> requests =
         new Requests<>(
-            new Requests.Bounds(5_000, new PeerQuota.Bounds(2, 2)), List.of(words(ONE, ONE, true)));
-    requests.start(actor);
+            new Requests.Bounds(5_000, new PeerQuota.Bounds(2, 2)),
+            List.of(textProtocol(ONE, ONE, true)));
+    requests.start(host);
     return requests;
   }
 
-  /** Asks under the number 7; what is returned is the end of the peer that is asked. */
-  private PipedSubstream ask(Frames question, Frames answer) throws InterruptedException {
+  /** Sends a request, and returns the responder's end of the substream. */
+  private PipedSubstream ask(Frames request, Frames response) throws InterruptedException {
     Requests<String> requests =
         new Requests<>(
             new Requests.Bounds(5_000, new PeerQuota.Bounds(1, 1)),
-            List.of(words(question, answer)));
-    requests.start(actor);
-    actor.ask(requests, way.remotePeer());
+            List.of(textProtocol(request, response)));
+    requests.start(host);
+    host.ask(requests, connection.remotePeer());
     requests.stop();
-    PipedSubstream.Pair pair = PipedSubstream.pair("/ask", way, way);
-    way.nextOpening().answer().complete(pair.ours());
+    PipedSubstream.Pair pair = PipedSubstream.pair("/ask", connection, connection);
+    connection.nextOpen().result().complete(pair.ours());
     return pair.theirs();
   }
 
-  private Requests<String> serve(int perPeer, int total, Frames question, Frames answer) {
+  private Requests<String> serve(int perPeer, int total, Frames request, Frames response) {
     Requests<String> requests =
         new Requests<>(
             new Requests.Bounds(5_000, new PeerQuota.Bounds(perPeer, total)),
-            List.of(words(question, answer)));
-    requests.start(actor);
+            List.of(textProtocol(request, response)));
+    requests.start(host);
     return requests;
   }
 
-  private static Requests.Protocol<String> words(Frames question, Frames answer) {
-    return words(question, answer, false);
+  private static Requests.Protocol<String> textProtocol(Frames request, Frames response) {
+    return textProtocol(request, response, false);
   }
 
-  private static Requests.Protocol<String> words(
-      Frames question, Frames answer, boolean conversation) {
+  private static Requests.Protocol<String> textProtocol(
+      Frames request, Frames response, boolean conversation) {
     return new Requests.Protocol<>() {
       @Override
       public boolean isConversation() {
@@ -264,12 +266,12 @@ class RequestsTest {
 
       @Override
       public Frames question() {
-        return question;
+        return request;
       }
 
       @Override
-      public Frames answer(String asked) {
-        return answer;
+      public Frames answer(String stream) {
+        return response;
       }
 
       @Override
@@ -294,30 +296,32 @@ class RequestsTest {
     };
   }
 
-  /** Writes down what it is told; a question counts as heard when the test says so. */
-  private final class Actor implements Carrier.Host<String> {
-    final List<String> heard = new ArrayList<>();
-    final List<Runnable> unheard = new ArrayList<>();
+  /**
+   * Records requests and responses. A request counts as handled when the test runs its callback.
+   */
+  private final class RecordingHost implements Carrier.Host<String> {
+    final List<String> log = new ArrayList<>();
+    final List<Runnable> unhandled = new ArrayList<>();
     private final ProtocolContext context = swarm.context("ask");
 
     @Override
-    public void received(PeerId from, String message, Runnable taken) {
+    public void received(PeerId from, String message, Runnable handled) {
       throw new AssertionError(message);
     }
 
     @Override
-    public void asked(PeerId from, long exchange, String question, Runnable taken) {
-      heard.add("asked " + exchange + ": " + question);
-      unheard.add(taken);
+    public void asked(PeerId from, long requestId, String request, Runnable handled) {
+      log.add("asked " + requestId + ": " + request);
+      unhandled.add(handled);
     }
 
-    void ask(Requests<String> requests, PeerId whom) {
+    void ask(Requests<String> requests, PeerId peer) {
       var unused =
           requests
-              .ask(whom, "question")
+              .ask(peer, "question")
               .whenComplete(
-                  (answer, cause) ->
-                      heard.add(answer != null ? "answered: " + answer : "failed: " + cause));
+                  (response, cause) ->
+                      log.add(response != null ? "answered: " + response : "failed: " + cause));
     }
 
     @Override
@@ -345,7 +349,7 @@ class RequestsTest {
 
     @Override
     public void stepLater(long delayMs, Runnable step) {
-      throw new AssertionError("nothing is put off");
+      throw new AssertionError("unexpected timer");
     }
 
     @Override

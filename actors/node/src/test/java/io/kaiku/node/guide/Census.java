@@ -9,20 +9,23 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Counts the peers of a network: whoever is asked names its neighbours, who are asked in turn. */
+/**
+ * Counts the peers of a network: it requests the neighbours of each peer, and then of each new peer
+ * in the responses.
+ */
 public final class Census implements Machine<Census.Count, Census.Exchange, Void, Census.Counted> {
-  /** Count now. */
+  /** The command to start a count. */
   public record Count() {}
 
-  /** So many peers were found, ourselves included. */
+  /** The result of a count, which includes the local peer. */
   public record Counted(int peers) {}
 
-  /** Questions and answers. */
+  /** The messages between peers. */
   public sealed interface Exchange {
-    /** Whom are you connected to? */
+    /** The request for a peer's neighbours. */
     record Who() implements Exchange {}
 
-    /** To these. */
+    /** The response, with the peers to which the responder is connected. */
     record These(List<PeerId> neighbours) implements Exchange {}
   }
 
@@ -32,12 +35,12 @@ public final class Census implements Machine<Census.Count, Census.Exchange, Void
   private long asked;
   private long over;
 
-  /** Knows nobody yet. */
+  /** Creates a machine without neighbours. */
   public Census(PeerId self) {
     this.self = self;
   }
 
-  /** One that begins with peers that somebody else knows, as a child does. */
+  /** Creates a machine with the given neighbours, for a child actor, which receives no PeerUp. */
   public static Census from(PeerId self, List<PeerId> neighbours) {
     Census census = new Census(self);
     census.neighbours.addAll(neighbours);

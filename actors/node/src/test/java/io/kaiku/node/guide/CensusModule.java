@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntConsumer;
 
-/** The census as a protocol that peers speak. */
+/** Runs {@link Census} as a protocol of a peer. */
 public final class CensusModule extends MachineModule<Count, Exchange, Void, Counted> {
   private static final String ID = "/example/census/1.0.0";
   private static final Requests.Bounds BOUNDS =
@@ -24,7 +24,9 @@ public final class CensusModule extends MachineModule<Count, Exchange, Void, Cou
 
   private final IntConsumer counted;
 
-  /** Tells how many there are, in the actor. */
+  /**
+   * Creates a module that passes the result of each count to a callback, which runs in the actor.
+   */
   public CensusModule(IntConsumer counted) {
     super("census", Count.class, List.of(ID));
     this.counted = counted;
@@ -45,7 +47,10 @@ public final class CensusModule extends MachineModule<Count, Exchange, Void, Cou
     counted.accept(event.peers());
   }
 
-  /** To open a substream is to ask; the answer is one message of PeerIds. */
+  /**
+   * The wire format: opening a substream is the request, and the response is one message of
+   * PeerIds.
+   */
   private static final class OnTheWire implements Requests.Protocol<Exchange> {
     @Override
     public String id() {

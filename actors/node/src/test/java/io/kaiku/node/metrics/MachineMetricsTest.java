@@ -36,7 +36,7 @@ class MachineMetricsTest {
       new MachineMetrics<>((name, times) -> counts.merge(name, times, Long::sum));
 
   @Test
-  void countsEverythingByWhatItIsAndWhatItCarries() {
+  void countsInputsAndEffectsByKindAndPayloadType() {
     Outbox<Rpc, Timer, Delivered> out = new Outbox<>();
     out.send(ALICE, new Rpc(1));
     out.send(ALICE, new Rpc(2));
@@ -77,7 +77,7 @@ class MachineMetricsTest {
     "0xfff, OTHER",
     "0xffffffff, OTHER"
   })
-  void codesThatAPeerMakesUpShareOneName(String code, String name) {
+  void unknownErrorCodesShareOneTagValue(String code, String name) {
     assertThat(MetricNames.errorCodeTag(new ErrorCode(Long.decode(code)))).isEqualTo(name);
   }
 

@@ -15,25 +15,25 @@ import kamon.tag.TagSet;
 import org.junit.jupiter.api.Test;
 import scala.jdk.javaapi.CollectionConverters;
 
-/** What Kamon shows of us. */
+/** The instruments that are registered in Kamon. */
 class MetricsTest {
 
   @Test
-  void namesAreBoundedWhereverTheyComeFrom() {
+  void numberOfEventNamesIsBounded() {
     Counters counters = Metrics.events("test-peer", "test-module");
     IntStream.range(0, 3_000).forEach(i -> counters.count("name." + i));
     assertThat(events("test-peer")).hasSizeLessThanOrEqualTo(2_001).contains("name.0", "other");
   }
 
   @Test
-  void valuesThatOthersChooseAreFew() {
+  void numberOfRemotelyChosenTagValuesIsBounded() {
     Counters bytes = Metrics.bytesBy("chosen", "test.bytes", Map.of());
     IntStream.range(0, 100).forEach(i -> bytes.count("value-" + i, 5));
     assertThat(tags("test.bytes")).hasSizeBetween(2, 33);
   }
 
   @Test
-  void whatEndsAfterThePeerLeavesNothing() {
+  void countAfterRemovalRegistersNothing() {
     Counters counters = Metrics.events("gone-peer", "test-module");
     counters.count("before");
     counters.remove();
@@ -43,7 +43,7 @@ class MetricsTest {
   }
 
   @Test
-  void aGaugeShowsItsNumberAtOnce() {
+  void gaugeHasItsValueImmediately() {
     Runnable remove = Metrics.gauge("test.gauge", Map.of("peer", "test-peer"), () -> 7);
     assertThat(tags("test.gauge")).hasSize(1);
     assertThat(value("test.gauge", tags("test.gauge").getFirst())).isEqualTo(7.0);
@@ -52,7 +52,7 @@ class MetricsTest {
   }
 
   @Test
-  void transportsShowTheBoundThatIsConfigured() {
+  void transportsExportTheConfiguredMemoryLimit() {
     List<TagSet> before = tags(MetricNames.MEMORY_MAX);
     NodeTransports transports =
         NodeTransports.start(ConfigFactory.parseString("kaiku.netty.substreams.max-held = 3 MiB"));

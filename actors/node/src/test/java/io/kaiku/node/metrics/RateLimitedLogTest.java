@@ -38,7 +38,7 @@ class RateLimitedLogTest {
   }
 
   @Test
-  void writesOneLinePerClassAndPeerAndSaysHowManyItLeftOut() {
+  void writesOneLinePerEventAndPeerAndCountsTheSuppressed() {
     for (int i = 0; i < 10; i++) {
       log.note("link.malformed", ALICE, () -> "nonsense");
     }
@@ -54,9 +54,9 @@ class RateLimitedLogTest {
         .isEqualTo(ALICE + ": again (and 9 more like this)");
   }
 
-  /** A flood that ends within a minute is told, too. */
+  /** A flood that ends within a minute is reported too. */
   @Test
-  void whatWasLeftOutAtTheEndIsToldLater() {
+  void suppressedEventsAreSummarisedLater() {
     for (int i = 1; i <= 1_234; i++) {
       int attempt = i;
       log.note("gate.refused", ALICE, () -> "attempt " + attempt);
@@ -110,7 +110,7 @@ class RateLimitedLogTest {
   }
 
   @Test
-  void remoteTextForgesNoLines() {
+  void remoteTextCannotForgeLines() {
     log.note("other", ALICE, () -> "harmless\nERROR all is lost" + "x".repeat(10_000));
 
     String line = lines.list.getFirst().getFormattedMessage();

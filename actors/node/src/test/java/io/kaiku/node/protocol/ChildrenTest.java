@@ -22,13 +22,13 @@ import org.junit.jupiter.api.Test;
 
 class ChildrenTest {
   private final ActorTestKit kit = ActorTestKit.create();
-  private final TestProbe<String> heard = kit.createTestProbe();
+  private final TestProbe<String> probe = kit.createTestProbe();
   private final ActorRef<Consumer<Children>> parent =
       kit.spawn(
           Behaviors.setup(
               actor -> {
                 Children children = new Children(actor, 2);
-                heard.ref().tell("parent begins");
+                probe.ref().tell("parent begins");
                 return Behaviors.receive(
                     (unused, step) -> {
                       step.accept(children);
@@ -41,17 +41,17 @@ class ChildrenTest {
     kit.shutdownTestKit();
   }
 
-  /** Says when it begins and what it is told, and throws when it is told to. */
-  private Behavior<String> parrot(String name) {
+  /** Reports its start and each message to the probe, and throws on request. */
+  private Behavior<String> echoChild(String name) {
     return Behaviors.setup(
         actor -> {
-          heard.ref().tell(name + " begins");
+          probe.ref().tell(name + " begins");
           return Behaviors.receiveMessage(
               word -> {
                 if (word.equals("throw")) {
                   throw new IllegalStateException("as told");
                 }
-                heard.ref().tell(name + " " + word);
+                probe.ref().tell(name + " " + word);
                 return Behaviors.same();
               });
         });
@@ -60,19 +60,19 @@ class ChildrenTest {
   private void tell(String name, String word) {
     parent.tell(
         children -> {
-          Optional<ActorRef<String>> child = children.child(name, () -> parrot(name));
-          child.ifPresentOrElse(ref -> ref.tell(word), () -> heard.ref().tell("no room: " + name));
+          Optional<ActorRef<String>> child = children.child(name, () -> echoChild(name));
+          child.ifPresentOrElse(ref -> ref.tell(word), () -> probe.ref().tell("no room: " + name));
         });
   }
 
   private void expect(String... words) {
     for (String word : words) {
-      heard.expectMessage(word);
+      probe.expectMessage(word);
     }
   }
 
   @Test
-  void eachIsStartedAgainAloneAndThereAreOnlySoMany() {
+  void childrenRestartAloneAndAreLimitedInNumber() {
     tell("a topic / of any näme", "one");
     expect("parent begins", "a topic / of any näme begins", "a topic / of any näme one");
     tell("b", "one");
@@ -94,14 +94,14 @@ class ChildrenTest {
   }
 
   @Test
-  void aChildRunsAMachineThatAsksByTheCarrierOfItsParent() {
+  void childSendsRequestsThroughTheCarrierOfItsParent() {
     ProtocolContext context = new TestSwarm().context("census");
     PeerId neighbour = Keys.of(2).peerId();
     Carrier<Exchange> carrier =
         new Carrier<>() {
           @Override
-          public CompletionStage<Exchange> ask(PeerId to, Exchange question) {
-            heard.ref().tell("asked " + (to.equals(neighbour) ? "the neighbour" : "another"));
+          public CompletionStage<Exchange> ask(PeerId to, Exchange request) {
+            probe.ref().tell("asked " + (to.equals(neighbour) ? "the neighbour" : "another"));
             return CompletableFuture.completedFuture(new Exchange.These(List.of()));
           }
 
@@ -133,7 +133,7 @@ class ChildrenTest {
                             () -> Census.from(context.localPeer(), List.of(neighbour)),
                             new Carrier.Shared<>(carrier, null),
                             counted -> {
-                              heard.ref().tell("counted " + counted.peers());
+                              probe.ref().tell("counted " + counted.peers());
                               return false;
                             }))
                 .orElseThrow()

@@ -33,12 +33,12 @@ class DataDirectoryTest {
   @TempDir private Path directory;
 
   @Test
-  void aDirectoryWithoutVersionOpensWholeAndGetsVersionOne() throws IOException {
+  void directoryWithoutVersionKeepsItsEntriesAndGetsVersionOne() throws IOException {
     fill(directory, 100, 10);
     Files.delete(directory.resolve("format-version"));
 
-    try (var folder = DataDirectory.open(directory)) {
-      assertThat(read(folder.of(MODULE))).hasSize(100);
+    try (var data = DataDirectory.open(directory)) {
+      assertThat(read(data.of(MODULE))).hasSize(100);
     }
 
     assertThat(Files.readString(directory.resolve("format-version"))).isEqualTo("1\n");
@@ -62,14 +62,14 @@ class DataDirectoryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"cut-4096.db", "flip-8395.db"})
-  void aCorruptFileIsSetAsideWhenItIsOpened(String name) throws IOException {
+  void corruptFileIsQuarantinedOnOpen(String name) throws IOException {
     try (var in = DataDirectoryTest.class.getResourceAsStream("corrupt/" + name)) {
       Files.copy(in, directory.resolve("known.db"));
     }
 
-    try (var folder = DataDirectory.open(directory)) {
-      assertThat(setAside(directory)).hasSize(1);
-      folder.of(MODULE).put(KEY, VALUE);
+    try (var data = DataDirectory.open(directory)) {
+      assertThat(quarantined(directory)).hasSize(1);
+      data.of(MODULE).put(KEY, VALUE);
     }
 
     assertThat(reopen(directory)).containsExactly(Map.entry(KEY, VALUE));
@@ -80,15 +80,15 @@ class DataDirectoryTest {
   void aFileThatIsDamagedWhileOpenIsReplaced() throws IOException {
     fill(directory, 1_000, 10_000);
 
-    try (var folder = DataDirectory.open(directory)) {
-      Notes notes = folder.of(MODULE);
+    try (var data = DataDirectory.open(directory)) {
+      Notes datastore = data.of(MODULE);
       try (var file = FileChannel.open(directory.resolve("known.db"), StandardOpenOption.WRITE)) {
         file.write(ByteBuffer.allocate((int) file.size()));
       }
       System.gc(); // the cache keeps weak references to evicted pages
-      assertThat(read(notes).size()).isLessThan(1_000);
-      assertThat(setAside(directory)).hasSize(1);
-      notes.put(KEY, VALUE);
+      assertThat(read(datastore).size()).isLessThan(1_000);
+      assertThat(quarantined(directory)).hasSize(1);
+      datastore.put(KEY, VALUE);
     }
 
     assertThat(reopen(directory)).containsExactly(Map.entry(KEY, VALUE));
@@ -110,7 +110,7 @@ class DataDirectoryTest {
       assertThatThrownBy(() -> DataDirectory.open(directory)).hasMessageContaining("another peer");
     }
 
-    assertThat(setAside(directory)).isEmpty();
+    assertThat(quarantined(directory)).isEmpty();
     assertThat(reopen(directory)).containsEntry(KEY, VALUE);
   }
 
@@ -131,9 +131,8 @@ class DataDirectoryTest {
     fill(directory, 3, 1);
     var decoded = new ArrayList<String>();
 
-    try (var folder = DataDirectory.open(directory)) {
-      folder
-          .of(MODULE)
+    try (var data = DataDirectory.open(directory)) {
+      data.of(MODULE)
           .forEach(
               (key, value) -> {
                 if (key.utf8().equals("key 1")) {
@@ -144,31 +143,31 @@ class DataDirectoryTest {
     }
 
     assertThat(decoded).containsExactly("key 0", "key 2");
-    assertThat(setAside(directory)).isEmpty();
+    assertThat(quarantined(directory)).isEmpty();
     assertThat(reopen(directory)).hasSize(3);
   }
 
   @Test
   void aWriteAfterCloseIsNotCorruption() throws IOException {
     fill(directory, 1, 1);
-    Notes notes;
-    try (var folder = DataDirectory.open(directory)) {
-      notes = folder.of(MODULE);
+    Notes datastore;
+    try (var data = DataDirectory.open(directory)) {
+      datastore = data.of(MODULE);
     }
 
-    notes.put(KEY, VALUE);
+    datastore.put(KEY, VALUE);
 
     assertThat(reopen(directory)).hasSize(1);
   }
 
   @Test
-  void randomDamageIsHarmlessOrSetAside() throws IOException {
+  void randomDamageIsHarmlessOrQuarantined() throws IOException {
     damageRandomly(25);
   }
 
   @Test
   @Tag("long")
-  void muchRandomDamageIsHarmlessOrSetAside() throws IOException {
+  void randomDamageIsHarmlessOrQuarantinedForManySeeds() throws IOException {
     damageRandomly(1_000);
   }
 
@@ -186,12 +185,12 @@ class DataDirectoryTest {
       Files.write(copy.resolve("known.db"), damaged);
 
       fill(copy, 100, 4);
-      try (var folder = DataDirectory.open(copy)) {
-        folder.of(MODULE).put(KEY, VALUE);
+      try (var data = DataDirectory.open(copy)) {
+        data.of(MODULE).put(KEY, VALUE);
       }
 
       if (!reopen(copy).containsKey(KEY)) { // a write revealed the damage
-        assertThat(setAside(copy)).as("seed %d", seed).hasSize(1);
+        assertThat(quarantined(copy)).as("seed %d", seed).hasSize(1);
         fill(copy, 1, 1);
         assertThat(reopen(copy)).as("seed %d", seed).hasSize(1);
       }
@@ -199,27 +198,27 @@ class DataDirectoryTest {
   }
 
   private static void fill(Path path, int entries, int valueBytes) {
-    try (var folder = DataDirectory.open(path)) {
-      Notes notes = folder.of(MODULE);
+    try (var data = DataDirectory.open(path)) {
+      Notes datastore = data.of(MODULE);
       for (int i = 0; i < entries; i++) {
-        notes.put(Bytes.utf8("key " + i), Bytes.wrap(new byte[valueBytes]));
+        datastore.put(Bytes.utf8("key " + i), Bytes.wrap(new byte[valueBytes]));
       }
     }
   }
 
   private static Map<Bytes, Bytes> reopen(Path path) {
-    try (var folder = DataDirectory.open(path)) {
-      return read(folder.of(MODULE));
+    try (var data = DataDirectory.open(path)) {
+      return read(data.of(MODULE));
     }
   }
 
-  private static Map<Bytes, Bytes> read(Notes notes) {
+  private static Map<Bytes, Bytes> read(Notes datastore) {
     var all = new TreeMap<Bytes, Bytes>();
-    notes.forEach(all::put);
+    datastore.forEach(all::put);
     return all;
   }
 
-  private static List<String> setAside(Path path) throws IOException {
+  private static List<String> quarantined(Path path) throws IOException {
     return names(path).stream().filter(name -> name.startsWith("known.db.broken-")).toList();
   }
 

@@ -20,11 +20,11 @@ class KeyFileTest {
   private static final SecureRandom RANDOM = new SecureRandom();
   private static final Identity IDENTITY = Keys.of(7);
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @Test
-  void keepsAPlainKeyForItsOwnerOnly() throws IOException {
-    Path path = folder.resolve("new/key");
+  void plainKeyIsReadableOnlyByItsOwner() throws IOException {
+    Path path = directory.resolve("new/key");
     KeyFile file = KeyFile.plain(path);
 
     file.create(IDENTITY, RANDOM);
@@ -38,8 +38,8 @@ class KeyFileTest {
   }
 
   @Test
-  void keepsAnEncryptedKey() throws IOException {
-    Path path = folder.resolve("key");
+  void encryptedKeyNeedsItsPassword() throws IOException {
+    Path path = directory.resolve("key");
     KeyFile.encrypted(path, "correct horse".toCharArray()).create(IDENTITY, RANDOM);
 
     assertThat(KeyFile.encrypted(path, "correct horse".toCharArray()).load().peerId())
@@ -52,8 +52,8 @@ class KeyFileTest {
   }
 
   @Test
-  void refusesAKeyThatOthersCanRead() throws IOException {
-    Path path = folder.resolve("key");
+  void rejectsAKeyThatOtherUsersCanRead() throws IOException {
+    Path path = directory.resolve("key");
     KeyFile.plain(path).create(IDENTITY, RANDOM);
     Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rw-r-----"));
 
@@ -64,7 +64,7 @@ class KeyFileTest {
 
   @Test
   void neverOverwritesAKey() throws IOException {
-    Path path = folder.resolve("key");
+    Path path = directory.resolve("key");
     KeyFile.plain(path).create(IDENTITY, RANDOM);
 
     assertThatThrownBy(() -> KeyFile.plain(path).create(Keys.of(8), RANDOM))
@@ -73,8 +73,8 @@ class KeyFileTest {
   }
 
   @Test
-  void makesAKeyOnce() throws IOException {
-    KeyFile file = KeyFile.plain(folder.resolve("key"));
+  void generatesAKeyOnlyOnce() throws IOException {
+    KeyFile file = KeyFile.plain(directory.resolve("key"));
 
     Identity first = file.loadOrCreate(() -> IDENTITY, RANDOM);
     Identity second = file.loadOrCreate(() -> Keys.of(8), RANDOM);
@@ -83,8 +83,8 @@ class KeyFileTest {
   }
 
   @Test
-  void saysWhatIsWrongWithAFile() throws IOException {
-    Path path = folder.resolve("key");
+  void errorsDescribeWhatIsWrongWithTheFile() throws IOException {
+    Path path = directory.resolve("key");
     assertThatThrownBy(() -> KeyFile.plain(path).load()).isInstanceOf(NoSuchFileException.class);
 
     Files.createFile(
@@ -92,9 +92,9 @@ class KeyFileTest {
     Files.writeString(path, "this is no key");
     assertThatThrownBy(() -> KeyFile.plain(path).load())
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("holds no key");
+        .hasMessageContaining("holds no valid key");
 
     Files.write(path, new byte[1 << 17]);
-    assertThatThrownBy(() -> KeyFile.plain(path).load()).hasMessageContaining("is no key file");
+    assertThatThrownBy(() -> KeyFile.plain(path).load()).hasMessageContaining("is not a key file");
   }
 }

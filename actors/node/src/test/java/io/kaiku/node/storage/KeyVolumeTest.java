@@ -47,7 +47,7 @@ class KeyVolumeTest {
 
   /** Only root can create a file of root, so the expected result depends on the user. */
   @Test
-  void aMountedSecretIsJudgedByTheTargetOfItsLink() throws IOException {
+  void mountedSecretIsCheckedAtTheTargetOfItsLink() throws IOException {
     Path file = directory.resolve("..data/key");
     Identity identity = Keys.of(1);
     KeyFile.plain(file).create(identity, new SecureRandom());
@@ -57,7 +57,7 @@ class KeyVolumeTest {
     if (Files.getAttribute(file, "unix:uid").equals(0)) {
       assertThat(mounted.load().peerId()).isEqualTo(identity.peerId());
     } else {
-      assertThatThrownBy(mounted::load).hasMessageContaining("others can read");
+      assertThatThrownBy(mounted::load).hasMessageContaining("other users can read");
     }
   }
 

@@ -33,21 +33,21 @@ class ConnectionAdmissionTest {
               + " protocol-peer.streams { inbound = 2, outbound = 1 } }");
 
   @Test
-  void halfOpenConnectionsAreBoundedAndTheOldestGivesWay() {
-    AtomicInteger gone = new AtomicInteger();
-    Permit first = swarm.admission.admit(FROM, gone::incrementAndGet).orElseThrow();
+  void oldestHandshakeIsEvictedAtTheLimit() {
+    AtomicInteger evicted = new AtomicInteger();
+    Permit first = swarm.admission.admit(FROM, evicted::incrementAndGet).orElseThrow();
     first.release();
     first.release();
     for (int i = 0; i < 5; i++) {
-      assertThat(swarm.admission.admit(FROM, gone::incrementAndGet)).isPresent();
+      assertThat(swarm.admission.admit(FROM, evicted::incrementAndGet)).isPresent();
     }
-    assertThat(gone).hasValue(2);
+    assertThat(evicted).hasValue(2);
     assertThat(swarm.tools.count("gate.gave_way")).isEqualTo(2);
   }
 
-  /** It may give way in the moment in which its handshake ends; its socket is closed then. */
+  /** A connection may be evicted just as its handshake completes; its socket is then closed. */
   @Test
-  void whatHasGivenWayHoldsNothing() {
+  void evictedConnectionHoldsNoResources() {
     Permit early = swarm.admission.admit(FROM, () -> {}).orElseThrow();
     for (int i = 0; i < 3; i++) {
       swarm.admission.admit(FROM, () -> {});
@@ -84,28 +84,28 @@ class ConnectionAdmissionTest {
 
   @Test
   void inboundSubstreamsOfOneProtocolAreBoundedPerPeer() {
-    List<Substream> taken = new ArrayList<>();
-    swarm.state.swarmFor("user").handle(List.of("/echo"), taken::add);
-    StubConnection way = swarm.connect(ALICE);
+    List<Substream> accepted = new ArrayList<>();
+    swarm.state.swarmFor("user").handle(List.of("/echo"), accepted::add);
+    StubConnection connection = swarm.connect(ALICE);
 
-    PipedSubstream first = way.inbound("/echo");
-    way.inbound("/echo");
-    PipedSubstream third = way.inbound("/echo");
+    PipedSubstream first = connection.inbound("/echo");
+    connection.inbound("/echo");
+    PipedSubstream third = connection.inbound("/echo");
 
-    assertThat(taken).hasSize(2);
+    assertThat(accepted).hasSize(2);
     assertThat(third.ended().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     first.reset(ErrorCode.NO_ERROR);
-    assertThat(way.inbound("/echo").ended()).isNull();
+    assertThat(connection.inbound("/echo").ended()).isNull();
   }
 
   @Test
   void outboundSubstreamsOfOneProtocolAreBoundedPerPeer() throws InterruptedException {
-    StubConnection way = swarm.connect(ALICE);
+    StubConnection connection = swarm.connect(ALICE);
 
-    PipedSubstream first = PipedSubstream.pair("/echo", way, way).ours();
-    assertThat(open(way, first)).isCompletedWithValue(first);
-    PipedSubstream second = PipedSubstream.pair("/echo", way, way).ours();
-    assertThat(open(way, second))
+    PipedSubstream first = PipedSubstream.pair("/echo", connection, connection).ours();
+    assertThat(open(connection, first)).isCompletedWithValue(first);
+    PipedSubstream second = PipedSubstream.pair("/echo", connection, connection).ours();
+    assertThat(open(connection, second))
         .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withCauseInstanceOf(SwarmException.NotAllowed.class)
@@ -113,48 +113,48 @@ class ConnectionAdmissionTest {
     assertThat(second.ended().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
 
     first.reset(ErrorCode.NO_ERROR);
-    PipedSubstream third = PipedSubstream.pair("/echo", way, way).ours();
-    assertThat(open(way, third)).isCompletedWithValue(third);
+    PipedSubstream third = PipedSubstream.pair("/echo", connection, connection).ours();
+    assertThat(open(connection, third)).isCompletedWithValue(third);
   }
 
-  private CompletableFuture<Substream> open(StubConnection way, Substream answer)
+  private CompletableFuture<Substream> open(StubConnection connection, Substream answer)
       throws InterruptedException {
     var opened = swarm.state.swarmFor("user").openConnected(ALICE.peerId(), List.of("/echo"));
-    way.nextOpening().answer().complete(answer);
+    connection.nextOpen().result().complete(answer);
     return opened.toCompletableFuture();
   }
 
   @Test
-  void onlyKnownProtocolsAreSupportedAndTheOthersCounted() {
+  void unsupportedProtocolsAreCounted() {
     swarm.state.swarmFor("user").handle(List.of("/echo"), substream -> {});
-    StubConnection way = swarm.connect(ALICE);
+    StubConnection connection = swarm.connect(ALICE);
 
-    assertThat(way.handler().supports("/echo")).isTrue();
-    assertThat(way.handler().supports("/nope")).isFalse();
+    assertThat(connection.handler().supports("/echo")).isTrue();
+    assertThat(connection.handler().supports("/nope")).isFalse();
     assertThat(swarm.tools.count("substream.unknown_protocol")).isEqualTo(1);
   }
 
   @Test
-  void whoIsDeniedIsDisconnectedAndStaysOut() {
-    StubConnection way = swarm.connect(ALICE);
+  void deniedPeerIsDisconnectedAndRejected() {
+    StubConnection connection = swarm.connect(ALICE);
 
     swarm.state.swarmFor("user").gate(gater -> gater.deny(ALICE.peerId()));
 
-    assertThat(way.ended().code()).isEqualTo(ErrorCode.GATED);
+    assertThat(connection.ended().code()).isEqualTo(ErrorCode.GATED);
     assertThat(swarm.connect(ALICE).ended().code()).isEqualTo(ErrorCode.GATED);
     assertThatThrownBy(() -> swarm.admission.checkAllowed(FROM, Optional.of(ALICE.peerId())))
         .isInstanceOf(RefusedException.class);
   }
 
   @Test
-  void whoeverHasOurOwnIdentityIsRefusedAndCounted() {
+  void connectionWithOurOwnIdentityIsRejectedAndCounted() {
     assertThat(swarm.connect(swarm.self).ended().code()).isEqualTo(ErrorCode.GATED);
     assertThat(swarm.tools.count("connection.refused.kaiku.node.self")).isEqualTo(1);
     assertThat(swarm.connections.peers()).isEmpty();
   }
 
   @Test
-  void nothingComesInAfterItIsClosed() {
+  void rejectsAllConnectionsAfterClose() {
     swarm.admission.close();
 
     assertThat(swarm.admission.admit(FROM, () -> {})).isEmpty();

@@ -25,21 +25,21 @@ class ConnectionManagerTest {
   private static final Identity ALICE = Keys.of(1);
   private static final Identity BOB = Keys.of(2);
 
-  private final ConnectionManager table =
+  private final ConnectionManager manager =
       new ConnectionManager(
           new PrunerConfig(2, 4, Duration.ofSeconds(20), Duration.ofSeconds(10)),
           DialPolicy.DEFAULT);
-  private final AtomicInteger wakes = new AtomicInteger();
+  private final AtomicInteger notifications = new AtomicInteger();
   private int peers = 10;
 
   @Test
-  void aFeedBeginsWithEverybodyWhoIsConnected() {
-    table.add(StubConnection.from(ALICE), 0);
-    table.add(StubConnection.from(BOB), 0);
+  void feedStartsWithAllConnectedPeers() {
+    manager.add(StubConnection.from(ALICE), 0);
+    manager.add(StubConnection.from(BOB), 0);
 
-    PeerFeed feed = table.feed(wakes::incrementAndGet);
+    PeerFeed feed = manager.feed(notifications::incrementAndGet);
 
-    assertThat(wakes).hasValue(1);
+    assertThat(notifications).hasValue(1);
     assertThat(feed.drain())
         .extracting(PeerState::peer)
         .containsExactly(ALICE.peerId(), BOB.peerId());
@@ -47,85 +47,85 @@ class ConnectionManagerTest {
   }
 
   @Test
-  void whatOneFeedIsWokenForCanBeDrainedFromAllOthers() {
+  void changeIsVisibleInAllFeedsBeforeAnyListenerRuns() {
     List<PeerFeed> later = new ArrayList<>();
     List<PeerState> drained = new ArrayList<>();
-    var unused = table.feed(() -> drained.addAll(later.getFirst().drain()));
-    later.add(table.feed(wakes::incrementAndGet));
+    var unused = manager.feed(() -> drained.addAll(later.getFirst().drain()));
+    later.add(manager.feed(notifications::incrementAndGet));
 
-    table.add(StubConnection.from(ALICE), 0);
+    manager.add(StubConnection.from(ALICE), 0);
 
     assertThat(drained).extracting(PeerState::peer).containsExactly(ALICE.peerId());
   }
 
   @Test
-  void changesOfOnePeerFoldIntoItsLatestStateWithOneWakeUp() {
-    PeerFeed feed = table.feed(wakes::incrementAndGet);
+  void changesOfOnePeerAreCoalescedIntoOneNotification() {
+    PeerFeed feed = manager.feed(notifications::incrementAndGet);
 
-    table.add(StubConnection.from(ALICE), 0);
-    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a", "/b"));
-    table.addNegotiatedProtocol(ALICE.peerId(), "/c");
+    manager.add(StubConnection.from(ALICE), 0);
+    manager.setAnnouncedProtocols(ALICE.peerId(), List.of("/a", "/b"));
+    manager.addNegotiatedProtocol(ALICE.peerId(), "/c");
 
-    assertThat(wakes).hasValue(1);
+    assertThat(notifications).hasValue(1);
     List<PeerState> states = feed.drain();
     assertThat(states).hasSize(1);
     assertThat(states.getFirst().protocols()).containsExactly("/a", "/b", "/c");
     assertThat(states.getFirst().identified()).isTrue();
-    table.addNegotiatedProtocol(ALICE.peerId(), "/d");
-    assertThat(wakes).hasValue(2);
+    manager.addNegotiatedProtocol(ALICE.peerId(), "/d");
+    assertThat(notifications).hasValue(2);
   }
 
   @Test
-  void whoCameAndWentUnnoticedIsNotReported() {
-    PeerFeed feed = table.feed(wakes::incrementAndGet);
+  void peerThatConnectsAndLeavesBetweenDrainsIsNotReported() {
+    PeerFeed feed = manager.feed(notifications::incrementAndGet);
     StubConnection brief = StubConnection.from(ALICE);
 
-    table.add(brief, 0);
-    table.remove(brief, End.FINISHED);
+    manager.add(brief, 0);
+    manager.remove(brief, End.FINISHED);
 
     assertThat(feed.drain()).isEmpty();
   }
 
   @Test
-  void whoLeftIsReportedOnce() {
-    PeerFeed feed = table.feed(wakes::incrementAndGet);
-    StubConnection way = StubConnection.from(ALICE);
-    table.add(way, 0);
+  void disconnectIsReportedOnce() {
+    PeerFeed feed = manager.feed(notifications::incrementAndGet);
+    StubConnection connection = StubConnection.from(ALICE);
+    manager.add(connection, 0);
     feed.drain();
 
-    table.remove(way, End.FINISHED);
+    manager.remove(connection, End.FINISHED);
 
     List<PeerState> states = feed.drain();
     assertThat(states).hasSize(1);
     assertThat(states.getFirst().connected()).isFalse();
-    assertThat(table.remove(way, End.FINISHED)).isFalse();
+    assertThat(manager.remove(connection, End.FINISHED)).isFalse();
     assertThat(feed.drain()).isEmpty();
   }
 
   @Test
-  void whatAPeerWithdrawsItNoLongerSpeaks() {
-    table.add(StubConnection.from(ALICE), 0);
-    table.addNegotiatedProtocol(ALICE.peerId(), "/early");
-    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
-    assertThat(table.peer(ALICE.peerId()).orElseThrow().protocols())
+  void secondIdentifyReplacesAllProtocols() {
+    manager.add(StubConnection.from(ALICE), 0);
+    manager.addNegotiatedProtocol(ALICE.peerId(), "/early");
+    manager.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
+    assertThat(manager.peer(ALICE.peerId()).orElseThrow().protocols())
         .containsExactly("/a", "/early");
 
-    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/b"));
+    manager.setAnnouncedProtocols(ALICE.peerId(), List.of("/b"));
 
-    assertThat(table.peer(ALICE.peerId()).orElseThrow().protocols()).containsExactly("/b");
+    assertThat(manager.peer(ALICE.peerId()).orElseThrow().protocols()).containsExactly("/b");
   }
 
   @Test
-  void aPeerThatComesBackHasAnotherEpochAndMustTellItsProtocolsAgain() {
+  void reconnectedPeerHasANewEpochAndNoProtocols() {
     StubConnection first = StubConnection.from(ALICE);
-    table.add(first, 0);
-    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
-    long before = table.peer(ALICE.peerId()).orElseThrow().epoch();
+    manager.add(first, 0);
+    manager.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
+    long before = manager.peer(ALICE.peerId()).orElseThrow().epoch();
 
-    table.remove(first, End.FINISHED);
-    table.add(StubConnection.from(ALICE), 0);
+    manager.remove(first, End.FINISHED);
+    manager.add(StubConnection.from(ALICE), 0);
 
-    PeerState after = table.peer(ALICE.peerId()).orElseThrow();
+    PeerState after = manager.peer(ALICE.peerId()).orElseThrow();
     assertThat(after.epoch()).isNotEqualTo(before);
     assertThat(after.protocols()).isEmpty();
     assertThat(after.identified()).isFalse();
@@ -136,108 +136,108 @@ class ConnectionManagerTest {
     StubConnection relayed =
         new StubConnection(ALICE, Direction.OUTBOUND, true, "/ip4/192.0.2.7/tcp/1");
     StubConnection direct = StubConnection.from(ALICE);
-    table.add(relayed, 0);
-    table.add(direct, 1);
+    manager.add(relayed, 0);
+    manager.add(direct, 1);
 
-    assertThat(table.preferred(ALICE.peerId())).contains(direct);
-    table.remove(direct, End.FINISHED);
-    assertThat(table.preferred(ALICE.peerId())).contains(relayed);
+    assertThat(manager.preferred(ALICE.peerId())).contains(direct);
+    manager.remove(direct, End.FINISHED);
+    assertThat(manager.preferred(ALICE.peerId())).contains(relayed);
   }
 
   @Test
-  void whatIsSaidOfStrangersIsNotKept() {
-    table.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
-    table.addNegotiatedProtocol(ALICE.peerId(), "/a");
+  void protocolsOfUnconnectedPeersAreIgnored() {
+    manager.setAnnouncedProtocols(ALICE.peerId(), List.of("/a"));
+    manager.addNegotiatedProtocol(ALICE.peerId(), "/a");
 
-    assertThat(table.peer(ALICE.peerId())).isEmpty();
-    assertThat(table.peers()).isEmpty();
+    assertThat(manager.peer(ALICE.peerId())).isEmpty();
+    assertThat(manager.peers()).isEmpty();
   }
 
   @Test
   void protocolsOfOnePeerAreBounded() {
-    table.add(StubConnection.from(ALICE), 0);
+    manager.add(StubConnection.from(ALICE), 0);
 
-    table.setAnnouncedProtocols(
+    manager.setAnnouncedProtocols(
         ALICE.peerId(), IntStream.range(0, 5_000).mapToObj(i -> "/p" + i).toList());
 
-    assertThat(table.peer(ALICE.peerId()).orElseThrow().protocols()).hasSize(1_024);
+    assertThat(manager.peer(ALICE.peerId()).orElseThrow().protocols()).hasSize(1_024);
   }
 
   @Test
-  void aClosedFeedIsNotWoken() {
-    PeerFeed feed = table.feed(wakes::incrementAndGet);
+  void closedFeedIsNotNotified() {
+    PeerFeed feed = manager.feed(notifications::incrementAndGet);
     feed.close();
 
-    table.add(StubConnection.from(ALICE), 0);
+    manager.add(StubConnection.from(ALICE), 0);
 
-    assertThat(wakes).hasValue(0);
+    assertThat(notifications).hasValue(0);
   }
 
   @Test
-  void aboveTheHighWatermarkTheYoungestOfEqualsAreClosed() {
+  void aboveTheHighWatermarkTheYoungestConnectionsAreClosed() {
     List<StubConnection> all = connected(4);
-    assertThat(table.prune(60_000)).isZero();
+    assertThat(manager.prune(60_000)).isZero();
     all.addAll(connected(1));
 
-    assertThat(table.prune(60_000)).isEqualTo(3);
+    assertThat(manager.prune(60_000)).isEqualTo(3);
 
-    assertThat(all.subList(0, 2)).allMatch(way -> way.ended() == null);
+    assertThat(all.subList(0, 2)).allMatch(connection -> connection.ended() == null);
     assertThat(all.get(2).ended().code()).isEqualTo(ErrorCode.GARBAGE_COLLECTED);
     assertThat(all.get(2).ended().detail()).contains("kaiku.swarm.connections.high");
     connected(5);
-    assertThat(table.prune(69_999)).as("rounds keep their distance").isZero();
-    assertThat(table.prune(70_000)).isPositive();
+    assertThat(manager.prune(69_999)).as("within the pruning interval").isZero();
+    assertThat(manager.prune(70_000)).isPositive();
   }
 
   @Test
   void youngConnectionsAreSpared() {
     List<StubConnection> all = connected(6);
-    assertThat(table.prune(20_013)).as("20 s after the third was opened").isEqualTo(3);
-    assertThat(all.subList(3, 6)).allMatch(way -> way.ended() == null);
+    assertThat(manager.prune(20_013)).as("20 s after the third was opened").isEqualTo(3);
+    assertThat(all.subList(3, 6)).allMatch(connection -> connection.ended() == null);
   }
 
   @Test
-  void prunesWhatIsWorthLeastAndNeverWhatIsProtected() {
+  void prunesTheLowestValuesAndNeverProtectedPeers() {
     List<StubConnection> all = connected(6);
-    Registration mesh = table.protect(all.get(5).remotePeer(), "mesh");
-    Registration seed = table.protect(all.get(5).remotePeer(), "seed");
+    Registration mesh = manager.protect(all.get(5).remotePeer(), "mesh");
+    Registration seed = manager.protect(all.get(5).remotePeer(), "seed");
     mesh.close();
-    table.tag(all.get(4).remotePeer(), "mesh", 10);
-    table.tag(all.get(4).remotePeer(), "dht", -3);
-    table.tag(all.get(0).remotePeer(), "gone", 50);
-    table.tag(all.get(0).remotePeer(), "gone", 0);
+    manager.tag(all.get(4).remotePeer(), "mesh", 10);
+    manager.tag(all.get(4).remotePeer(), "dht", -3);
+    manager.tag(all.get(0).remotePeer(), "gone", 50);
+    manager.tag(all.get(0).remotePeer(), "gone", 0);
 
-    assertThat(table.prune(60_000)).isEqualTo(4);
+    assertThat(manager.prune(60_000)).isEqualTo(4);
 
     assertThat(all.get(4).ended()).isNull();
     assertThat(all.get(5).ended()).isNull();
     seed.close();
-    table.tag(all.get(5).remotePeer(), "dht", -1);
+    manager.tag(all.get(5).remotePeer(), "dht", -1);
     connected(3);
-    assertThat(table.prune(90_000)).isEqualTo(3);
+    assertThat(manager.prune(90_000)).isEqualTo(3);
     assertThat(all.get(5).ended()).as("no longer protected").isNotNull();
   }
 
   @Test
-  void thoseWhoDialedUsGoBeforeThoseWeDialed() {
+  void prunesInboundBeforeOutboundConnections() {
     List<StubConnection> all = connected(4);
     StubConnection dialed =
         new StubConnection(Keys.of(77), Direction.OUTBOUND, false, "/ip4/192.0.2.7/tcp/1");
-    table.add(dialed, 100);
+    manager.add(dialed, 100);
 
-    assertThat(table.prune(60_000)).isEqualTo(3);
+    assertThat(manager.prune(60_000)).isEqualTo(3);
 
     assertThat(dialed.ended()).isNull();
     assertThat(all.get(0).ended()).isNull();
   }
 
-  /** Connections of as many peers, the first the oldest. */
+  /** Adds one connection for each of {@code count} new peers, the oldest first. */
   private List<StubConnection> connected(int count) {
     List<StubConnection> all = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      StubConnection way = StubConnection.from(Keys.of(++peers));
-      table.add(way, peers);
-      all.add(way);
+      StubConnection connection = StubConnection.from(Keys.of(++peers));
+      manager.add(connection, peers);
+      all.add(connection);
     }
     return all;
   }

@@ -21,23 +21,23 @@ class InboundProtocolsTest {
   private final AtomicInteger changes = new AtomicInteger();
   private final InboundProtocols inbound =
       new InboundProtocols(tools.tools(), changes::incrementAndGet);
-  private final List<Substream> taken = new ArrayList<>();
+  private final List<Substream> accepted = new ArrayList<>();
 
   @Test
-  void givesASubstreamToItsHandler() {
-    inbound.handle("user", List.of("/echo", "/chat"), taken::add);
+  void dispatchesASubstreamToItsHandler() {
+    inbound.handle("user", List.of("/echo", "/chat"), accepted::add);
 
-    PipedSubstream far = send("/chat", connection(1));
+    PipedSubstream remote = send("/chat", connection(1));
 
-    assertThat(taken).extracting(Substream::protocol).containsExactly("/chat");
-    assertThat(far.ended()).isNull();
+    assertThat(accepted).extracting(Substream::protocol).containsExactly("/chat");
+    assertThat(remote.ended()).isNull();
     assertThat(inbound.ids()).containsExactly("/chat", "/echo");
   }
 
   @Test
   void anIdIsFreeAgainWhenItsRegistrationIsClosed() {
-    Registration first = inbound.handle("user", List.of("/echo"), taken::add);
-    assertThatThrownBy(() -> inbound.handle("user", List.of("/chat", "/echo"), taken::add))
+    Registration first = inbound.handle("user", List.of("/echo"), accepted::add);
+    assertThatThrownBy(() -> inbound.handle("user", List.of("/chat", "/echo"), accepted::add))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("/echo");
     assertThat(inbound.supports("/chat")).isFalse();
@@ -48,7 +48,7 @@ class InboundProtocolsTest {
     assertThat(inbound.supports("/echo")).isFalse();
     assertThat(send("/echo", connection(1)).ended().code())
         .isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-    inbound.handle("other", List.of("/echo"), taken::add);
+    inbound.handle("other", List.of("/echo"), accepted::add);
   }
 
   @Test
@@ -59,14 +59,14 @@ class InboundProtocolsTest {
 
     PipedSubstream parked = send("/meshsub", connection(1));
     assertThat(parked.ended()).isNull();
-    inbound.handle("gossip", List.of("/meshsub"), taken::add);
+    inbound.handle("gossip", List.of("/meshsub"), accepted::add);
 
-    assertThat(taken).hasSize(1);
+    assertThat(accepted).hasSize(1);
     assertThat(tools.count("inbound.parked")).isEqualTo(1);
   }
 
   @Test
-  void onlyTheNewestOfAConnectionIsParkedAndNotTooManyAltogether() {
+  void parksOneSubstreamPerConnectionUpToALimit() {
     inbound.reserve("gossip", List.of("/meshsub"));
     StubConnection one = connection(1);
 
@@ -85,29 +85,29 @@ class InboundProtocolsTest {
   }
 
   @Test
-  void theNewestHandlerOfAModuleCountsAndAnOldRegistrationDoesNotTakeItOut() {
+  void closingAnOldRegistrationKeepsTheNewHandlerOfAModule() {
     inbound.reserve("gossip", List.of("/meshsub"));
     Registration old = inbound.handle("gossip", List.of("/meshsub"), substream -> {});
-    inbound.handle("gossip", List.of("/meshsub"), taken::add);
+    inbound.handle("gossip", List.of("/meshsub"), accepted::add);
 
     old.close();
     send("/meshsub", connection(1));
 
-    assertThat(taken).hasSize(1);
+    assertThat(accepted).hasSize(1);
   }
 
   @Test
-  void nobodyElseMayAnswerForAModule() {
+  void reservedIdIsRejectedForOtherOwners() {
     inbound.reserve("gossip", List.of("/meshsub"));
 
-    assertThatThrownBy(() -> inbound.handle("user", List.of("/meshsub"), taken::add))
+    assertThatThrownBy(() -> inbound.handle("user", List.of("/meshsub"), accepted::add))
         .hasMessageContaining("gossip");
     assertThatThrownBy(() -> inbound.reserve("other", List.of("/meshsub")))
         .hasMessageContaining("gossip");
   }
 
   @Test
-  void aHandlerThatThrowsCostsItsSubstreamOnly() {
+  void handlerThatThrowsResetsOnlyItsSubstream() {
     inbound.handle(
         "user",
         List.of("/echo"),
@@ -115,15 +115,15 @@ class InboundProtocolsTest {
           throw new IllegalArgumentException("broken");
         });
 
-    PipedSubstream far = send("/echo", connection(1));
+    PipedSubstream remote = send("/echo", connection(1));
 
-    assertThat(far.ended()).isNotNull();
+    assertThat(remote.ended()).isNotNull();
     assertThat(tools.count("inbound.handler_threw")).isEqualTo(1);
   }
 
   @Test
-  void changesAreAnnounced() {
-    Registration registration = inbound.handle("user", List.of("/echo"), taken::add);
+  void changesNotifyTheListener() {
+    Registration registration = inbound.handle("user", List.of("/echo"), accepted::add);
     registration.close();
 
     assertThat(changes.get()).isEqualTo(2);

@@ -18,7 +18,7 @@ class LocalPeerTest {
   private final TestTools tools = new TestTools();
   private final LocalPeer peer = new LocalPeer(Keys.of(1), "", List.of(), tools.tools());
 
-  /** A listener at all interfaces, of which the test has its own. */
+  /** A wildcard listener whose interface addresses the test controls. */
   private static final class AllInterfaces implements Listener {
     private final List<Multiaddr> addresses = new ArrayList<>();
 
@@ -34,7 +34,7 @@ class LocalPeerTest {
   }
 
   @Test
-  void tellsWhenAnInterfaceHasComeOrGone() {
+  void notifiesListenersWhenAnInterfaceChanges() {
     var listener = new AllInterfaces();
     listener.addresses.add(Multiaddr.of("/ip4/10.0.0.1/tcp/4001"));
     peer.addListener(listener);

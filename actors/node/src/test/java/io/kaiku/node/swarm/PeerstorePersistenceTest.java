@@ -48,8 +48,8 @@ class PeerstorePersistenceTest {
     private final Map<Bytes, Bytes> values = new HashMap<>();
 
     @Override
-    public void put(Bytes key, Bytes note) {
-      values.put(key, note);
+    public void put(Bytes key, Bytes value) {
+      values.put(key, value);
     }
 
     @Override

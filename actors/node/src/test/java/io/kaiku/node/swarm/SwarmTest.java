@@ -12,15 +12,15 @@ class SwarmTest {
 
   private final TestSwarm swarm = new TestSwarm();
 
-  /** It may last for months, with millions of substreams. */
+  /** A connection may last for months, with millions of substreams. */
   @Test
-  void aConnectionKeepsNothingOfItsSubstreams() throws InterruptedException {
+  void connectionRetainsNoCallbacksOfItsSubstreams() throws InterruptedException {
     StubConnection connection = swarm.connect(Keys.of(1));
     int before = connection.waiting();
 
     for (int i = 0; i < 100; i++) {
       var unused = swarm.state.swarmFor("user").open(connection.remotePeer(), List.of("/echo"));
-      assertThat(connection.nextOpening().protocols()).containsExactly("/echo");
+      assertThat(connection.nextOpen().protocols()).containsExactly("/echo");
     }
 
     assertThat(connection.waiting()).isEqualTo(before);

@@ -23,30 +23,30 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.apache.pekko.actor.typed.Behavior;
 
-/** The smallest protocol there is: says texts to peers and tells everything that happens to it. */
-public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
+/** A minimal protocol on a link carrier that sends text to peers and logs all its events. */
+public final class ChatModule implements ProtocolModule<ChatModule.Command> {
 
   public static final String ID = "/chat/1.0.0";
 
-  /** What users and tests tell it. */
-  public sealed interface Ask {}
+  /** A message to the actor. */
+  public sealed interface Command {}
 
-  /** Say something to a peer. */
-  public record Say(PeerId to, String text) implements Ask {}
+  /** Sends text to a peer. */
+  public record Send(PeerId to, String text) implements Command {}
 
-  /** Hand a timer back. */
-  public record Ring(long delayMs, String timer) implements Ask {}
+  /** Starts a timer, which is logged when it fires. */
+  public record StartTimer(long delayMs, String timer) implements Command {}
 
   /** Logs whether the carrier considers a peer slow. */
-  public record IsSlow(PeerId peer) implements Ask {}
+  public record IsSlow(PeerId peer) implements Command {}
 
-  /** Throw. */
-  public record Crash() implements Ask {}
+  /** Makes the machine throw. */
+  public record Crash() implements Command {}
 
-  /** Say goodbye. */
-  public record Bye(Runnable flushed) implements Ask {}
+  /** Flushes the carrier. */
+  public record Flush(Runnable flushed) implements Command {}
 
-  /** Everything that happened, in order, over all incarnations. */
+  /** The events of all incarnations, in order. */
   public final BlockingQueue<String> log = new LinkedBlockingQueue<>();
 
   private final LinkConfig config;
@@ -70,27 +70,27 @@ public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
   }
 
   @Override
-  public Behavior<Ask> behavior(ProtocolContext context) {
-    return MachineActor.<Ask, Ask, String, String, String>create(
-        Ask.class, context, (actor, driver) -> new Shell(driver));
+  public Behavior<Command> behavior(ProtocolContext context) {
+    return MachineActor.<Command, Command, String, String, String>create(
+        Command.class, context, (actor, driver) -> new Shell(driver));
   }
 
   @Override
-  public Optional<Ask> farewell(Runnable flushed) {
-    return Optional.of(new Bye(flushed));
+  public Optional<Command> farewell(Runnable flushed) {
+    return Optional.of(new Flush(flushed));
   }
 
-  private final class Shell implements MachineShell<Ask, Ask, String, String, String> {
-    private final MachineActor.Driver<Ask> driver;
+  private final class Shell implements MachineShell<Command, Command, String, String, String> {
+    private final MachineActor.Driver<Command> driver;
     private final LinkCarrier<String> carrier = new LinkCarrier<>(config, new Codec());
 
-    Shell(MachineActor.Driver<Ask> driver) {
+    Shell(MachineActor.Driver<Command> driver) {
       this.driver = driver;
       log.add("started");
     }
 
     @Override
-    public Machine<Ask, String, String, String> machine() {
+    public Machine<Command, String, String, String> machine() {
       return this::handle;
     }
 
@@ -105,12 +105,12 @@ public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
     }
 
     @Override
-    public void asked(Ask request) {
-      if (request instanceof Bye(Runnable flushed)) {
+    public void asked(Command request) {
+      if (request instanceof Flush(Runnable flushed)) {
         carrier.flush(flushed);
       } else if (request instanceof IsSlow(PeerId peer)) {
         log.add("slow " + carrier.isSlow(peer));
-      } else if (request instanceof Say(PeerId to, String text) && text.startsWith("cancel ")) {
+      } else if (request instanceof Send(PeerId to, String text) && text.startsWith("cancel ")) {
         carrier.cancel(to, text.substring(7));
       } else {
         driver.command(request);
@@ -139,7 +139,7 @@ public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
     }
 
     @Override
-    public void violated(PeerId peer, MalformedException what) {
+    public void violated(PeerId peer, MalformedException cause) {
       log.add("violated " + name(peer));
     }
 
@@ -149,32 +149,33 @@ public final class ChatModule implements ProtocolModule<ChatModule.Ask> {
     }
 
     private void handle(
-        In<Ask, String, String> in, long nowMs, Outbox<String, String, String> out) {
+        In<Command, String, String> in, long nowMs, Outbox<String, String, String> out) {
       switch (in) {
-        case In.Do<Ask, String, String>(Say(PeerId to, String text)) -> out.send(to, text);
-        case In.Do<Ask, String, String>(Ring(long delayMs, String timer)) ->
+        case In.Do<Command, String, String>(Send(PeerId to, String text)) -> out.send(to, text);
+        case In.Do<Command, String, String>(StartTimer(long delayMs, String timer)) ->
             out.after(delayMs, timer);
-        case In.Do<Ask, String, String>(Crash()) ->
-            throw new IllegalStateException("crashed as asked");
-        case In.Do<Ask, String, String>(Bye bye) -> throw new AssertionError("the shell takes it");
-        case In.Received<Ask, String, String>(PeerId from, String text) -> {
+        case In.Do<Command, String, String>(Crash()) ->
+            throw new IllegalStateException("crashed on a local command");
+        case In.Do<Command, String, String>(Flush bye) ->
+            throw new AssertionError("handled by the shell");
+        case In.Received<Command, String, String>(PeerId from, String text) -> {
           if (text.equals("crash")) {
-            throw new IllegalStateException("crashed as asked from afar");
+            throw new IllegalStateException("crashed on a remote message");
           }
           out.emit(name(from) + ": " + text);
         }
-        case In.Fired<Ask, String, String>(String timer) -> out.emit("fired " + timer);
-        case In.PeerUp<Ask, String, String>(PeerId peer, var link) -> {
+        case In.Fired<Command, String, String>(String timer) -> out.emit("fired " + timer);
+        case In.PeerUp<Command, String, String>(PeerId peer, var link) -> {
           out.emit("up " + name(peer));
           out.send(peer, "hello");
         }
-        case In.PeerDown<Ask, String, String>(PeerId peer) -> out.emit("down " + name(peer));
+        case In.PeerDown<Command, String, String>(PeerId peer) -> out.emit("down " + name(peer));
         default -> throw in.unexpected();
       }
     }
   }
 
-  /** The last characters of a PeerId. */
+  /** Returns the last characters of a PeerId. */
   public static String name(PeerId peer) {
     String text = peer.toString();
     return text.substring(text.length() - 4);

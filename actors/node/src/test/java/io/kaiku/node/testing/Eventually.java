@@ -6,20 +6,20 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 
 /**
- * Awaits conditions that other threads bring about.
+ * Polls an assertion that another thread will make true.
  *
- * @param system lends its probe
+ * @param system provides the test probe
  */
 public record Eventually(ActorSystem<?> system) {
 
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration INTERVAL = Duration.ofMillis(10);
 
-  /** Returns as soon as the assertion holds; fails with it when patience ends. */
+  /** Returns as soon as the assertion holds; rethrows its failure after the timeout. */
   public void holds(ThrowingCallable assertion) {
     TestProbe.create(system)
         .awaitAssert(
-            PATIENCE,
+            TIMEOUT,
             INTERVAL,
             () -> {
               try {

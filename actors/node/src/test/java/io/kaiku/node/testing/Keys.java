@@ -9,7 +9,7 @@ public final class Keys {
 
   private Keys() {}
 
-  /** The identity of a small number. */
+  /** Returns the identity that is derived from a number below 65,536. */
   public static Identity of(int number) {
     byte[] seed = new byte[32];
     Arrays.fill(seed, (byte) number);

@@ -23,7 +23,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 /** Real peers in one ActorSystem, over the in-memory transport with real handshakes. */
 public final class Peers implements AutoCloseable {
 
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   public final ActorSystem<Void> system =
       ActorSystem.create(Behaviors.empty(), "peers", PekkoSettings.config());
@@ -31,7 +31,7 @@ public final class Peers implements AutoCloseable {
   private final Config settings;
   private final List<PeerHandle> running = new ArrayList<>();
 
-  /** Peers with settings that differ from the defaults. */
+  /** Creates a fixture whose peers use the given HOCON settings. */
   public Peers(String settings) {
     this.settings = ConfigFactory.parseString(settings);
   }
@@ -41,7 +41,7 @@ public final class Peers implements AutoCloseable {
     return start(identity, "/memory/0", transports, modules);
   }
 
-  /** Starts a peer that listens somewhere, on transports of the caller. */
+  /** Starts a peer that listens on the given address and uses the given transports. */
   public PeerHandle start(
       Identity identity, String listen, TransportFactory on, ProtocolModule<?>... modules) {
     PeerHandle peer = await(starting(identity, listen, on, modules));
@@ -49,7 +49,7 @@ public final class Peers implements AutoCloseable {
     return peer;
   }
 
-  /** Begins to start a peer. */
+  /** Starts a peer without waiting for it. */
   public CompletableFuture<PeerHandle> starting(
       Identity identity, String listen, ProtocolModule<?>... modules) {
     return starting(identity, listen, transports, modules);
@@ -62,7 +62,7 @@ public final class Peers implements AutoCloseable {
     return PeerSupervisor.start(system, peer).toCompletableFuture();
   }
 
-  /** Where a peer can be dialed, with its id. */
+  /** Returns the first listen address of a peer, with its PeerId. */
   public static Multiaddr address(PeerHandle peer) {
     return peer.self().listenAddresses().getFirst().withPeerId(peer.id());
   }
@@ -72,9 +72,9 @@ public final class Peers implements AutoCloseable {
     await(from.swarm().dial(address(to)).toCompletableFuture());
   }
 
-  /** The value of a stage, awaited. */
+  /** Waits for the value of a future. */
   public static <V> V await(CompletableFuture<V> stage) {
-    return stage.orTimeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS).join();
+    return stage.orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).join();
   }
 
   @Override

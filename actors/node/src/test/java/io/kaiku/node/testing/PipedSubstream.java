@@ -14,10 +14,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * One end of two substreams that are plugged into each other, with a window of a few chunks; for
- * tests of units.
- */
+/** One end of an in-memory substream with a window of a few chunks, for unit tests. */
 public final class PipedSubstream implements Substream {
 
   private static final int WINDOW_CHUNKS = 4;
@@ -28,7 +25,7 @@ public final class PipedSubstream implements Substream {
   private final Connection connection;
   private final Direction direction;
   private final CompletableFuture<End> closed = new CompletableFuture<>();
-  private final Lane in = new Lane();
+  private final InboundSide in = new InboundSide();
   private final Outbound out = new Outbound();
   private PipedSubstream peer;
   private final Object lock;
@@ -40,14 +37,14 @@ public final class PipedSubstream implements Substream {
     this.direction = direction;
   }
 
-  /** Two ends: the one of the opener and the one of the other side. */
+  /** The opener's end and the acceptor's end of a substream. */
   public record Pair(PipedSubstream ours, PipedSubstream theirs) {}
 
-  /** Plugs two ends together; {@code near} is the opener's connection. */
-  public static Pair pair(String protocol, Connection near, Connection far) {
+  /** Creates both ends; {@code near} is the opener's connection. */
+  public static Pair pair(String protocol, Connection near, Connection remote) {
     Object lock = new Object();
     PipedSubstream ours = new PipedSubstream(protocol, near, Direction.OUTBOUND, lock);
-    PipedSubstream theirs = new PipedSubstream(protocol, far, Direction.INBOUND, lock);
+    PipedSubstream theirs = new PipedSubstream(protocol, remote, Direction.INBOUND, lock);
     ours.peer = theirs;
     theirs.peer = ours;
     return new Pair(ours, theirs);
@@ -96,7 +93,7 @@ public final class PipedSubstream implements Substream {
     return closed;
   }
 
-  /** How it ended, or null. */
+  /** Returns how the substream ended, or null if it is open. */
   public End ended() {
     return closed.getNow(null);
   }
@@ -115,8 +112,8 @@ public final class PipedSubstream implements Substream {
     }
   }
 
-  /** What arrives here, under demand; credits the other side for what was delivered. */
-  private final class Lane implements Flow.Publisher<Bytes>, Flow.Subscription {
+  /** Delivers inbound chunks on demand, and returns one credit to the sender for each. */
+  private final class InboundSide implements Flow.Publisher<Bytes>, Flow.Subscription {
     private final Deque<Bytes> waiting = new ArrayDeque<>();
     private Flow.Subscriber<? super Bytes> subscriber;
     private long demand;

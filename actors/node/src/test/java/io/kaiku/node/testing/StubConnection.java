@@ -18,23 +18,23 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A connection whose substreams a test hands out itself; for tests of units. */
+/** A connection for unit tests, whose substreams the test supplies. */
 public final class StubConnection implements Connection {
 
-  /** Where links write. */
+  /** The event loop of the connection. */
   public volatile Executor loop = Runnable::run;
 
   private static final AtomicLong IDS = new AtomicLong();
 
-  private final BlockingQueue<Opening> openings = new LinkedBlockingQueue<>();
+  private final BlockingQueue<PendingOpen> pendingOpens = new LinkedBlockingQueue<>();
 
   private final long id = IDS.incrementAndGet();
   private final Facts facts;
   private final CompletableFuture<End> closed = new CompletableFuture<>();
   private SubstreamHandler handler;
 
-  /** An opening that waits for its answer. */
-  public record Opening(List<String> protocols, CompletableFuture<Substream> answer) {}
+  /** A call of {@link #open} that the test has yet to complete. */
+  public record PendingOpen(List<String> protocols, CompletableFuture<Substream> result) {}
 
   /** Creates an open connection. */
   public StubConnection(Identity remote, Direction direction, boolean limited, String address) {
@@ -52,33 +52,33 @@ public final class StubConnection implements Connection {
             limited);
   }
 
-  /** An unlimited inbound connection from 192.0.2.1. */
+  /** Returns an unlimited inbound connection from 192.0.2.1. */
   public static StubConnection from(Identity remote) {
     return new StubConnection(remote, Direction.INBOUND, false, "/ip4/192.0.2.1/tcp/4001");
   }
 
-  /** Opens a substream from the other side; what is returned is the far end. */
+  /** Opens a substream from the remote peer, and returns that peer's end. */
   public PipedSubstream inbound(String protocol) {
     PipedSubstream.Pair pair = PipedSubstream.pair(protocol, this, this);
     handler.opened(pair.theirs());
     return pair.ours();
   }
 
-  /** What was asked of {@link #open} next, awaited; the test answers it. */
-  public Opening nextOpening() throws InterruptedException {
-    Opening next = openings.poll(5, TimeUnit.SECONDS);
+  /** Waits for the next call of {@link #open}. */
+  public PendingOpen nextOpen() throws InterruptedException {
+    PendingOpen next = pendingOpens.poll(5, TimeUnit.SECONDS);
     if (next == null) {
-      throw new AssertionError("nobody opens a substream");
+      throw new AssertionError("no substream was opened");
     }
     return next;
   }
 
-  /** Who answers inbound substreams. */
+  /** Returns the handler of inbound substreams. */
   public SubstreamHandler handler() {
     return handler;
   }
 
-  /** How it was closed, or null. */
+  /** Returns how the connection was closed, or null if it is open. */
   public End ended() {
     return closed.getNow(null);
   }
@@ -95,9 +95,9 @@ public final class StubConnection implements Connection {
 
   @Override
   public CompletionStage<Substream> open(List<String> protocols) {
-    Opening opening = new Opening(protocols, new CompletableFuture<>());
-    openings.add(opening);
-    return opening.answer();
+    PendingOpen pending = new PendingOpen(protocols, new CompletableFuture<>());
+    pendingOpens.add(pending);
+    return pending.result();
   }
 
   @Override
@@ -130,7 +130,7 @@ public final class StubConnection implements Connection {
     return closed.isDone();
   }
 
-  /** How many stages wait until it is closed. */
+  /** Returns the number of callbacks that are registered on {@link #closed}. */
   public int waiting() {
     return closed.getNumberOfDependents();
   }

@@ -16,7 +16,9 @@ import io.kaiku.node.swarm.SwarmState;
 import io.kaiku.swarm.peers.Peerstore;
 import java.util.List;
 
-/** The swarm of a peer without its actors: connections come from the test, dials go nowhere. */
+/**
+ * The swarm of a peer without its actors: the test supplies the connections, and dials never start.
+ */
 public final class TestSwarm {
 
   public final TestTools tools = new TestTools();
@@ -29,7 +31,9 @@ public final class TestSwarm {
     this("");
   }
 
-  /** With settings that differ from the defaults, and modules whose protocols are answered. */
+  /**
+   * Creates a swarm with the given HOCON settings that accepts the protocols of the given modules.
+   */
   public TestSwarm(String settings, ProtocolModule<?>... modules) {
     PeerConfig config = PeerConfig.parse(ConfigFactory.parseString(settings));
     PeerSettings peer =
@@ -47,7 +51,7 @@ public final class TestSwarm {
     admission = state.admission();
   }
 
-  /** Takes a connection in, as a transport would deliver it. */
+  /** Admits an inbound connection, as a transport would. */
   public StubConnection connect(Identity remote) {
     StubConnection connection = StubConnection.from(remote);
     admission.connected(
@@ -55,7 +59,7 @@ public final class TestSwarm {
     return connection;
   }
 
-  /** The context of a module. */
+  /** Returns the context of a module. */
   public ProtocolContext context(String module) {
     return new ProtocolContext(
         module, state.self(), state.swarmFor(module), state.peerstore(), tools.tools());

@@ -14,17 +14,17 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.helpers.NOPLogger;
 
-/** Tools whose clock the test owns and whose counters it reads. */
+/** Runtime services with a manual clock and readable counters. */
 public final class TestTools {
 
-  private record Alarm(long atMs, Runnable task) {}
+  private record Timer(long atMs, Runnable task) {}
 
   private final AtomicLong nanos = new AtomicLong();
   private final Map<String, Long> counts = new ConcurrentHashMap<>();
-  private final List<Alarm> alarms = new CopyOnWriteArrayList<>();
+  private final List<Timer> alarms = new CopyOnWriteArrayList<>();
   private final Tools tools;
 
-  /** Tools at the time 0. */
+  /** Creates services whose clock starts at 0. */
   public TestTools() {
     AnchoredClock clock = new AnchoredClock(0, nanos::get);
     this.tools =
@@ -32,38 +32,37 @@ public final class TestTools {
             clock,
             new SecureRandom(),
             (name, times) -> counts.merge(name, times, Long::sum),
-            this::alarm,
+            this::timer,
             new RateLimitedLog(NOPLogger.NOP_LOGGER, clock),
             Notes.NONE);
   }
 
-  /** The tools. */
   public Tools tools() {
     return tools;
   }
 
-  /** How often something was counted. */
+  /** Returns the value of a counter. */
   public long count(String name) {
     return counts.getOrDefault(name, 0L);
   }
 
-  /** Lets time pass and rings the alarms that are due. */
+  /** Advances the clock and runs the timers that are due. */
   public void advanceMs(long ms) {
     nanos.addAndGet(ms * 1_000_000);
-    List<Alarm> due = new ArrayList<>(alarms);
-    due.removeIf(alarm -> alarm.atMs() > tools.clock().nowMs());
+    List<Timer> due = new ArrayList<>(alarms);
+    due.removeIf(timer -> timer.atMs() > tools.clock().nowMs());
     alarms.removeAll(due);
-    due.forEach(alarm -> alarm.task().run());
+    due.forEach(timer -> timer.task().run());
   }
 
-  /** How many alarms are set. */
+  /** Returns the number of pending timers. */
   public int alarms() {
     return alarms.size();
   }
 
-  private Registration alarm(long delayMs, Runnable task) {
-    Alarm alarm = new Alarm(tools.clock().nowMs() + delayMs, task);
-    alarms.add(alarm);
-    return () -> alarms.remove(alarm);
+  private Registration timer(long delayMs, Runnable task) {
+    Timer timer = new Timer(tools.clock().nowMs() + delayMs, task);
+    alarms.add(timer);
+    return () -> alarms.remove(timer);
   }
 }

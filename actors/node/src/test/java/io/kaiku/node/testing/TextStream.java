@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** The far end of a substream, which speaks texts behind their lengths. */
+/** The test's end of a substream, which reads and writes length-prefixed text. */
 public final class TextStream implements FrameReader.Sink {
 
   private final ConcurrentLinkedQueue<Bytes> toSend = new ConcurrentLinkedQueue<>();
@@ -42,7 +42,7 @@ public final class TextStream implements FrameReader.Sink {
     writer.finish();
   }
 
-  /** The next text, awaited. */
+  /** Waits for the next message, and returns null on timeout. */
   public String next() throws InterruptedException {
     return received.poll(5, TimeUnit.SECONDS);
   }
