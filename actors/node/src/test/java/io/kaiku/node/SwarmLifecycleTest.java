@@ -116,8 +116,8 @@ class SwarmLifecycleTest {
     }
 
     for (CompletableFuture<Connection> dial : dials) {
-      String answer = Peers.await(dial.handle((connection, cause) -> "answered"));
-      assertThat(answer).isEqualTo("answered");
+      String outcome = Peers.await(dial.handle((connection, cause) -> "completed"));
+      assertThat(outcome).isEqualTo("completed");
     }
     for (PeerHandle other : others) {
       eventually.holds(

@@ -266,8 +266,8 @@ class LinkCarrierTest {
     PipedSubstream link = acceptLink(connection);
     new TextStream(link).skip("hello");
     PipedSubstream stale = connection.inbound(ChatModule.ID);
-    new TextStream(stale).send("said once");
-    expect(A + ": said once");
+    new TextStream(stale).send("first state");
+    expect(A + ": first state");
 
     breakLink(link);
 
@@ -275,8 +275,8 @@ class LinkCarrierTest {
     PipedSubstream fresh = connection.inbound(ChatModule.ID);
     openLink(connection);
     expect("up " + A);
-    new TextStream(fresh).send("said again");
-    expect(A + ": said again");
+    new TextStream(fresh).send("resent state");
+    expect(A + ": resent state");
   }
 
   @Test

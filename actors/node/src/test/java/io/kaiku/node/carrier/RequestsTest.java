@@ -33,13 +33,13 @@ class RequestsTest {
   void readsAResponseUntilTheStreamEnds() throws InterruptedException {
     TextStream remote = new TextStream(ask(ONE, THREE_UNTIL_END));
 
-    remote.skip("question", "<end>");
+    remote.skip("request", "<end>");
     remote.send("one");
     remote.send("two");
     assertThat(host.log).isEmpty();
     remote.finish();
 
-    assertThat(host.log).containsExactly("answered: one two");
+    assertThat(host.log).containsExactly("response: one two");
     assertThat(swarm.tools.alarms()).isZero();
   }
 
@@ -47,7 +47,7 @@ class RequestsTest {
   void completesAtTheLastFrameAndResetsAnOpenStreamAtTheDeadline() throws InterruptedException {
     PipedSubstream stream = ask(ONE, ONE);
     new TextStream(stream).send("one");
-    assertThat(host.log).containsExactly("answered: one");
+    assertThat(host.log).containsExactly("response: one");
 
     swarm.tools.advanceMs(5_000);
 
@@ -96,11 +96,11 @@ class RequestsTest {
   @Test
   void respondsAndClosesTheStream() throws InterruptedException {
     Requests<String> requests = serve(1, 10, ONE, ONE);
-    PipedSubstream stream = connection.inbound("/ask");
+    PipedSubstream stream = connection.inbound("/text");
     TextStream client = new TextStream(stream);
     client.send("hi");
     client.finish();
-    assertThat(host.log).containsExactly("asked 1: hi");
+    assertThat(host.log).containsExactly("request 1: hi");
 
     requests.reply(1, "echo");
 
@@ -112,12 +112,12 @@ class RequestsTest {
   @Test
   void openingAStreamCanBeTheRequest() throws InterruptedException {
     Requests<String> requests = serve(2, 10, Frames.NONE, ONE);
-    TextStream client = new TextStream(connection.inbound("/ask"));
-    assertThat(host.log).containsExactly("asked 1: ");
+    TextStream client = new TextStream(connection.inbound("/text"));
+    assertThat(host.log).containsExactly("request 1: ");
     requests.reply(1, "me");
     client.skip("me", "<end>");
 
-    PipedSubstream unexpectedData = connection.inbound("/ask");
+    PipedSubstream unexpectedData = connection.inbound("/text");
     new TextStream(unexpectedData).send("listen!");
     assertThat(unexpectedData.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
@@ -127,13 +127,13 @@ class RequestsTest {
   void resetRequestCountsAgainstTheQuotaUntilItIsHandled() {
     serve(2, 10, Frames.NONE, ONE);
     for (int i = 0; i < 5; i++) {
-      connection.inbound("/ask").reset(ErrorCode.NO_ERROR);
+      connection.inbound("/text").reset(ErrorCode.NO_ERROR);
     }
     assertThat(host.log).hasSize(2);
     assertThat(swarm.tools.count("requests.refused")).isEqualTo(3);
 
     host.unhandled.removeFirst().run();
-    connection.inbound("/ask");
+    connection.inbound("/text");
 
     assertThat(host.log).hasSize(3);
   }
@@ -141,56 +141,56 @@ class RequestsTest {
   @Test
   void enforcesTheQuotaPerPeerAndInTotal() {
     serve(2, 3, ONE, ONE);
-    PipedSubstream first = connection.inbound("/ask");
-    connection.inbound("/ask");
-    assertThat(connection.inbound("/ask").ended().code())
+    PipedSubstream first = connection.inbound("/text");
+    connection.inbound("/text");
+    assertThat(connection.inbound("/text").ended().code())
         .isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
-    PipedSubstream other = swarm.connect(Keys.of(2)).inbound("/ask");
-    PipedSubstream tooMany = swarm.connect(Keys.of(3)).inbound("/ask");
+    PipedSubstream other = swarm.connect(Keys.of(2)).inbound("/text");
+    PipedSubstream tooMany = swarm.connect(Keys.of(3)).inbound("/text");
     assertThat(other.ended()).isNull();
     assertThat(tooMany.ended().code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
 
     first.reset(ErrorCode.NO_ERROR);
 
-    assertThat(connection.inbound("/ask").ended()).isNull();
+    assertThat(connection.inbound("/text").ended()).isNull();
   }
 
   @Test
   void inboundStreamTimesOutWithoutARequestOrAResponse() {
     serve(1, 1, ONE, ONE);
-    PipedSubstream silent = connection.inbound("/ask");
+    PipedSubstream silent = connection.inbound("/text");
     swarm.tools.advanceMs(5_000);
     assertThat(silent.ended()).isNotNull();
 
-    PipedSubstream withoutResponse = connection.inbound("/ask");
+    PipedSubstream withoutResponse = connection.inbound("/text");
     new TextStream(withoutResponse).send("hi");
     host.unhandled.removeFirst().run();
     swarm.tools.advanceMs(5_000);
 
     assertThat(withoutResponse.ended()).isNotNull();
-    assertThat(connection.inbound("/ask").ended()).isNull();
+    assertThat(connection.inbound("/text").ended()).isNull();
   }
 
   @Test
   void persistentStreamServesRequestsOneAtATime() throws InterruptedException {
     Requests<String> requests = servePersistent();
-    PipedSubstream stream = connection.inbound("/ask");
+    PipedSubstream stream = connection.inbound("/text");
     TextStream client = new TextStream(stream);
     client.send("one");
     client.send("two");
-    assertThat(host.log).containsExactly("asked 1: one");
-    requests.reply(1, "answer one");
-    client.skip("answer one");
+    assertThat(host.log).containsExactly("request 1: one");
+    requests.reply(1, "response one");
+    client.skip("response one");
     assertThat(host.log).as("the first request still holds its slot").hasSize(2);
     host.unhandled.forEach(Runnable::run);
-    requests.reply(2, "answer two");
-    client.skip("answer two");
+    requests.reply(2, "response two");
+    client.skip("response two");
     swarm.tools.advanceMs(59_000);
     client.send("three");
     client.finish();
     host.unhandled.getLast().run();
-    requests.reply(3, "answer three");
-    client.skip("answer three", "<end>");
+    requests.reply(3, "response three");
+    client.skip("response three", "<end>");
 
     assertThat(stream.ended().code()).isEqualTo(ErrorCode.NO_ERROR);
     assertThat(swarm.tools.alarms()).isZero();
@@ -199,20 +199,20 @@ class RequestsTest {
   @Test
   void persistentStreamEndsAfterAnEmptyResponseOrWhenIdle() throws InterruptedException {
     Requests<String> requests = servePersistent();
-    PipedSubstream refused = connection.inbound("/ask");
+    PipedSubstream refused = connection.inbound("/text");
     TextStream client = new TextStream(refused);
     client.send("one");
     requests.reply(1, "");
     client.skip("<end>");
-    PipedSubstream silent = connection.inbound("/ask");
+    PipedSubstream silent = connection.inbound("/text");
     new TextStream(silent).send("two");
     host.unhandled.forEach(Runnable::run);
-    requests.reply(2, "answer");
+    requests.reply(2, "response");
 
     swarm.tools.advanceMs(60_000);
 
     assertThat(silent.ended()).isNotNull();
-    assertThat(connection.inbound("/ask").ended()).isNull();
+    assertThat(connection.inbound("/text").ended()).isNull();
   }
 
   private Requests<String> servePersistent() {
@@ -233,7 +233,7 @@ class RequestsTest {
     requests.start(host);
     host.ask(requests, connection.remotePeer());
     requests.stop();
-    PipedSubstream.Pair pair = PipedSubstream.pair("/ask", connection, connection);
+    PipedSubstream.Pair pair = PipedSubstream.pair("/text", connection, connection);
     connection.nextOpen().result().complete(pair.ours());
     return pair.theirs();
   }
@@ -261,7 +261,7 @@ class RequestsTest {
 
       @Override
       public String id() {
-        return "/ask";
+        return "/text";
       }
 
       @Override
@@ -302,7 +302,7 @@ class RequestsTest {
   private final class RecordingHost implements Carrier.Host<String> {
     final List<String> log = new ArrayList<>();
     final List<Runnable> unhandled = new ArrayList<>();
-    private final ProtocolContext context = swarm.context("ask");
+    private final ProtocolContext context = swarm.context("text");
 
     @Override
     public void received(PeerId from, String message, Runnable handled) {
@@ -311,17 +311,17 @@ class RequestsTest {
 
     @Override
     public void asked(PeerId from, long requestId, String request, Runnable handled) {
-      log.add("asked " + requestId + ": " + request);
+      log.add("request " + requestId + ": " + request);
       unhandled.add(handled);
     }
 
     void ask(Requests<String> requests, PeerId peer) {
       var unused =
           requests
-              .ask(peer, "question")
+              .ask(peer, "request")
               .whenComplete(
                   (response, cause) ->
-                      log.add(response != null ? "answered: " + response : "failed: " + cause));
+                      log.add(response != null ? "response: " + response : "failed: " + cause));
     }
 
     @Override

@@ -28,7 +28,7 @@ class ChildrenTest {
           Behaviors.setup(
               actor -> {
                 Children children = new Children(actor, 2);
-                probe.ref().tell("parent begins");
+                probe.ref().tell("parent started");
                 return Behaviors.receive(
                     (unused, step) -> {
                       step.accept(children);
@@ -45,11 +45,11 @@ class ChildrenTest {
   private Behavior<String> echoChild(String name) {
     return Behaviors.setup(
         actor -> {
-          probe.ref().tell(name + " begins");
+          probe.ref().tell(name + " started");
           return Behaviors.receiveMessage(
               word -> {
                 if (word.equals("throw")) {
-                  throw new IllegalStateException("as told");
+                  throw new IllegalStateException("as requested");
                 }
                 probe.ref().tell(name + " " + word);
                 return Behaviors.same();
@@ -74,14 +74,14 @@ class ChildrenTest {
   @Test
   void childrenRestartAloneAndAreLimitedInNumber() {
     tell("a topic / of any näme", "one");
-    expect("parent begins", "a topic / of any näme begins", "a topic / of any näme one");
+    expect("parent started", "a topic / of any näme started", "a topic / of any näme one");
     tell("b", "one");
-    expect("b begins", "b one");
+    expect("b started", "b one");
     tell("c", "one");
     expect("no room: c");
 
     tell("b", "throw");
-    expect("b begins");
+    expect("b started");
     tell("b", "two");
     expect("b two");
     tell("a topic / of any näme", "two");
@@ -90,7 +90,7 @@ class ChildrenTest {
     parent.tell(children -> children.retire("b", "goodbye"));
     expect("b goodbye");
     tell("c", "one");
-    expect("c begins", "c one");
+    expect("c started", "c one");
   }
 
   @Test
@@ -101,7 +101,9 @@ class ChildrenTest {
         new Carrier<>() {
           @Override
           public CompletionStage<Exchange> ask(PeerId to, Exchange request) {
-            probe.ref().tell("asked " + (to.equals(neighbour) ? "the neighbour" : "another"));
+            probe
+                .ref()
+                .tell("request to " + (to.equals(neighbour) ? "the neighbour" : "another peer"));
             return CompletableFuture.completedFuture(new Exchange.These(List.of()));
           }
 
@@ -120,7 +122,7 @@ class ChildrenTest {
           @Override
           public void stop() {}
         };
-    expect("parent begins");
+    expect("parent started");
     parent.tell(
         children ->
             children
@@ -139,6 +141,6 @@ class ChildrenTest {
                 .orElseThrow()
                 .tell(new Count()));
 
-    expect("asked the neighbour", "counted 2");
+    expect("request to the neighbour", "counted 2");
   }
 }
