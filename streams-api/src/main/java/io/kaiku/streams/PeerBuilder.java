@@ -279,7 +279,13 @@ public final class PeerBuilder {
     return set("kaiku.dht.mode", "auto");
   }
 
-  /** Enables the DHT in server mode if the argument is true, and in client mode if it is false. */
+  /**
+   * Enables the DHT in server mode if the argument is true, and in client mode if it is false.
+   *
+   * @deprecated {@code dht(false)} does not disable the DHT. Use {@link #dhtServer()} or {@link
+   *     #dhtClient()}.
+   */
+  @Deprecated
   public PeerBuilder dht(boolean server) {
     return server ? dhtServer() : dhtClient();
   }
@@ -346,6 +352,7 @@ public final class PeerBuilder {
   public PeerBuilder protocol(ProtocolModule<?> module) {
     String name = module.name();
     PeerProtocols.checkCustomName(name);
+    PeerProtocols.checkCustomName(module.actorPath().split("/", 2)[0]);
     if (customProtocols.putIfAbsent(name, module) != null) {
       throw new KaikuException.Misconfigured(
           "protocol", "a module named " + name + " was already added", "use another name");

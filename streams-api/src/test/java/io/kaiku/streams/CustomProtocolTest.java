@@ -76,6 +76,29 @@ class CustomProtocolTest {
         .hasMessageContaining("the modules ping and uppercase both serve /ipfs/ping/1.0.0");
   }
 
+  @Test
+  void conflictingActorPathsAreRejected() {
+    assertThatThrownBy(() -> builder().protocol(withActorPath("relay/mine")))
+        .hasMessageContaining("relay is reserved");
+
+    PeerBuilder builder =
+        builder()
+            .protocol(new UppercaseModule("group", "/other"))
+            .protocol(withActorPath("group/mine"));
+    assertThatThrownBy(builder::startBlocking)
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("group is already in use");
+  }
+
+  private static UppercaseModule withActorPath(String path) {
+    return new UppercaseModule("uppercase", ID) {
+      @Override
+      public String actorPath() {
+        return path;
+      }
+    };
+  }
+
   private static PeerBuilder builder() {
     return Peer.builder().listen("127.0.0.1:0");
   }
@@ -101,7 +124,7 @@ class CustomProtocolTest {
     }
   }
 
-  private static final class UppercaseModule extends MachineModule<Convert, String, Void, String> {
+  private static class UppercaseModule extends MachineModule<Convert, String, Void, String> {
     final CompletableFuture<String> response = new CompletableFuture<>();
 
     UppercaseModule(String name, String protocolId) {

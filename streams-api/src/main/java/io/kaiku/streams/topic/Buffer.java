@@ -57,6 +57,7 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
    * quarter of it. When that is full too, the newest events are dropped and reported as missed.
    * Publishers are never slowed down.
    */
+  @SuppressWarnings("deprecation") // Only the name of the constant is deprecated.
   public static Buffer spilling() {
     return of(Overflow.BACKPRESSURE);
   }

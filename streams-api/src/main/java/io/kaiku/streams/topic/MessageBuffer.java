@@ -41,6 +41,7 @@ final class MessageBuffer {
    * Adds a message or records it as missed. Returns false if the policy is {@code FAIL} and the
    * buffer is full.
    */
+  @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
   boolean offer(TopicMessage message) {
     long size = sizeOf(message);
     if (fits(size)) {

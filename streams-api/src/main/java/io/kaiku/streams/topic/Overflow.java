@@ -6,9 +6,12 @@ package io.kaiku.streams.topic;
  */
 public enum Overflow {
   /**
-   * Spills to a bounded area in memory and then drops the newest events, as described at {@link
-   * Buffer#spilling()}.
+   * Spills to a bounded area in memory, and then drops the newest events.
+   *
+   * @deprecated Despite its name, this policy does not slow down publishers and can drop events.
+   *     Use {@link Buffer#spilling()}, which behaves the same.
    */
+  @Deprecated
   BACKPRESSURE,
   /** Drops the oldest buffered events to make room. */
   DROP_OLDEST,

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** One subscriber stops reading, while others continue. */
+@SuppressWarnings("deprecation") // Covers every overflow policy, including BACKPRESSURE.
 class SlowSubscriberTest {
   private static final int EVENTS = 500;
   private static final int BUFFER = 50;

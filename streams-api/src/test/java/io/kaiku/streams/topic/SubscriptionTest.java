@@ -131,8 +131,7 @@ class SubscriptionTest {
   @Test
   void spillingUsesAtMostItsShareAndReleasesIt() {
     ManualSubscriber slow = new ManualSubscriber(0);
-    Subscription subscription =
-        subscribe(new Buffer(Overflow.BACKPRESSURE, 2, 10_000, false), slow);
+    Subscription subscription = subscribe(Buffer.spilling().withEvents(2).withBytes(10_000), slow);
     deliver(0, 20);
     run();
     int inShare = 2_000 / (Buffer.EVENT_BYTES + 2);

@@ -88,14 +88,16 @@ public final class PeerRuntime {
    */
   public static <T> CompletionStage<T> start(Options options, Function<PeerRuntime, T> facade) {
     SharedRuntime shared = SharedRuntime.acquire(options.system, options.config);
-    PeerSettings settings =
-        new PeerSettings(
-            options.identity,
-            options.node,
-            shared.transports(),
-            options.protocols.all(),
-            options.dialPolicy);
-    return PeerSupervisor.start(shared.system(), settings)
+    return CompletableFuture.completedFuture(shared.transports())
+        .thenApply(
+            transports ->
+                new PeerSettings(
+                    options.identity,
+                    options.node,
+                    transports,
+                    options.protocols.all(),
+                    options.dialPolicy))
+        .thenCompose(settings -> PeerSupervisor.start(shared.system(), settings))
         .thenApply(handle -> facade.apply(new PeerRuntime(shared, handle, options)))
         .exceptionallyCompose(
             failure ->
