@@ -169,7 +169,7 @@ class DataDirectoryRestartTest {
     try (Peer peer = peer(0).listen().startBlocking()) {
       assertThatThrownBy(() -> peer(0).listen().startBlocking())
           .isInstanceOf(KaikuException.Misconfigured.class)
-          .hasMessageContaining("another peer uses it; give each peer a folder of its own");
+          .hasMessageContaining("another peer uses it; give each peer its own directory");
       assertThat(peer.id()).isNotNull();
     }
     Path file = directory.resolve("file");

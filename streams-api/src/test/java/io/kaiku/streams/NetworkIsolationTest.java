@@ -41,9 +41,12 @@ class NetworkIsolationTest {
       assertThatThrownBy(() -> Poll.done(staging.connect(address)))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class)
-          .hasMessageContaining("the peer there is of network production, this one of staging")
+          .hasMessageContaining(
+              "the remote peer belongs to network production, but this peer belongs to staging")
           .hasMessageContaining("; check the seeds and the network name");
-      logged.awaitLine(staging.id().toString(), "of network staging, this one of production");
+      logged.awaitLine(
+          staging.id().toString(),
+          "belongs to network staging, but this peer belongs to production");
       assertThat(Poll.done(production.peers())).noneMatch(RemotePeer::connected);
     }
   }
@@ -57,10 +60,11 @@ class NetworkIsolationTest {
                 .network("staging")
                 .seeds(production.addresses().getFirst().toString())
                 .startBlocking()) {
-      logged.awaitLine("seed " + production.addresses().getFirst(), "of network production");
+      logged.awaitLine(
+          "seed " + production.addresses().getFirst(), "belongs to network production");
       assertThatThrownBy(() -> Poll.done(staging.seeded()))
           .cause()
-          .hasMessageContaining("of network production, this one of staging");
+          .hasMessageContaining("belongs to network production, but this peer belongs to staging");
     }
   }
 

@@ -43,13 +43,14 @@ class PrivateBusTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void peerWithoutTheNetworkKeyLearnsNothing(boolean hasAnotherKey) throws IOException {
-    Path ours = directory.resolve("ours");
-    Path another = directory.resolve("another");
-    Keys.createNetworkKey(ours);
-    Keys.createNetworkKey(another);
-    try (Peer one = peer().networkKeyFile(ours).startBlocking();
-        Peer two = peer().networkKeyFile(ours).startBlocking();
-        Peer outsider = (hasAnotherKey ? peer().networkKeyFile(another) : peer()).startBlocking()) {
+    Path networkKey = directory.resolve("ours");
+    Path otherKey = directory.resolve("another");
+    Keys.createNetworkKey(networkKey);
+    Keys.createNetworkKey(otherKey);
+    try (Peer one = peer().networkKeyFile(networkKey).startBlocking();
+        Peer two = peer().networkKeyFile(networkKey).startBlocking();
+        Peer outsider =
+            (hasAnotherKey ? peer().networkKeyFile(otherKey) : peer()).startBlocking()) {
       assertDelivers(one, two);
       assertThatThrownBy(() -> Poll.done(outsider.connect(one.addresses().getFirst())))
           .cause()

@@ -35,6 +35,9 @@ import org.junit.jupiter.params.provider.ValueSource;
  * are in flight.
  */
 class ActorCrashTest {
+  /** The echo substream never ends, so closing its server must not wait for it. */
+  private static final String NO_FLUSH = "kaiku.node.shutdown.flush = 100ms";
+
   private ActorSystem<Void> system;
   private EventBus alice;
   private EventBus bob;
@@ -44,7 +47,7 @@ class ActorCrashTest {
   void start() {
     system = ActorSystem.create(Behaviors.empty(), "restart");
     alice = TestBuses.start(system, "eu", "");
-    bob = TestBuses.start(system, "us", "", TestBuses.hostAndPort(alice));
+    bob = TestBuses.start(system, "us", NO_FLUSH, TestBuses.hostAndPort(alice));
     carol =
         TestBuses.start(system, "ap", "", TestBuses.hostAndPort(alice), TestBuses.hostAndPort(bob));
   }

@@ -72,7 +72,7 @@ class ValidatedTopicTest {
     long results = 0;
     for (String event : FITTING.reversed()) {
       validations.get(event).complete(Verdict.ACCEPT);
-      counters.awaitIncrements("in.do.Judge", ++results);
+      counters.awaitIncrements("in.do.CompleteValidation", ++results);
     }
   }
 

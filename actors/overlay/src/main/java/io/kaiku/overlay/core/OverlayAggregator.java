@@ -99,8 +99,8 @@ public final class OverlayAggregator {
       this.member = member;
     }
 
-    boolean isSameRun(Member now) {
-      return Objects.equals(member.startedMs(), now.startedMs());
+    boolean isSameRun(Member current) {
+      return Objects.equals(member.startedMs(), current.startedMs());
     }
 
     boolean shouldHaveReceived(Trace event) {
@@ -245,7 +245,7 @@ public final class OverlayAggregator {
         reportTimes());
   }
 
-  /** Returns when each reporting member took its newest status, by its own clock, by PeerId. */
+  /** Returns when each reporting member created its latest report, by its own clock. */
   private Map<String, Long> reportTimes() {
     Map<String, Long> times = new HashMap<>();
     reporters.forEach((id, reporter) -> times.put(id, reporter.reportedMs));
@@ -253,13 +253,13 @@ public final class OverlayAggregator {
   }
 
   /** Counts the events that a member has handled and missed since its previous report. */
-  private void countDelta(Member before, Member now, long nowMs) {
+  private void countDelta(Member before, Member current, long nowMs) {
     Map<String, Membership> old = new HashMap<>();
     before.topics().forEach(topic -> old.put(topic.name(), topic));
     boolean complete = before.topics().size() < MemberStatus.MAX_TOPICS;
     long events = 0;
     long missed = 0;
-    for (Membership topic : now.topics()) {
+    for (Membership topic : current.topics()) {
       Membership last = old.get(topic.name());
       if (last != null || complete) {
         long previousEvents = last == null ? 0 : last.published() + last.received();
@@ -267,7 +267,7 @@ public final class OverlayAggregator {
         events += Math.max(0, topic.published() + topic.received() - previousEvents);
         missed += lost;
         if (lost > 0) {
-          activity.missed(nowMs, now.id(), name(now.id()), topic.name(), lost);
+          activity.missed(nowMs, current.id(), name(current.id()), topic.name(), lost);
         }
       }
     }
@@ -425,12 +425,12 @@ public final class OverlayAggregator {
    * previous one. Peers that joined or left have their own notes.
    */
   private void logConnectionChanges(List<Member> peers, long nowMs) {
-    Map<String, Boolean> now = new HashMap<>();
-    peers.forEach(peer -> now.put(peer.id(), peer.reports()));
+    Map<String, Boolean> current = new HashMap<>();
+    peers.forEach(peer -> current.put(peer.id(), peer.reports()));
     Set<PeerPair> pairs = new LinkedHashSet<>();
     for (Member peer : peers) {
       for (Link link : peer.connections()) {
-        if (now.containsKey(link.peer())) {
+        if (current.containsKey(link.peer())) {
           pairs.add(PeerPair.of(peer.id(), link.peer()));
         }
       }
@@ -449,7 +449,7 @@ public final class OverlayAggregator {
         activity.add(nowMs, pair.one, "disconnected", text);
       }
     }
-    previousPeers = now;
+    previousPeers = current;
     previousPairs = pairs;
   }
 

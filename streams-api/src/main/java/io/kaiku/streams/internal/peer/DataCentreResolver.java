@@ -95,10 +95,10 @@ public final class DataCentreResolver {
    */
   Map<String, Boolean> remoteDataCentres() {
     Map<String, Boolean> peers = new HashMap<>();
-    for (PeerMetadata card : directory.allMetadata()) {
-      String label = card.dataCentre();
+    for (PeerMetadata metadata : directory.allMetadata()) {
+      String label = metadata.dataCentre();
       if (!label.isEmpty() && !label.equals(localDataCentre) && !peers.getOrDefault(label, false)) {
-        peers.put(label, peer.swarm().peer(card.peerId()).isPresent());
+        peers.put(label, peer.swarm().peer(metadata.peerId()).isPresent());
       }
     }
     return peers;
