@@ -61,7 +61,7 @@ class UsageTest {
   }
 
   @ParameterizedTest
-  @MethodSource("mistakes")
+  @MethodSource("invalidInputs")
   void invalidInputIsReportedWithARemedy(int exitCode, String message, String[] arguments) {
     var command = KaikuProcess.runWith("an event\n", arguments);
 

@@ -33,6 +33,8 @@ public final class DeprecatedNames {
           Map.entry("io.kaiku.peers.mdns", "io.kaiku.discovery.mdns"),
           Map.entry("io.kaiku.peers.rendezvous", "io.kaiku.discovery.rendezvous"),
           Map.entry("io.kaiku.reach", "io.kaiku.nat"),
+          Map.entry("io.kaiku.streams.flow", "io.kaiku.streams.internal.flow"),
+          Map.entry("io.kaiku.streams.overlay", "io.kaiku.overlay"),
           Map.entry("io.kaiku.traversal", "io.kaiku.nat"),
           Map.entry("io.kaiku.traversal.address", "io.kaiku.nat.address"),
           Map.entry("io.kaiku.traversal.autonat", "io.kaiku.nat.autonat"),
