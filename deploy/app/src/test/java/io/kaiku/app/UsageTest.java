@@ -110,7 +110,7 @@ class UsageTest {
     assertThat(shared.exitCode()).isEqualTo(3);
     assertThat(shared.stderr()).contains("chmod 600 " + key).contains("(--key)");
     assertThat(broken.exitCode()).isEqualTo(3);
-    assertThat(broken.stderr()).contains(key + " holds no key that can be read");
+    assertThat(broken.stderr()).contains(key + " holds no valid key");
   }
 
   @Test

@@ -10,13 +10,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /**
- * Takes the screenshots of the web console in {@code docs/images}, from a real demo in which a peer
- * was killed and restarted. It runs only on request: {@code mvn verify -pl deploy/app -am
+ * Takes the screenshots of the web console in {@code deploy/docs/images}, from a real demo in which
+ * a peer was killed and restarted. It runs only on request: {@code mvn verify -pl deploy/app -am
  * -Dtest=Screenshots -Dscreenshots -Dsurefire.failIfNoSpecifiedTests=false}.
  */
 @EnabledIfSystemProperty(named = "screenshots", matches = ".*")
 class Screenshots {
-  private static final Path DIRECTORY = Path.of("docs/images");
+  private static final Path DIRECTORY = Path.of("../docs/images");
 
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // includes starting and restarting JVMs
@@ -37,7 +37,7 @@ class Screenshots {
             "atMs > " + (System.currentTimeMillis() + 2_000)); // the page redraws every second
         var screenshot = console.browser.call("Page.captureScreenshot", Map.of("format", "png"));
         Files.write(
-            DIRECTORY.resolve("page-" + scheme + ".png"),
+            DIRECTORY.resolve("console-" + scheme + ".png"),
             Base64.getDecoder().decode(screenshot.path("data").asText()));
       }
     }
