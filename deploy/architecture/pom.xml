@@ -117,7 +117,7 @@
         <artifactId>forbiddenapis</artifactId>
         <configuration>
           <excludes combine.children="append">
-            <exclude>**/NodeThatSerialises.class</exclude>
+            <exclude>**/NodeUsingSerialisation.class</exclude>
           </excludes>
         </configuration>
       </plugin>

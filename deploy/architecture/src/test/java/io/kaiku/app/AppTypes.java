@@ -1,6 +1,6 @@
 package io.kaiku.app;
 
-/** Trespasses on purpose: nothing by itself, others trespass on it. */
+/** The target of a forbidden dependency. */
 public class AppTypes {
   final int answer = 42;
 }

@@ -1,6 +1,6 @@
 package io.kaiku.identify.actor;
 
-/** Trespasses on purpose: nothing by itself, its core trespasses on it. */
+/** The target of a forbidden dependency. */
 public class IdentifyActor {
   final int answer = 42;
 }

@@ -1,6 +1,6 @@
 package io.kaiku.identify.core;
 
-/** Trespasses on purpose: nothing by itself, others trespass on it. */
+/** The target of a forbidden dependency. */
 public class IdentifyTypes {
   final int answer = 42;
 }

@@ -2,8 +2,8 @@ package io.kaiku.identify.core;
 
 import io.kaiku.identify.actor.IdentifyActor;
 
-/** Trespasses on purpose: a core that knows its actor. */
-class CoreThatKnowsItsActor {
+/** Violates a rule on purpose: a core that uses its actor. */
+class CoreUsingActor {
   IdentifyActor actor(IdentifyActor actor) {
     return actor;
   }

@@ -2,8 +2,8 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.identify.core.IdentifyTypes;
 
-/** Trespasses on purpose: a protocol that knows another protocol. */
-class ActorThatKnowsIdentify {
+/** Violates a rule on purpose: a protocol that uses another protocol. */
+class GossipsubUsingIdentify {
   IdentifyTypes types(IdentifyTypes types) {
     return types;
   }

@@ -2,8 +2,8 @@ package io.kaiku.kernel;
 
 import org.slf4j.Logger;
 
-/** Trespasses on purpose: pure code with a logger. */
-class KernelThatLogs {
+/** Violates a rule on purpose: pure code with a logger. */
+class KernelUsingLogger {
   Logger log(Logger log) {
     return log;
   }

@@ -2,8 +2,8 @@ package io.kaiku.examples;
 
 import io.kaiku.app.AppTypes;
 
-/** Trespasses on purpose: a module that depends on the app. */
-class ExampleThatKnowsApp {
+/** Violates a rule on purpose: a module that depends on the app. */
+class ExampleUsingApp {
   AppTypes types(AppTypes types) {
     return types;
   }

@@ -2,8 +2,8 @@ package io.kaiku.node;
 
 import org.apache.pekko.util.ClassLoaderObjectInputStream;
 
-/** Trespasses on purpose: Java serialisation. */
-class NodeThatSerialises {
+/** Violates a rule on purpose: Java serialisation. */
+class NodeUsingSerialisation {
   Object read(ClassLoaderObjectInputStream in) {
     return in;
   }

@@ -1,0 +1,216 @@
+package io.kaiku.architecture;
+
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.Dependency;
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.library.dependencies.SliceRule;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+
+/** The allowed dependencies between Kaiku's modules, its packages and third-party libraries. */
+final class ArchitectureRules {
+  private static final String[] PURE = {
+    "io.kaiku.kernel..",
+    "io.kaiku.simkit..",
+    "io.kaiku.wire..",
+    "io.kaiku.swarm..",
+    "io.kaiku.reach..",
+    "io.kaiku..core..",
+  };
+
+  private static final String[] MAY_USE_PEKKO = {
+    "io.kaiku.node..",
+    "io.kaiku..actor..",
+    "io.kaiku.nat",
+    "io.kaiku.streams..",
+    "io.kaiku.app..",
+    "io.kaiku.lab..",
+    "io.kaiku.examples..",
+  };
+
+  /** The baseline of the transport benchmarks, which is written on plain Netty. */
+  private static final String NETTY_BASELINE = "io.kaiku.lab.bench.floor..";
+
+  /**
+   * References that close a package cycle, and that released signatures require. Do not add to
+   * them.
+   */
+  static final Set<String> RELEASED_BACK_REFERENCES = Set.of();
+
+  private ArchitectureRules() {}
+
+  /** Maps packages below {@code io.kaiku} to the others that they may use. */
+  static Map<String, List<String>> allowedDependencies() {
+    Map<String, List<String>> allowed = new LinkedHashMap<>();
+    allowed.put("kernel", List.of());
+    allowed.put("simkit", List.of("kernel"));
+    allowed.put("wire", List.of("kernel"));
+    allowed.put("swarm", List.of("kernel"));
+    allowed.put("netty", List.of("wire", "kernel"));
+    allowed.put("node", List.of("netty", "wire", "swarm", "kernel"));
+    for (String protocol : List.of("identify", "kademlia", "gossipsub", "discovery")) {
+      allowed.put(protocol, List.of("node", "swarm", "kernel"));
+    }
+    for (String protocol : List.of("pex", "mdns", "rendezvous")) {
+      allowed.put("discovery." + protocol, List.of("discovery.core", "node", "swarm", "kernel"));
+    }
+    // The package reach holds the released API types of the module nat.
+    allowed.put("reach", List.of("kernel"));
+    allowed.put("nat", List.of("reach", "node", "swarm", "kernel"));
+    allowed.put(
+        "streams",
+        List.of("identify", "kademlia", "gossipsub", "discovery", "nat", "reach", "node", "swarm", "kernel"));
+    allowed.put("app", List.of("streams", "reach", "kernel"));
+    allowed.put(
+        "lab",
+        List.of("app", "streams", "identify", "kademlia", "gossipsub", "node", "wire", "simkit", "kernel"));
+    allowed.put("examples", List.of("streams", "kernel"));
+    return allowed;
+  }
+
+  /** Returns every rule by the name under which it is reported. */
+  static Map<String, ArchRule> rules() {
+    Map<String, ArchRule> rules = new LinkedHashMap<>();
+    allowedDependencies()
+        .forEach((from, to) -> rules.put("dependencies of " + from, dependsOnlyOn(from, to)));
+    rules.put("every class belongs to a module", everyClassBelongsToAModule());
+    rules.put("no package cycles", noPackageCycles());
+    rules.put("pure code uses only pure code", pureCodeUsesOnlyPureCode());
+rules.put("pure code uses only listed libraries", pureCodeUsesOnlyListedLibraries());
+    rules.put("pure code uses no futures", pureCodeUsesNoFutures());
+    rules.put("only transports use Netty channels", onlyTransportsUseChannels());
+    rules.put("protocols and the API use no Netty types", onlyLowerLayersUseNetty());
+    rules.put("only actors and the layers above use Pekko", onlyActorsUsePekko());
+    rules.put("no Java serialisation", noJavaSerialisation());
+    return rules;
+  }
+
+  /** Formats a dependency as in {@link #RELEASED_BACK_REFERENCES}. */
+  static String describe(Dependency dependency) {
+    return topLevelName(dependency.getOriginClass()) + " -> " + topLevelName(dependency.getTargetClass());
+  }
+
+  private static String topLevelName(JavaClass type) {
+    return type.getBaseComponentType().getName().replaceAll("^io\\.kaiku\\.|\\$.*", "");
+  }
+
+  private static String[] packages(Stream<String> names) {
+    return names.map(name -> "io.kaiku." + name + "..").toArray(String[]::new);
+  }
+
+  private static ArchRule dependsOnlyOn(String module, List<String> dependencies) {
+    String[] allowed = packages(Stream.concat(Stream.of(module), dependencies.stream()));
+    return classes()
+        .that()
+        .resideInAPackage("io.kaiku." + module + "..")
+        .should()
+        .onlyDependOnClassesThat(
+            resideOutsideOfPackage("io.kaiku..").or(resideInAnyPackage(allowed)))
+        .allowEmptyShould(true);
+  }
+
+  private static ArchRule everyClassBelongsToAModule() {
+    return classes().should().resideInAnyPackage(packages(allowedDependencies().keySet().stream()));
+  }
+
+  private static ArchRule noPackageCycles() {
+    SliceRule rule = slices().matching("io.kaiku.(**)").should().beFreeOfCycles();
+    for (String reference : RELEASED_BACK_REFERENCES) {
+      String[] ends = reference.split(" -> ");
+      rule = rule.ignoreDependency(declaredIn(ends[0]), declaredIn(ends[1]));
+    }
+    return rule;
+  }
+
+  private static DescribedPredicate<JavaClass> declaredIn(String name) {
+    return DescribedPredicate.describe(name, type -> topLevelName(type).equals(name));
+  }
+
+  private static ArchRule pureCodeUsesOnlyPureCode() {
+    return classes().that().resideInAnyPackage(PURE).should()
+        .onlyDependOnClassesThat(resideOutsideOfPackage("io.kaiku..").or(resideInAnyPackage(PURE)).or(resideInAnyPackage("io.kaiku..proto")))
+        .allowEmptyShould(true);
+  }
+
+  private static ArchRule pureCodeUsesOnlyListedLibraries() {
+    return classes().that().resideInAnyPackage(PURE).should().onlyDependOnClassesThat()
+        .resideInAnyPackage("java..", "javax.crypto..", "org.jspecify.annotations..", "com.google.protobuf..", "org.bouncycastle..", "io.netty.buffer..", "io.netty.util..", "io.kaiku..")
+        .allowEmptyShould(true);
+  }
+
+  /** Exempts the transport interfaces, which are asynchronous by nature. */
+  private static ArchRule pureCodeUsesNoFutures() {
+    return noClasses()
+        .that()
+        .resideInAnyPackage(PURE)
+        .and()
+        .resideOutsideOfPackage("io.kaiku.kernel.net..")
+        .should()
+        .dependOnClassesThat()
+        .areAssignableTo(Future.class)
+        .orShould()
+        .dependOnClassesThat()
+        .areAssignableTo(CompletionStage.class)
+        .orShould()
+        .dependOnClassesThat()
+        .areAssignableTo(Executor.class)
+        .allowEmptyShould(true);
+  }
+
+  private static ArchRule onlyTransportsUseChannels() {
+    return noClasses()
+        .that()
+        .resideOutsideOfPackages("io.kaiku.netty..", NETTY_BASELINE)
+        .should()
+        .dependOnClassesThat()
+        .resideInAnyPackage(
+            "io.netty.channel..",
+            "io.netty.bootstrap..",
+            "io.netty.handler..",
+            "io.netty.resolver..")
+        .allowEmptyShould(true);
+  }
+
+  private static ArchRule onlyLowerLayersUseNetty() {
+    return noClasses()
+        .that()
+        .resideOutsideOfPackages("io.kaiku.wire..", "io.kaiku.netty..", "io.kaiku.node..", NETTY_BASELINE)
+        .should()
+        .dependOnClassesThat()
+        .resideInAPackage("io.netty..")
+        .allowEmptyShould(true);
+  }
+
+  private static ArchRule onlyActorsUsePekko() {
+    return noClasses()
+        .that()
+        .resideOutsideOfPackages(MAY_USE_PEKKO)
+        .should()
+        .dependOnClassesThat()
+        .resideInAPackage("org.apache.pekko..")
+        .allowEmptyShould(true);
+  }
+
+  private static ArchRule noJavaSerialisation() {
+    return noClasses()
+        .should()
+        .dependOnClassesThat()
+        .areAssignableTo("java.io.ObjectInputStream")
+        .orShould()
+        .dependOnClassesThat()
+        .areAssignableTo("java.io.ObjectOutputStream");
+  }
+}
