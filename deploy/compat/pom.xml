@@ -16,7 +16,7 @@
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-app</artifactId>
+      <artifactId>kaiku-lab</artifactId>
       <version>${project.version}</version>
     </dependency>
     <!-- Optional for users, but part of the API. -->

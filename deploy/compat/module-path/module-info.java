@@ -8,6 +8,7 @@ module sample {
   requires io.kaiku.nat;
   requires io.kaiku.netty;
   requires io.kaiku.node;
+  requires io.kaiku.overlay;
   requires io.kaiku.simkit;
   requires io.kaiku.streams;
   requires io.kaiku.swarm;

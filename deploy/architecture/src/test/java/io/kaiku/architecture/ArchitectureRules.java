@@ -34,7 +34,6 @@ final class ArchitectureRules {
   private static final String[] MAY_USE_PEKKO = {
     "io.kaiku.node..",
     "io.kaiku..actor..",
-    "io.kaiku.nat",
     "io.kaiku.streams..",
     "io.kaiku.app..",
     "io.kaiku.lab..",
@@ -52,7 +51,7 @@ final class ArchitectureRules {
 
   private ArchitectureRules() {}
 
-  /** Maps packages below {@code io.kaiku} to the others that they may use. */
+  /** Maps packages below {@code io.kaiku} to the others that they may use. The longest match applies. */
   static Map<String, List<String>> allowedDependencies() {
     Map<String, List<String>> allowed = new LinkedHashMap<>();
     allowed.put("kernel", List.of());
@@ -70,10 +69,15 @@ final class ArchitectureRules {
     // The package reach holds the released API types of the module nat.
     allowed.put("reach", List.of("kernel"));
     allowed.put("nat", List.of("reach", "node", "swarm", "kernel"));
+for (String protocol : List.of("relay", "dcutr", "autonat", "address", "portmap")) {
+allowed.put("nat." + protocol, List.of("nat.proto", "nat.udp", "reach", "node", "swarm", "kernel"));
+}
+allowed.put("overlay", List.of("gossipsub", "node", "swarm", "kernel"));
     allowed.put(
         "streams",
-        List.of("identify", "kademlia", "gossipsub", "discovery", "nat", "reach", "node", "swarm", "kernel"));
+        List.of("identify", "kademlia", "gossipsub", "discovery", "nat", "overlay", "reach", "node", "swarm", "kernel"));
     allowed.put("app", List.of("streams", "reach", "kernel"));
+allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(
         "lab",
         List.of("app", "streams", "identify", "kademlia", "gossipsub", "node", "wire", "simkit", "kernel"));
@@ -113,9 +117,11 @@ rules.put("pure code uses only listed libraries", pureCodeUsesOnlyListedLibrarie
 
   private static ArchRule dependsOnlyOn(String module, List<String> dependencies) {
     String[] allowed = packages(Stream.concat(Stream.of(module), dependencies.stream()));
+    String[] withOwnRule = packages(allowedDependencies().keySet().stream().filter(name -> name.startsWith(module + ".")));
     return classes()
         .that()
         .resideInAPackage("io.kaiku." + module + "..")
+        .and().resideOutsideOfPackages(withOwnRule)
         .should()
         .onlyDependOnClassesThat(
             resideOutsideOfPackage("io.kaiku..").or(resideInAnyPackage(allowed)))

@@ -66,7 +66,7 @@ class ReleasedFilesTest {
   void aPeerRejoinsItsPrivateNetworkWithoutASeed(Release release) throws IOException {
     Map<String, String> ids = copyFiles(release);
 
-    try (Peer peer = member().dataFolder(files.resolve("data")).dht(true).startBlocking()) {
+    try (Peer peer = member().dataFolder(files.resolve("data")).dhtServer().startBlocking()) {
       assertThat(peer.id()).hasToString(ids.get("data/key"));
       try (Peer other =
               member()

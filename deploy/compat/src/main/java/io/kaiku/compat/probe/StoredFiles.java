@@ -45,6 +45,7 @@ public final class StoredFiles {
   }
 
   /** Runs two members of a private network, and returns the id of the one with a data directory. */
+  @SuppressWarnings("deprecation") // it also runs on releases that lack dhtServer()
   private static String writePrivateNetwork(Path directory) throws IOException {
     Path networkKey = directory.resolve("network.key");
     Path members = directory.resolve("members");
