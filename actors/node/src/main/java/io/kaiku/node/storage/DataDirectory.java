@@ -10,7 +10,9 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -99,12 +101,20 @@ public final class DataDirectory implements Notes.Book {
               .adoptFileStore(fileStore)
               .backgroundExceptionHandler((thread, failure) -> logUnlessCorrupt(failure))
               .open();
+      Set<String> layout = new HashSet<>(opened.getLayoutMap().keySet());
       for (String module : opened.getMapNames()) {
         MVMap<byte[], byte[]> map = map(opened, module);
         if (!module.equals(map.getName())) {
           throw new IllegalStateException(module + " refers to the map of " + map.getName());
         }
         map.forEach((key, value) -> {});
+        layout.remove(rootKey(map));
+      }
+      // MVStore accepts a damaged key in its layout, and then loses every write to the affected map.
+      layout.removeAll(Set.of("meta.id", rootKey(opened.getMetaMap())));
+      layout.removeIf(key -> key.matches("chunk\\.\\p{XDigit}+"));
+      if (!layout.isEmpty()) {
+        throw new IllegalStateException("the layout has " + layout.size() + " invalid keys");
       }
       return opened;
     } catch (RuntimeException | AssertionError | OutOfMemoryError e) {
@@ -122,6 +132,10 @@ public final class DataDirectory implements Notes.Book {
           ? known
           : DataUtils.newMVStoreException(DataUtils.ERROR_FILE_CORRUPT, "{0}", e.toString());
     }
+  }
+
+  private static String rootKey(MVMap<?, ?> map) {
+    return "root." + Integer.toHexString(map.getId());
   }
 
   private static MVMap<byte[], byte[]> map(MVStore store, String module) {

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -157,6 +158,20 @@ class DataDirectoryTest {
 
     datastore.put(KEY, VALUE);
 
+    assertThat(reopen(directory)).hasSize(1);
+  }
+
+  @Test
+  void damagedLayoutKeyIsQuarantinedAndLaterWritesSurvive() throws IOException {
+    fill(directory, 100, 8);
+    Path file = directory.resolve("known.db");
+    String intact = Files.readString(file, StandardCharsets.ISO_8859_1);
+    assertThat(intact).contains("root.2");
+    Files.writeString(file, intact.replace("root.2", "r ot.2"), StandardCharsets.ISO_8859_1);
+
+    fill(directory, 1, 1);
+
+    assertThat(quarantined(directory)).hasSize(1);
     assertThat(reopen(directory)).hasSize(1);
   }
 
