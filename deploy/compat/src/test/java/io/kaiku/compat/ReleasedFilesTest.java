@@ -66,21 +66,21 @@ class ReleasedFilesTest {
   void aPeerRejoinsItsPrivateNetworkWithoutASeed(Release release) throws IOException {
     Map<String, String> ids = copyFiles(release);
 
-    try (Peer peer = member().dataFolder(files.resolve("data")).dhtServer().startBlocking()) {
+    // The remembered peer listens first, or the restarted peer would dial it in vain and back off.
+    try (Peer other =
+            member()
+                .keyFile(files.resolve("ed25519.key"))
+                .listen(StoredFiles.REMEMBERED_ADDRESS)
+                .startBlocking();
+        Peer peer = member().dataFolder(files.resolve("data")).dhtServer().startBlocking();
+        Peer stranger = member().keyFile(files.resolve("ecdsa.key")).startBlocking()) {
       assertThat(peer.id()).hasToString(ids.get("data/key"));
-      try (Peer other =
-              member()
-                  .keyFile(files.resolve("ed25519.key"))
-                  .listen(StoredFiles.REMEMBERED_ADDRESS)
-                  .startBlocking();
-          Peer stranger = member().keyFile(files.resolve("ecdsa.key")).startBlocking()) {
-        assertThat(peer.peers().toCompletableFuture().join())
-            .extracting(RemotePeer::id)
-            .containsExactly(other.id());
-        assertThat(peer.connect(other.id()).toCompletableFuture().join()).isEqualTo(other.id());
-        var refused = stranger.connect(peer.addresses().getFirst()).toCompletableFuture();
-        assertThatThrownBy(refused::join).hasCauseInstanceOf(KaikuException.Unreachable.class);
-      }
+      assertThat(peer.connect(other.id()).toCompletableFuture().join()).isEqualTo(other.id());
+      assertThat(peer.peers().toCompletableFuture().join())
+          .extracting(RemotePeer::id)
+          .containsExactly(other.id());
+      var refused = stranger.connect(peer.addresses().getFirst()).toCompletableFuture();
+      assertThatThrownBy(refused::join).hasCauseInstanceOf(KaikuException.Unreachable.class);
     }
     assertThat(files.resolve("data")).isDirectoryNotContaining("glob:**.broken*");
   }
