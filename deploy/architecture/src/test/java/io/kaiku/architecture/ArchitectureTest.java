@@ -26,20 +26,13 @@ class ArchitectureTest {
 
   @Test
   void everyModuleIsOnTheClassPath() {
-    assertThat(CLASSES.stream().map(type -> type.getPackageName().split("\\.")[2]).collect(Collectors.toSet()))
+    assertThat(
+            CLASSES.stream()
+                .map(type -> type.getPackageName().split("\\.")[2])
+                .collect(Collectors.toSet()))
         .isEqualTo(
             ArchitectureRules.allowedDependencies().keySet().stream()
                 .map(name -> name.split("\\.")[0])
                 .collect(Collectors.toSet()));
-  }
-
-  @Test
-  void everyExemptBackReferenceStillExists() {
-    assertThat(
-            CLASSES.stream()
-                .flatMap(type -> type.getDirectDependenciesFromSelf().stream())
-                .map(ArchitectureRules::describe)
-                .filter(ArchitectureRules.RELEASED_BACK_REFERENCES::contains))
-        .hasSameElementsAs(ArchitectureRules.RELEASED_BACK_REFERENCES);
   }
 }

@@ -25,17 +25,17 @@ class RuleViolationsTest {
   private static final Map<String, String> VIOLATIONS =
       new TreeMap<>(
           Map.ofEntries(
-Map.entry("dependencies of gossipsub", "GossipsubUsingIdentify"),
-Map.entry("dependencies of examples", "ExampleUsingApp"),
-Map.entry("every class belongs to a module", "UnlistedClass"),
-Map.entry("no package cycles", "CycleStart"),
-Map.entry("pure code uses only pure code", "CoreUsingActor"),
-Map.entry("pure code uses only listed libraries", "KernelUsingLogger"),
-Map.entry("pure code uses no futures", "WireWithFuture"),
-Map.entry("only transports use Netty channels", "SwarmWithChannel"),
-Map.entry("protocols and the API use no Netty types", "StreamsWithBuffer"),
-Map.entry("only actors and the layers above use Pekko", "NettyWithPekko"),
-Map.entry("no Java serialisation", "NodeUsingSerialisation")));
+              Map.entry("dependencies of gossipsub", "GossipsubUsingIdentify"),
+              Map.entry("dependencies of examples", "ExampleUsingApp"),
+              Map.entry("every class belongs to a module", "UnlistedClass"),
+              Map.entry("no package cycles", "CycleStart"),
+              Map.entry("pure code uses only pure code", "CoreUsingActor"),
+              Map.entry("pure code uses only listed libraries", "KernelUsingLogger"),
+              Map.entry("pure code uses no futures", "WireWithFuture"),
+              Map.entry("only transports use Netty channels", "SwarmWithChannel"),
+              Map.entry("protocols and the API use no Netty types", "StreamsWithBuffer"),
+              Map.entry("only actors and the layers above use Pekko", "NettyWithPekko"),
+              Map.entry("no Java serialisation", "NodeUsingSerialisation")));
 
   @TestFactory
   Stream<DynamicTest> ruleReportsItsViolation() {
@@ -46,7 +46,10 @@ Map.entry("no Java serialisation", "NodeUsingSerialisation")));
                     violation.getKey(),
                     () ->
                         assertThatThrownBy(
-                                () -> ArchitectureRules.rules().get(violation.getKey()).check(VIOLATING_CLASSES))
+                                () ->
+                                    ArchitectureRules.rules()
+                                        .get(violation.getKey())
+                                        .check(VIOLATING_CLASSES))
                             .isInstanceOf(AssertionError.class)
                             .hasMessageContaining(violation.getValue())));
   }

@@ -110,7 +110,8 @@ public final class DataDirectory implements Notes.Book {
         map.forEach((key, value) -> {});
         layout.remove(rootKey(map));
       }
-      // MVStore accepts a damaged key in its layout, and then loses every write to the affected map.
+      // MVStore accepts a damaged key in its layout, and then loses every write to the affected
+      // map.
       layout.removeAll(Set.of("meta.id", rootKey(opened.getMetaMap())));
       layout.removeIf(key -> key.matches("chunk\\.\\p{XDigit}+"));
       if (!layout.isEmpty()) {
