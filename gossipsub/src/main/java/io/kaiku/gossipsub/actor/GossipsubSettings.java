@@ -20,19 +20,18 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * How gossipsub behaves; every value is explained in {@code reference.conf} under {@code
- * kaiku.gossipsub}.
+ * The settings below {@code kaiku.gossipsub}; {@code reference.conf} explains each value.
  *
  * @param router the parameters of the router
- * @param maxRpcBytes the largest RPC that is read at first, in bytes
+ * @param maxRpcBytes the initial size limit for received RPCs
  * @param rpcCeilingBytes how far topics with larger payloads may raise that limit
- * @param maxWaiting how many messages of ours may be on their way
- * @param maxWaitingBytes what their payload may take, in bytes
- * @param verifiers how many signatures are verified at a time
- * @param maxConcurrentValidations how many messages of one topic its validator judges at a time
+ * @param maxWaiting the most publishes that may be in progress
+ * @param maxWaitingBytes the limit for the sum of their payloads
+ * @param verifiers how many signatures are verified in parallel
+ * @param maxConcurrentValidations how many calls of one topic's validator may run at a time
  * @param direct the addresses of direct peers
  * @param privateNetwork whether only members can connect
- * @param topic what {@link #applyOverrides} falls back on
+ * @param topic the defaults for {@link #applyOverrides}
  */
 public record GossipsubSettings(
     GossipsubConfig router,
@@ -45,19 +44,19 @@ public record GossipsubSettings(
     List<Multiaddr> direct,
     boolean privateNetwork,
     Config topic) {
-  /** What the fields of a message beside its payload may take, in bytes. */
+  /** The room reserved for the fields of a message other than its payload. */
   static final int ENVELOPE_BYTES = 4_096;
 
   /** The default RPC size limit, here and in other implementations. */
   private static final int STANDARD_RPC_BYTES = 1 << 20;
 
   private static final int MAX_RPC_BYTES = 64 << 20;
-  private static final long LEAST_SHARE_BYTES = 4L << 20;
+  private static final long MIN_HEAP_SHARE_BYTES = 4L << 20;
 
-  /** What an id that is remembered takes, about. */
-  private static final int SEEN_BYTES = 40;
+  /** The approximate memory of one id in a seen cache. */
+  private static final int BYTES_PER_SEEN_ID = 40;
 
-  /** Refuses values that cannot work. */
+  /** Rejects invalid values. */
   public GossipsubSettings {
     requireSafePolicy(router.topicDefaults(), privateNetwork);
     int maxDataBytes = router.topicDefaults().maxDataBytes();
@@ -71,7 +70,7 @@ public record GossipsubSettings(
             + " bytes for other fields");
     require(
         maxWaiting >= 1 && maxWaitingBytes >= 65_536,
-        "publish needs 1 <= max-waiting and 64 KiB <= max-waiting-bytes, not "
+        "publish.max-waiting must be at least 1 and max-waiting-bytes at least 64 KiB, not "
             + maxWaiting
             + " and "
             + maxWaitingBytes);
@@ -81,37 +80,37 @@ public record GossipsubSettings(
         "publish.min-ack-timeout must be at least 1 ms, not " + minAckTimeoutMs);
     require(
         verifiers >= 1 && verifiers <= 64,
-        "validation.verifiers is 1 to 64, or auto, not " + verifiers);
+        "validation.verifiers must be 1 to 64, or auto, not " + verifiers);
     require(
         maxConcurrentValidations >= 1 && maxConcurrentValidations <= 4_096,
-        "validation.max-concurrent is 1 to 4096, not " + maxConcurrentValidations);
+        "validation.max-concurrent must be 1 to 4096, not " + maxConcurrentValidations);
   }
 
   /**
-   * What the announcement of all our topics may take, in bytes: it waits in the queue of each new
-   * peer, with as many GRAFTs behind it.
+   * Returns the size limit for all local subscriptions. They must fit into the send queue of a new
+   * peer together with as many GRAFTs.
    */
   long maxAnnouncedBytes() {
     return LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes).maxQueueBytes() * 3L / 8;
   }
 
-  /** The defaults, under what the system properties and {@code application.conf} say. */
+  /** Loads the settings from system properties, {@code application.conf} and the defaults. */
   public static GossipsubSettings load() {
     return parse(ConfigFactory.load().getConfig("kaiku.gossipsub"));
   }
 
-  /** For a peer without a data centre, in an open network. */
+  /** Parses the settings for a peer in a public network that has no data centre label. */
   public static GossipsubSettings parse(Config config) {
     return parse(config, "", false);
   }
 
   /**
-   * Reads the settings below {@code kaiku.gossipsub}.
+   * Parses the settings below {@code kaiku.gossipsub}.
    *
-   * @throws IllegalArgumentException if a value cannot work; {@link
-   *     com.typesafe.config.ConfigException} if one is missing
+   * @throws IllegalArgumentException if a value is invalid
+   * @throws com.typesafe.config.ConfigException if a value is missing or has the wrong type
    */
-  public static GossipsubSettings parse(Config config, String dataCentre, boolean closed) {
+  public static GossipsubSettings parse(Config config, String dataCentre, boolean privateNetwork) {
     var mesh =
         new MeshParams(
             config.getInt("mesh.d"),
@@ -148,10 +147,13 @@ public record GossipsubSettings(
         new RouterLimits(
             peer,
             config.getInt("limits.max-pending"),
-            share(config.getBytes("limits.max-pending-bytes")),
-            share(config.getBytes("limits.max-cache-bytes")),
-            (int) Math.min(config.getInt("limits.max-seen"), share(Long.MAX_VALUE) / SEEN_BYTES),
-            share(config.getBytes("limits.max-other-topics-bytes")));
+            capToHeap(config.getBytes("limits.max-pending-bytes")),
+            capToHeap(config.getBytes("limits.max-cache-bytes")),
+            (int)
+                Math.min(
+                    config.getInt("limits.max-seen"),
+                    capToHeap(Long.MAX_VALUE) / BYTES_PER_SEEN_ID),
+            capToHeap(config.getBytes("limits.max-other-topics-bytes")));
     List<Multiaddr> direct = config.getStringList("direct").stream().map(Multiaddr::of).toList();
     require(
         direct.stream().allMatch(address -> address.peerId().isPresent()),
@@ -171,7 +173,7 @@ public record GossipsubSettings(
             timing,
             limits,
             defaults,
-            score(config.getConfig("score"), topic, closed),
+            score(config.getConfig("score"), topic, privateNetwork),
             dataCentre,
             direct.stream().flatMap(address -> address.peerId().stream()).toList()),
         maxRpcBytes,
@@ -180,91 +182,98 @@ public record GossipsubSettings(
             ? Math.clamp(limits.maxPendingBytes(), STANDARD_RPC_BYTES, MAX_RPC_BYTES)
             : maxRpcBytes,
         config.getInt("publish.max-waiting"),
-        share(config.getBytes("publish.max-waiting-bytes")),
+        capToHeap(config.getBytes("publish.max-waiting-bytes")),
         config.getString("validation.verifiers").equals("auto")
             ? Math.clamp(Runtime.getRuntime().availableProcessors(), 1, 8)
             : config.getInt("validation.verifiers"),
         config.getInt("validation.max-concurrent"),
         direct,
-        closed,
+        privateNetwork,
         topic);
   }
 
-  /** What was configured, but no more than an eighth of the heap: small heaps stay whole. */
-  private static long share(long configuredBytes) {
+  /**
+   * Caps a configured size at an eighth of the heap, so that the defaults are safe in small heaps.
+   */
+  private static long capToHeap(long configuredBytes) {
     return Math.min(
-        configuredBytes, Math.max(LEAST_SHARE_BYTES, Runtime.getRuntime().maxMemory() / 8));
+        configuredBytes, Math.max(MIN_HEAP_SHARE_BYTES, Runtime.getRuntime().maxMemory() / 8));
   }
 
   /**
-   * The rules of a topic, changed by settings with the keys of {@code kaiku.gossipsub.topic}.
+   * Returns a topic configuration with overrides that use the keys of {@code
+   * kaiku.gossipsub.topic}.
    *
-   * @throws IllegalArgumentException if they cannot work
+   * @throws IllegalArgumentException if a key is unknown or a value is invalid
    */
-  public TopicConfig applyOverrides(TopicConfig rules, Config said) {
-    for (var setting : said.entrySet()) {
+  public TopicConfig applyOverrides(TopicConfig topicConfig, Config overrides) {
+    for (var setting : overrides.entrySet()) {
       require(
           topic.hasPath(setting.getKey()),
           "topic has no " + setting.getKey() + ": see reference.conf");
     }
-    TopicConfig changed = applyOverrides(rules, said, topic);
-    requireSafePolicy(changed, privateNetwork);
-    return changed;
+    TopicConfig result = applyOverrides(topicConfig, overrides, topic);
+    requireSafePolicy(result, privateNetwork);
+    return result;
   }
 
-  private static TopicConfig applyOverrides(TopicConfig given, Config said, Config defaults) {
-    TopicConfig rules = given;
-    if (said.hasPath("signature-policy")) {
-      String policy = said.getString("signature-policy");
+  private static TopicConfig applyOverrides(TopicConfig base, Config overrides, Config defaults) {
+    TopicConfig topicConfig = base;
+    if (overrides.hasPath("signature-policy")) {
+      String policy = overrides.getString("signature-policy");
       require(
           List.of("strict-sign", "strict-no-sign", "hop-by-hop").contains(policy),
-          "topic.signature-policy is strict-sign, strict-no-sign or hop-by-hop, not " + policy);
-      rules =
-          rules.withPolicy(
+          "topic.signature-policy must be strict-sign, strict-no-sign or hop-by-hop, not "
+              + policy);
+      topicConfig =
+          topicConfig.withPolicy(
               SignaturePolicy.valueOf(policy.replace('-', '_').toUpperCase(Locale.ROOT)));
     }
-    if (rules.policy() != given.policy() || said.hasPath("message-id")) {
-      String id = said.withFallback(defaults).getString("message-id");
-      boolean anonymous = rules.policy() == SignaturePolicy.STRICT_NO_SIGN;
+    if (topicConfig.policy() != base.policy() || overrides.hasPath("message-id")) {
+      String id = overrides.withFallback(defaults).getString("message-id");
+      boolean anonymous = topicConfig.policy() == SignaturePolicy.STRICT_NO_SIGN;
       require(
           id.equals("auto") || id.equals("content") || (id.equals("origin") && !anonymous),
-          "topic.message-id is auto, content, or origin where authors are named, not " + id);
-      rules =
-          rules.withMessageId(
+          "topic.message-id must be auto, content or (if messages name their author) origin, not "
+              + id);
+      topicConfig =
+          topicConfig.withMessageId(
               anonymous || id.equals("content")
                   ? MessageIdFunction.CONTENT
                   : MessageIdFunction.ORIGIN);
     }
-    if (said.hasPath("max-data-bytes")) {
-      rules = rules.withMaxDataBytes(bytes(said.atKey("topic"), "topic.max-data-bytes"));
+    if (overrides.hasPath("max-data-bytes")) {
+      topicConfig =
+          topicConfig.withMaxDataBytes(bytes(overrides.atKey("topic"), "topic.max-data-bytes"));
     }
-    if (said.hasPath("max-pending")) {
-      rules = rules.withMaxPending(said.getInt("max-pending"));
+    if (overrides.hasPath("max-pending")) {
+      topicConfig = topicConfig.withMaxPending(overrides.getInt("max-pending"));
     }
-    return said.hasPath("score")
-        ? rules.withScore(weights(said.withFallback(defaults).getConfig("score")))
-        : rules;
+    return overrides.hasPath("score")
+        ? topicConfig.withScore(
+            topicScoreParams(overrides.withFallback(defaults).getConfig("score")))
+        : topicConfig;
   }
 
-  static void requireSafePolicy(TopicConfig rules, boolean closed) {
+  static void requireSafePolicy(TopicConfig topicConfig, boolean privateNetwork) {
     require(
-        closed || rules.policy() != SignaturePolicy.HOP_BY_HOP,
-        "topic.signature-policy hop-by-hop believes whoever can connect, and anybody can: set"
-            + " kaiku.node.network-key-file or members-file, or sign messages");
+        privateNetwork || topicConfig.policy() != SignaturePolicy.HOP_BY_HOP,
+        "topic.signature-policy hop-by-hop trusts every connected peer, but the network is public:"
+            + " set kaiku.node.network-key-file or members-file, or sign messages");
   }
 
-  private static ScoreParams score(Config score, Config topic, boolean closed) {
-    Config below = score.getConfig("thresholds");
+  private static ScoreParams score(Config score, Config topic, boolean privateNetwork) {
+    Config thresholds = score.getConfig("thresholds");
     List<String> allowed =
-        closed ? List.of("0.0.0.0/0", "::/0") : score.getStringList("colocation.allowed");
+        privateNetwork ? List.of("0.0.0.0/0", "::/0") : score.getStringList("colocation.allowed");
     return new ScoreParams(
         new ScoreParams.Thresholds(
-            below.getDouble("gossip"),
-            below.getDouble("publish"),
-            below.getDouble("graylist"),
-            below.getDouble("accept-px"),
-            below.getDouble("opportunistic-graft")),
-        weights(topic.getConfig("score")),
+            thresholds.getDouble("gossip"),
+            thresholds.getDouble("publish"),
+            thresholds.getDouble("graylist"),
+            thresholds.getDouble("accept-px"),
+            thresholds.getDouble("opportunistic-graft")),
+        topicScoreParams(topic.getConfig("score")),
         score.getDouble("topic-cap"),
         term(score, "colocation"),
         allowed.stream().map(IpPrefix::of).toList(),
@@ -273,7 +282,7 @@ public record GossipsubSettings(
         score.getDuration("opportunistic-period").toMillis());
   }
 
-  private static ScoreParams.TopicScoreParams weights(Config score) {
+  private static ScoreParams.TopicScoreParams topicScoreParams(Config score) {
     return new ScoreParams.TopicScoreParams(
         score.getDouble("weight"),
         term(score, "time-in-mesh"),
@@ -297,12 +306,12 @@ public record GossipsubSettings(
 
   private static int bytes(Config config, String key) {
     long bytes = config.getBytes(key);
-    require(bytes >= 1 && bytes <= MAX_RPC_BYTES, key + " is 1 byte to 64 MiB, not " + bytes);
+    require(bytes >= 1 && bytes <= MAX_RPC_BYTES, key + " must be 1 byte to 64 MiB, not " + bytes);
     return (int) bytes;
   }
 
-  private static void require(boolean holds, String rule) {
-    if (!holds) {
+  private static void require(boolean condition, String rule) {
+    if (!condition) {
       throw new IllegalArgumentException("kaiku.gossipsub." + rule);
     }
   }

@@ -7,39 +7,42 @@ import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.Set;
 
-/** The marks of {@link SeenMessages} in the data folder: a note for each, whose key says all. */
+/**
+ * Persists the high-water marks of {@link SeenMessages}. Each is a datastore key without a value:
+ * the sequence number, the author's length, the author and the topic.
+ */
 final class HighWaterMarkStore {
   private HighWaterMarkStore() {}
 
-  static void read(Notes notes, SeenMessages into) {
-    notes.forEach(
-        (key, nothing) -> {
+  static void read(Notes datastore, SeenMessages seen) {
+    datastore.forEach(
+        (key, value) -> {
           int topicAt = Long.BYTES + 1 + key.unsignedAt(Long.BYTES);
-          into.restore(
+          seen.restore(
               new SeenMessages.Mark(
                   key.slice(topicAt).utf8(), key.slice(Long.BYTES + 1, topicAt), key.beLong(0)));
         });
   }
 
-  /** Writes what has changed. */
-  static void write(Notes notes, SeenMessages from) {
-    if (notes.equals(Notes.NONE)) {
+  /** Writes the marks that have changed, and removes the obsolete ones. */
+  static void write(Notes datastore, SeenMessages seen) {
+    if (datastore.equals(Notes.NONE)) {
       return;
     }
     Set<Bytes> keys = new HashSet<>();
-    for (SeenMessages.Mark mark : from.marks()) {
+    for (SeenMessages.Mark mark : seen.marks()) {
       var head =
           ByteBuffer.allocate(Long.BYTES + 1)
               .putLong(mark.seqno())
               .put((byte) mark.author().size());
       keys.add(Bytes.join(Bytes.wrap(head.array()), mark.author(), Bytes.utf8(mark.topic())));
     }
-    notes.forEach(
-        (key, nothing) -> {
+    datastore.forEach(
+        (key, value) -> {
           if (!keys.remove(key)) {
-            notes.remove(key);
+            datastore.remove(key);
           }
         });
-    keys.forEach(key -> notes.put(key, Bytes.EMPTY));
+    keys.forEach(key -> datastore.put(key, Bytes.EMPTY));
   }
 }

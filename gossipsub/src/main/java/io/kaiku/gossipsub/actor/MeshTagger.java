@@ -9,26 +9,26 @@ import java.util.Set;
 import java.util.function.ObjIntConsumer;
 
 /**
- * Says what connections are worth to the router, so that those of a mesh are closed last when there
- * are too many: as much as there are topics in whose mesh the peer is.
+ * Reports the number of meshes that each peer is in as the value of its connection, so that the
+ * connection manager closes connections to mesh peers last.
  */
 final class MeshTagger {
-  private final ObjIntConsumer<PeerId> say;
+  private final ObjIntConsumer<PeerId> setValue;
   private final Map<String, Set<PeerId>> meshes = new HashMap<>();
-  private final Map<PeerId, Integer> worth = new HashMap<>();
+  private final Map<PeerId, Integer> meshCounts = new HashMap<>();
 
   /**
-   * Says nothing yet.
+   * Creates a tagger without meshes.
    *
-   * @param say takes a peer and its worth, 0 if it has none any more
+   * @param setValue receives a peer and its new value, which is 0 when it has left its last mesh
    */
-  MeshTagger(ObjIntConsumer<PeerId> say) {
-    this.say = say;
+  MeshTagger(ObjIntConsumer<PeerId> setValue) {
+    this.setValue = setValue;
   }
 
-  /** These are in the mesh of the topic now. */
-  void update(String topic, Collection<PeerId> now) {
-    Set<PeerId> after = new HashSet<>(now);
+  /** Sets the current mesh peers of a topic. */
+  void update(String topic, Collection<PeerId> members) {
+    Set<PeerId> after = new HashSet<>(members);
     Set<PeerId> before = after.isEmpty() ? meshes.remove(topic) : meshes.put(topic, after);
     if (before != null) {
       before.stream().filter(peer -> !after.contains(peer)).forEach(peer -> change(peer, -1));
@@ -38,16 +38,17 @@ final class MeshTagger {
         .forEach(peer -> change(peer, 1));
   }
 
-  /** Takes back whatever was said. */
+  /** Resets all reported values to zero. */
   void close() {
     meshes.clear();
-    worth.keySet().forEach(peer -> say.accept(peer, 0));
-    worth.clear();
+    meshCounts.keySet().forEach(peer -> setValue.accept(peer, 0));
+    meshCounts.clear();
   }
 
-  private void change(PeerId peer, int by) {
-    Integer left =
-        worth.merge(peer, by, (old, more) -> old + more == 0 ? null : Integer.valueOf(old + more));
-    say.accept(peer, left == null ? 0 : left);
+  private void change(PeerId peer, int delta) {
+    Integer count =
+        meshCounts.merge(
+            peer, delta, (old, added) -> old + added == 0 ? null : Integer.valueOf(old + added));
+    setValue.accept(peer, count == null ? 0 : count);
   }
 }

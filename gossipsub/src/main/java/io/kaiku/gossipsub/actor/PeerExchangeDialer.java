@@ -11,52 +11,53 @@ import java.util.List;
 import java.util.concurrent.Executor;
 
 /**
- * Connects to peers that others name when they prune us (gossipsub v1.1, "Peer Exchange"): only to
- * those with a signed record, and within an {@link PeerExchangeBudget}. Thread-safe.
+ * Dials the peers offered in a PRUNE (gossipsub v1.1, "Peer Exchange"), if they have a valid signed
+ * record and the {@link PeerExchangeBudget} allows it. Thread-safe.
  */
 final class PeerExchangeDialer {
 
   private final ProtocolContext context;
-  private final Executor cpu;
+  private final Executor verifier;
   private final PeerExchangeBudget budget;
 
-  PeerExchangeDialer(ProtocolContext context, Executor cpu) {
+  PeerExchangeDialer(ProtocolContext context, Executor verifier) {
     this.context = context;
-    this.cpu = cpu;
+    this.verifier = verifier;
     this.budget = new PeerExchangeBudget(context.tools().clock().nowMs());
   }
 
   void dial(PeerId from, List<PeerInfo> peers) {
     for (PeerInfo info : peers) {
-      if (isStranger(info) && counted(budget.tryVerify(context.tools().clock().nowMs()))) {
-        cpu.execute(() -> verify(from, info));
+      if (isUnconnected(info) && countIfDenied(budget.tryVerify(context.tools().clock().nowMs()))) {
+        verifier.execute(() -> verify(from, info));
       }
     }
   }
 
-  private boolean isStranger(PeerInfo info) {
+  private boolean isUnconnected(PeerInfo info) {
     try {
       PeerId peer = PeerId.fromBytes(info.peerId());
       return !peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty();
-    } catch (MalformedException nobody) {
+    } catch (MalformedException e) {
       return false;
     }
   }
 
-  private boolean counted(boolean may) {
-    if (!may) {
+  private boolean countIfDenied(boolean allowed) {
+    if (!allowed) {
       context.tools().counters().count("exchange.too_many");
     }
-    return may;
+    return allowed;
   }
 
   private void verify(PeerId from, PeerInfo info) {
     try {
       SignedRecord record = SignedRecord.open(info.signedRecord());
       if (!record.peer().bytes().equals(info.peerId())) {
-        throw new MalformedException("the record is not that of the peer that is named");
+        throw new MalformedException("the signed record in a PRUNE belongs to a different peer");
       }
-      if (counted(budget.tryDial(record.record().addresses(), context.tools().clock().nowMs()))) {
+      if (countIfDenied(
+          budget.tryDial(record.record().addresses(), context.tools().clock().nowMs()))) {
         connect(from, record);
       }
     } catch (MalformedException malformed) {

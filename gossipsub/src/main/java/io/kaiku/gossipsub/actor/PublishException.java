@@ -1,19 +1,24 @@
 package io.kaiku.gossipsub.actor;
 
-/** Why a message was not published. Delivered through stages, never thrown. */
+/** The failure of a publish. It completes the publish's future and is never thrown directly. */
 public abstract sealed class PublishException extends Exception {
   private PublishException(String message) {
     super(message, null, false, false);
   }
 
-  /** The message itself cannot be published in this topic; it says why and what to do. */
+  /**
+   * The topic does not allow the message. The exception's message gives the cause and the remedy.
+   */
   public static final class Rejected extends PublishException {
-    Rejected(String topic, String remedy) {
-      super("a message for " + topic + " was refused: " + remedy);
+    Rejected(String topic, String reason) {
+      super("a message for " + topic + " was refused: " + reason);
     }
   }
 
-  /** Too much is being published, and that has not changed while the caller was blocked. */
+  /**
+   * The limits for publishes in progress were still reached when the caller's blocking time ran
+   * out.
+   */
   public static final class QueueFull extends PublishException {
     QueueFull(int maxWaiting, long maxWaitingBytes, long blockedMs) {
       super(
@@ -36,7 +41,7 @@ public abstract sealed class PublishException extends Exception {
     }
   }
 
-  /** The peer stops. */
+  /** The local peer is stopping. */
   public static final class Stopping extends PublishException {
     Stopping(String topic) {
       super("a message for " + topic + " was not published because the peer is stopping");

@@ -28,17 +28,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What operators see of a router: the metrics of the common proposal (libp2p/specs, pull request
- * 695), and warnings. Topics beyond a few dozen count as {@code other}.
+ * The metrics and warnings of one router incarnation. Metric names follow the common proposal for
+ * gossipsub (libp2p/specs, pull request 695). Topics beyond the first few dozen are tagged {@code
+ * other}.
  */
 final class RouterMetrics
     implements Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
-  private static final Map<DropReason, String> REFUSED = new EnumMap<>(DropReason.class);
+  private static final Map<DropReason, String> DROP_COUNTERS = new EnumMap<>(DropReason.class);
 
   static {
-    for (DropReason why : DropReason.values()) {
-      REFUSED.put(why, "refused." + why.name().toLowerCase(Locale.ROOT));
+    for (DropReason reason : DropReason.values()) {
+      DROP_COUNTERS.put(reason, "refused." + reason.name().toLowerCase(Locale.ROOT));
     }
   }
 
@@ -47,7 +48,7 @@ final class RouterMetrics
   private final TopicCounters topicCounters;
   private final Tools tools;
   private final Map<String, String> tags;
-  private final List<Counters> all = new ArrayList<>();
+  private final List<Counters> registered = new ArrayList<>();
   private final LogThrottle unclaimedLog = new LogThrottle();
   private final Counters received;
   private final Counters delivered;
@@ -61,33 +62,33 @@ final class RouterMetrics
   private final Counters throttled;
   private final Counters earlyGrafts;
   private final Counters penalties;
-  private final Consumer<Map<String, Double>> below;
+  private final Consumer<Map<String, Double>> belowThreshold;
 
   RouterMetrics(PeerId self, Tools tools, TopicCounters topicCounters, LongAdder allDuplicates) {
     this.topicCounters = topicCounters;
     this.tools = tools;
     this.tags = Map.of("peer", Metrics.peerTag(self));
-    this.received = by("topic", "message.received");
-    this.delivered = by("topic", "message.delivered");
-    this.published = by("topic", "message.published");
-    this.rejected = by("topic", "message.rejected");
-    Counters byTopic = by("topic", "message.duplicate");
+    this.received = counterBy("topic", "message.received");
+    this.delivered = counterBy("topic", "message.delivered");
+    this.published = counterBy("topic", "message.published");
+    this.rejected = counterBy("topic", "message.rejected");
+    Counters byTopic = counterBy("topic", "message.duplicate");
     this.duplicates =
         (topic, times) -> {
           allDuplicates.add(times);
           byTopic.count(topic, times);
         };
-    this.grafts = by("topic", "peer.graft");
-    this.prunes = by("topic", "peer.prune");
-    this.rpcsIn = by("message_type", "rpc.received");
-    this.rpcsOut = by("message_type", "rpc.sent");
-    this.throttled = by("reason", "peer.throttled");
-    this.earlyGrafts = by("topic", "backoff.violations");
-    this.penalties = by("penalty_type", "score.penalty");
+    this.grafts = counterBy("topic", "peer.graft");
+    this.prunes = counterBy("topic", "peer.prune");
+    this.rpcsIn = counterBy("message_type", "rpc.received");
+    this.rpcsOut = counterBy("message_type", "rpc.sent");
+    this.throttled = counterBy("reason", "peer.throttled");
+    this.earlyGrafts = counterBy("topic", "backoff.violations");
+    this.penalties = counterBy("penalty_type", "score.penalty");
     tools
         .counters()
-        .count("refused.duplicate", 0); // there may never be one, and dashboards show that
-    this.below = Metrics.gauges("gossipsub.peers.below", tags, "threshold");
+        .count("refused.duplicate", 0); // dashboards need the series even if it stays zero
+    this.belowThreshold = Metrics.gauges("gossipsub.peers.below", tags, "threshold");
   }
 
   @Override
@@ -132,7 +133,7 @@ final class RouterMetrics
     }
   }
 
-  /** A copy that the router has not seen; on any thread. */
+  /** Records a duplicate that was dropped before it reached the router. Thread-safe. */
   void onEarlyDuplicate(String topic) {
     rpcsIn.count("publish");
     duplicates.count(topic);
@@ -169,7 +170,7 @@ final class RouterMetrics
 
   void onDropped(GossipsubEvent.Dropped event) {
     String topic = event.topic();
-    tools.counters().count(REFUSED.getOrDefault(event.reason(), "refused"), event.count());
+    tools.counters().count(DROP_COUNTERS.getOrDefault(event.reason(), "refused"), event.count());
     switch (event.reason()) {
       case DUPLICATE -> duplicates.count(topic);
       case IGNORED -> received.count(topic);
@@ -200,10 +201,10 @@ final class RouterMetrics
                   "gossipsub.topic_limit",
                   event.from(),
                   () ->
-                      "it subscribes to more topics than are remembered of one peer, or of all: of"
-                          + " the others it is heard if we have joined them already; raise"
+                      "the peer's subscriptions exceed the per-peer or total limit, so further ones"
+                          + " are ignored unless the topic is already joined here; raise"
                           + " kaiku.gossipsub.limits.peer.max-topics or max-other-topics-bytes if"
-                          + " it is honest");
+                          + " the peer is trusted");
       case POLICY ->
           tools
               .log()
@@ -211,9 +212,10 @@ final class RouterMetrics
                   "gossipsub.policy",
                   event.from(),
                   () ->
-                      "its events of "
+                      "the peer's events in topic "
                           + event.topic()
-                          + " are dropped: give the topic the same signature-policy at all peers");
+                          + " are dropped because they violate its signature policy: give the topic"
+                          + " the same signature-policy at all peers");
       case QUEUE_FULL ->
           tools
               .log()
@@ -221,15 +223,15 @@ final class RouterMetrics
                   "gossipsub.queue_full",
                   event.from(),
                   () ->
-                      "its events of "
+                      "the peer's events in topic "
                           + event.topic()
-                          + " are dropped, for too many wait to be validated: make the validator"
+                          + " are dropped because the validation queue is full: make the validator"
                           + " faster, or raise max-pending");
       default -> {}
     }
   }
 
-  /** Each heartbeat. */
+  /** Updates the score gauges and warns about negative scores. Called at each heartbeat. */
   void onScores(Map<PeerId, Score> scores, ScoreParams.Thresholds thresholds) {
     Map<String, Double> counts =
         new HashMap<>(
@@ -245,7 +247,7 @@ final class RouterMetrics
     counts.replaceAll(
         (name, threshold) ->
             (double) scores.values().stream().filter(score -> score.total() < threshold).count());
-    below.accept(counts);
+    belowThreshold.accept(counts);
     scores.forEach(
         (peer, score) -> {
           if (score.total() < 0 && score.application() >= 0) {
@@ -260,16 +262,16 @@ final class RouterMetrics
                             "its score is %.0f, so %s: %s",
                             score.total(),
                             score.total() < thresholds.graylist()
-                                ? "its events are not read"
-                                : "it is in no mesh",
+                                ? "it is graylisted and its events are ignored"
+                                : "it is excluded from all meshes",
                             cause(score)));
           }
         });
   }
 
   void close() {
-    all.forEach(Counters::remove);
-    below.accept(Map.of());
+    registered.forEach(Counters::remove);
+    belowThreshold.accept(Map.of());
   }
 
   private static String cause(Score score) {
@@ -278,12 +280,12 @@ final class RouterMetrics
           + " kaiku.gossipsub.score.colocation.allowed";
     }
     if (score.invalidMessages() < 0) {
-      return "it sends forged or rejected events; if honest peers may send such, let the validator"
-          + " say IGNORE";
+      return "it sends forged or rejected events; if honest peers may send those, return IGNORE"
+          + " from the validator";
     }
     return score.behaviour() < 0
-        ? "it grafts too early, or announces what it does not send"
-        : "it brings fewer events than score.mesh-deliveries of a topic expects";
+        ? "it sends GRAFT during back-off, or does not answer IWANT for its own IHAVE"
+        : "it delivers fewer events than score.mesh-deliveries of a topic expects";
   }
 
   private static void count(Counters counters, Rpc rpc) {
@@ -303,9 +305,9 @@ final class RouterMetrics
     }
   }
 
-  private Counters by(String tag, String name) {
+  private Counters counterBy(String tag, String name) {
     Counters counters = Metrics.countsBy(tag, "gossipsub." + name, tags);
-    all.add(counters);
+    registered.add(counters);
     return counters;
   }
 }

@@ -13,7 +13,7 @@ import io.kaiku.node.carrier.LinkCodec.Frame;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** RPCs on links; of what is published the publisher is told the fate. */
+/** Adapts {@link RpcCodec} to the links. Only locally published messages request a send outcome. */
 final class RpcLinkCodec implements LinkCodec<Rpc> {
   private final RpcCodec codec;
 
@@ -30,8 +30,8 @@ final class RpcLinkCodec implements LinkCodec<Rpc> {
   public @Nullable Rpc decode(PeerId from, String protocol, Bytes message)
       throws MalformedException {
     Rpc rpc = codec.decode(message);
-    GossipMessage only = rpc.singleMessage();
-    return only != null && dropIfDuplicate.test(only) ? null : rpc;
+    GossipMessage single = rpc.singleMessage();
+    return single != null && dropIfDuplicate.test(single) ? null : rpc;
   }
 
   @Override

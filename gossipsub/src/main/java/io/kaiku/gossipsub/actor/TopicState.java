@@ -4,12 +4,12 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * A topic at one moment.
+ * A snapshot of a topic.
  *
- * @param joined whether we take part in it
- * @param peers connected peers that subscribe to it
- * @param meshPeers those of them with whom we exchange its messages in full
- * @param partialPeers those of them with whom we exchange partial messages
+ * @param joined whether this peer has joined the topic
+ * @param peers the connected subscribers
+ * @param meshPeers the subscribers in the mesh
+ * @param partialPeers the subscribers that exchange partial messages with this peer
  */
 public record TopicState(
     String topic,
@@ -22,7 +22,7 @@ public record TopicState(
     meshPeers = List.copyOf(meshPeers);
   }
 
-  /** A topic that we have not joined and without peers. */
+  /** Returns the state of a topic that is not joined and has no subscribers. */
   static TopicState empty(String topic) {
     return new TopicState(topic, false, List.of(), List.of(), List.of());
   }

@@ -21,58 +21,58 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets the validator of one topic judge its messages, so many at a time; one that takes longer than
- * the router waits loses its place. A child of the router for each topic that has a validator. What
- * waits is bounded by what the router lets wait.
+ * Runs the application's validator for one topic, with limited concurrency. The router has one such
+ * child per validated topic. A call that outlasts the router's timeout loses its concurrency slot.
+ * The router's validation queue bounds the messages that wait here.
  */
 final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Request> {
-  /** What a router waits for a verdict. */
+  /** The router's validation timeout. */
   static final long TIMEOUT_MS = 30_000;
 
-  /** What the judge is told. */
+  /** A message to the actor. */
   sealed interface Request {}
 
   /**
-   * Judge a message.
+   * Requests the validation of a message.
    *
-   * @param answer takes the verdict; called in the actor
+   * @param onResult receives the result, in this actor
    */
   record ValidateMessage(
-      Validate message, PubSub.TopicValidator validator, Consumer<ValidationResult> answer)
+      Validate message, PubSub.TopicValidator validator, Consumer<ValidationResult> onResult)
       implements Request {}
 
-  /** The topic has no validator any more: end when all is judged. */
+  /** Stops the actor once it is idle, because the topic no longer has a validator. */
   record Retire() implements Request {}
 
-  private record Judged(
-      long number, @Nullable ValidationResult verdict, @Nullable Throwable failure)
+  private record Completed(
+      long number, @Nullable ValidationResult result, @Nullable Throwable failure)
       implements Request {}
 
-  /** Look for those that are late. */
-  private record Look() implements Request {}
+  /** Discards the validations that have timed out. */
+  private record CheckTimeouts() implements Request {}
 
-  private record Case(ValidateMessage asked, long sinceMs) {}
+  private record Task(ValidateMessage validation, long queuedMs) {}
 
   private final TimerScheduler<Request> timers;
   private final int maxConcurrent;
   private final Tools tools;
-  private final Executor users;
-  private final Deque<Case> waiting = new ArrayDeque<>();
-  private final Map<Long, Case> running = new LinkedHashMap<>();
-  private final LogThrottle complaints = new LogThrottle();
-  private long begun;
+  private final Executor executor;
+  private final Deque<Task> waiting = new ArrayDeque<>();
+  private final Map<Long, Task> running = new LinkedHashMap<>();
+  private final LogThrottle logThrottle = new LogThrottle();
+  private long lastNumber;
   private boolean retired;
 
   /**
-   * The behavior of one incarnation.
+   * Returns the behavior of one incarnation.
    *
-   * @param users runs the validator
+   * @param executor runs the calls of the validator
    */
-  static Behavior<Request> create(int maxConcurrent, Tools tools, Executor users) {
+  static Behavior<Request> create(int maxConcurrent, Tools tools, Executor executor) {
     return Behaviors.setup(
         actor ->
             Behaviors.withTimers(
-                timers -> new ValidatorActor(actor, timers, maxConcurrent, tools, users)));
+                timers -> new ValidatorActor(actor, timers, maxConcurrent, tools, executor)));
   }
 
   private ValidatorActor(
@@ -80,12 +80,12 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
       TimerScheduler<Request> timers,
       int maxConcurrent,
       Tools tools,
-      Executor users) {
+      Executor executor) {
     super(actor);
     this.timers = timers;
     this.maxConcurrent = maxConcurrent;
     this.tools = tools;
-    this.users = users;
+    this.executor = executor;
   }
 
   @Override
@@ -98,69 +98,70 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
         retired = true;
         timers.startSingleTimer(Retire.class, request, Duration.ofMillis(TIMEOUT_MS));
       }
-      case ValidateMessage asked -> waiting.add(new Case(asked, tools.clock().nowMs()));
-      case Judged(long number, var verdict, var failure) -> judged(number, verdict, failure);
-      case Look() -> {
-        forgetLate(running.values().iterator());
-        forgetLate(waiting.iterator());
+      case ValidateMessage validation -> waiting.add(new Task(validation, tools.clock().nowMs()));
+      case Completed(long number, var result, var failure) -> onCompleted(number, result, failure);
+      case CheckTimeouts() -> {
+        removeOverdue(running.values().iterator());
+        removeOverdue(waiting.iterator());
       }
     }
     while (running.size() < maxConcurrent && !waiting.isEmpty()) {
-      begin(waiting.remove());
+      start(waiting.remove());
     }
-    if (!running.isEmpty() && !timers.isTimerActive(Look.class)) {
-      long oldestMs = running.values().iterator().next().sinceMs();
+    if (!running.isEmpty() && !timers.isTimerActive(CheckTimeouts.class)) {
+      long oldestMs = running.values().iterator().next().queuedMs();
       long dueMs = Math.max(1, oldestMs + TIMEOUT_MS - tools.clock().nowMs());
-      timers.startSingleTimer(Look.class, new Look(), Duration.ofMillis(dueMs));
+      timers.startSingleTimer(CheckTimeouts.class, new CheckTimeouts(), Duration.ofMillis(dueMs));
     }
     return this;
   }
 
-  private void begin(Case next) {
-    long number = ++begun;
+  private void start(Task next) {
+    long number = ++lastNumber;
     running.put(number, next);
     ActorRef<Request> self = getContext().getSelf();
-    ValidateMessage asked = next.asked();
-    users.execute(
+    ValidateMessage validation = next.validation();
+    executor.execute(
         () -> {
           try {
             var unused =
-                asked
+                validation
                     .validator()
-                    .validate(asked.message())
+                    .validate(validation.message())
                     .whenComplete(
-                        (verdict, failure) -> self.tell(new Judged(number, verdict, failure)));
+                        (result, failure) -> self.tell(new Completed(number, result, failure)));
           } catch (RuntimeException | Error thrown) {
-            self.tell(new Judged(number, null, thrown));
+            self.tell(new Completed(number, null, thrown));
           }
         });
   }
 
-  private void judged(
-      long number, @Nullable ValidationResult verdict, @Nullable Throwable failure) {
-    Case over = running.remove(number);
-    if (over == null) {
+  private void onCompleted(
+      long number, @Nullable ValidationResult result, @Nullable Throwable failure) {
+    Task task = running.remove(number);
+    if (task == null) {
       return;
     }
-    if (verdict == null) {
+    if (result == null) {
       tools.counters().count("validator.failed");
-      long count = complaints.record(1, tools.clock().nowMs());
+      long count = logThrottle.record(1, tools.clock().nowMs());
       if (count > 0) {
         getContext()
             .getLog()
             .warn(
-                "the validator of {} failed at {} messages, which are ignored; the last time",
-                over.asked().message().message().topic(),
+                "the validator of {} failed for {} messages, which are ignored; the last failure"
+                    + " follows",
+                task.validation().message().message().topic(),
                 count,
                 failure);
       }
     }
-    over.asked().answer().accept(verdict == null ? ValidationResult.IGNORE : verdict);
+    task.validation().onResult().accept(result == null ? ValidationResult.IGNORE : result);
   }
 
-  private void forgetLate(Iterator<Case> oldestFirst) {
-    long lateMs = tools.clock().nowMs() - TIMEOUT_MS;
-    while (oldestFirst.hasNext() && oldestFirst.next().sinceMs() - lateMs <= 0) {
+  private void removeOverdue(Iterator<Task> oldestFirst) {
+    long cutoffMs = tools.clock().nowMs() - TIMEOUT_MS;
+    while (oldestFirst.hasNext() && oldestFirst.next().queuedMs() - cutoffMs <= 0) {
       oldestFirst.remove();
       tools.counters().count("validator.late");
     }

@@ -5,20 +5,20 @@ import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * With whom not to graft in which topic, and until when (gossipsub v1.1, "PRUNE Backoff and Peer
- * Exchange"). They outlive the connection, so that a reconnect does not end them.
+ * The back-offs during which a peer must not be grafted in a topic (gossipsub v1.1, "PRUNE Backoff
+ * and Peer Exchange"). They outlive the connection, so that reconnecting does not end them.
  */
 final class Backoffs {
-  /** No back-off is longer, whatever a peer asks for. */
+  /** The longest back-off, regardless of what a PRUNE requests. */
   static final long MAX_MS = 3_600_000;
 
-  /** Beyond this the one that was set first goes. */
+  /** Beyond this number, the oldest entry is evicted. */
   static final int MAX_ENTRIES = 20_000;
 
   private final long slackMs;
-  private final LinkedHashMap<Key, Backoff> all = new LinkedHashMap<>();
+  private final LinkedHashMap<Key, Backoff> entries = new LinkedHashMap<>();
 
-  /** One back-off: when it was last begun, and how often the peer has broken it. */
+  /** One back-off, with the time of its last renewal and the number of GRAFTs that violated it. */
   static final class Backoff {
     long startedMs;
     int violations;
@@ -34,62 +34,64 @@ final class Backoffs {
   }
 
   /**
-   * No back-offs.
+   * Creates an empty table.
    *
-   * @param slackMs how long we wait beyond the end before we graft, as the other side's clock and
-   *     heartbeat are its own
+   * @param slackMs how long to wait beyond the end of a back-off before grafting, because the
+   *     remote peer's clock and heartbeat are not in step with the local ones
    */
   Backoffs(long slackMs) {
     this.slackMs = slackMs;
   }
 
-  /** Begins or extends a back-off, for at most {@link #MAX_MS}; it never becomes shorter. */
+  /** Starts or extends a back-off, for at most {@link #MAX_MS}. It is never shortened. */
   void add(String topic, PeerId peer, long durationMs, long nowMs) {
     var key = new Key(topic, peer);
-    long wanted = nowMs + Math.clamp(durationMs, 0, MAX_MS);
-    Backoff known = all.get(key);
-    if (known == null) {
-      if (all.size() >= MAX_ENTRIES) {
-        all.pollFirstEntry();
+    long endMs = nowMs + Math.clamp(durationMs, 0, MAX_MS);
+    Backoff backoff = entries.get(key);
+    if (backoff == null) {
+      if (entries.size() >= MAX_ENTRIES) {
+        entries.pollFirstEntry();
       }
-      known = new Backoff();
-      known.untilMs = wanted;
-      all.put(key, known);
+      backoff = new Backoff();
+      backoff.untilMs = endMs;
+      entries.put(key, backoff);
     }
-    known.startedMs = nowMs;
-    if (wanted - known.untilMs > 0) {
-      known.untilMs = wanted;
+    backoff.startedMs = nowMs;
+    if (endMs - backoff.untilMs > 0) {
+      backoff.untilMs = endMs;
     }
   }
 
-  /** Turns seconds from the wire, an unsigned 64-bit number, into milliseconds without overflow. */
+  /**
+   * Converts an unsigned 64-bit number of seconds from the wire to milliseconds, without overflow.
+   */
   static long toMillis(long unsignedSeconds) {
     return Long.compareUnsigned(unsignedSeconds, MAX_MS / 1000) > 0
         ? MAX_MS
         : unsignedSeconds * 1000;
   }
 
-  /** The back-off that a GRAFT from the peer would break now. */
+  /** Returns the back-off that a GRAFT from the peer would violate now, or null. */
   @Nullable Backoff active(String topic, PeerId peer, long nowMs) {
-    return remainingMs(topic, peer, nowMs) > 0 ? all.get(new Key(topic, peer)) : null;
+    return remainingMs(topic, peer, nowMs) > 0 ? entries.get(new Key(topic, peer)) : null;
   }
 
-  /** Whether a GRAFT of ours would come too early. */
+  /** Returns whether it is too early to send a GRAFT to the peer. */
   boolean blocksGraft(String topic, PeerId peer, long nowMs) {
     return remainingMs(topic, peer, nowMs) > -slackMs;
   }
 
-  /** Forgets those that have ended. */
+  /** Removes the back-offs that have ended. */
   void expire(long nowMs) {
-    all.values().removeIf(backoff -> backoff.untilMs - nowMs <= -slackMs);
+    entries.values().removeIf(backoff -> backoff.untilMs - nowMs <= -slackMs);
   }
 
   int size() {
-    return all.size();
+    return entries.size();
   }
 
   private long remainingMs(String topic, PeerId peer, long nowMs) {
-    Backoff known = all.isEmpty() ? null : all.get(new Key(topic, peer));
-    return known == null ? Long.MIN_VALUE : known.untilMs - nowMs;
+    Backoff backoff = entries.isEmpty() ? null : entries.get(new Key(topic, peer));
+    return backoff == null ? Long.MIN_VALUE : backoff.untilMs - nowMs;
   }
 }

@@ -8,21 +8,21 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Who carries our messages of a topic into the data centres to which we have no bridge
- * (docs/extension.md, "Data centres"). At first every neighbour tries. The first to report success
- * is the deputy for as long as it goes on reporting, and all others are told that the data centre
- * is served.
+ * Chooses the neighbours that carry local messages of a topic into data centres to which this peer
+ * has no bridge. At first every neighbour forwards them. The first to report {@code Reached}
+ * becomes the delegate for as long as it keeps reporting, and the copies for all other neighbours
+ * list that data centre as served.
  */
 final class BridgeDelegates {
-  private final long patienceMs;
+  private final long timeoutMs;
 
-  /** By the mark of the data centre. */
-  private final Map<Integer, Delegate> all = new LinkedHashMap<>();
+  /** The delegates by data centre mark. */
+  private final Map<Integer, Delegate> delegates = new LinkedHashMap<>();
 
   private static final class Delegate {
     final Neighbour peer;
 
-    /** When its next report is due. */
+    /** When the delegate's next {@code Reached} is due. */
     long dueMs = Long.MAX_VALUE;
 
     Delegate(Neighbour peer) {
@@ -30,37 +30,46 @@ final class BridgeDelegates {
     }
   }
 
-  BridgeDelegates(long patienceMs) {
-    this.patienceMs = patienceMs;
+  BridgeDelegates(long timeoutMs) {
+    this.timeoutMs = timeoutMs;
   }
 
-  /** A neighbour reports that a message of ours has entered a data centre. */
-  void onReached(int dataCentre, Neighbour by) {
-    Delegate present = all.get(dataCentre);
-    if (present == null ? all.size() < MessageForwarder.MAX_BRIDGES : present.peer == by) {
-      all.put(dataCentre, new Delegate(by));
+  /** Handles a neighbour's report that a local message has entered a data centre. */
+  void onReached(int dataCentre, Neighbour reporter) {
+    Delegate current = delegates.get(dataCentre);
+    if (current == null
+        ? delegates.size() < MessageForwarder.MAX_BRIDGES
+        : current.peer == reporter) {
+      delegates.put(dataCentre, new Delegate(reporter));
     }
   }
 
-  /** The first hop of a message, grouped by what is written beside their copies. */
-  Map<Served, List<Neighbour>> groupByServed(Served byUs, List<Neighbour> firstHop, long nowMs) {
-    all.keySet().removeIf(byUs::contains);
-    all.values()
-        .removeIf(one -> nowMs > one.dueMs || one.peer.slow || !firstHop.contains(one.peer));
-    Map<Served, List<Neighbour>> shares = new LinkedHashMap<>();
+  /** Groups the first hop of a message by the served list that each copy carries. */
+  Map<Served, List<Neighbour>> groupByServed(
+      Served servedLocally, List<Neighbour> firstHop, long nowMs) {
+    delegates.keySet().removeIf(servedLocally::contains);
+    delegates
+        .values()
+        .removeIf(
+            entry -> nowMs > entry.dueMs || entry.peer.slow || !firstHop.contains(entry.peer));
+    Map<Served, List<Neighbour>> groups = new LinkedHashMap<>();
     List<Neighbour> others = new ArrayList<>(firstHop);
-    for (Delegate deputy : all.values()) {
-      deputy.dueMs = Math.min(deputy.dueMs, nowMs + patienceMs);
-      if (others.remove(deputy.peer)) {
-        List<Integer> notItsOwn =
-            all.entrySet().stream()
-                .filter(one -> one.getValue().peer != deputy.peer)
+    for (Delegate delegate : delegates.values()) {
+      delegate.dueMs = Math.min(delegate.dueMs, nowMs + timeoutMs);
+      if (others.remove(delegate.peer)) {
+        List<Integer> servedByOthers =
+            delegates.entrySet().stream()
+                .filter(entry -> entry.getValue().peer != delegate.peer)
                 .map(Map.Entry::getKey)
                 .toList();
-        shares.computeIfAbsent(byUs.plus(notItsOwn), first -> new ArrayList<>()).add(deputy.peer);
+        groups
+            .computeIfAbsent(servedLocally.plus(servedByOthers), unused -> new ArrayList<>())
+            .add(delegate.peer);
       }
     }
-    shares.computeIfAbsent(byUs.plus(all.keySet()), first -> new ArrayList<>()).addAll(others);
-    return shares;
+    groups
+        .computeIfAbsent(servedLocally.plus(delegates.keySet()), unused -> new ArrayList<>())
+        .addAll(others);
+    return groups;
   }
 }

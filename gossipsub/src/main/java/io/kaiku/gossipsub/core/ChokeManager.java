@@ -10,25 +10,26 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Chooses which Kaiku peers of a mesh push to us (docs/extension.md, "Feed"). While messages are
- * large, all but a few are choked, and only announce. Who brings on request what nobody has pushed
- * takes the place of the one that brings least.
+ * Chooses which Kaiku peers of a mesh push messages to this peer (the {@code Feed} extension).
+ * While messages are large, all but {@code dEager} peers are choked and send only IHAVE. A peer
+ * that supplies messages on IWANT which no other peer pushed replaces the eager peer with the
+ * fewest first deliveries.
  */
 final class ChokeManager {
-  /** In heartbeats. */
-  private static final int LONGEST_LEASE = 64;
+
+  private static final int MAX_LEASE_HEARTBEATS = 64;
 
   private final RouterContext context;
   private final Mesh mesh;
 
-  /** What has come in a topic. */
+  /** Statistics of the messages received in a topic. */
   static final class TopicStats {
-    /** The moving mean of payloads. */
+    /** The exponential moving average of the payload size. */
     int meanBytes;
 
     private boolean large;
 
-    /** Halved each heartbeat. */
+    /** Messages that arrived by push, and on request. Both are halved at each heartbeat. */
     int pushed;
 
     private int pulled;
@@ -40,27 +41,27 @@ final class ChokeManager {
     this.mesh = mesh;
   }
 
-  /** A peer was the first to bring a valid message. */
+  /** Records that a peer was the first to deliver a valid message. */
   void onFirstDelivery(LocalTopic topic, Neighbour from, int bytes, boolean pulled) {
-    TopicStats traffic = topic.stats;
-    if (traffic == null) {
-      traffic = new TopicStats();
-      traffic.meanBytes = bytes;
-      topic.stats = traffic;
+    TopicStats stats = topic.stats;
+    if (stats == null) {
+      stats = new TopicStats();
+      stats.meanBytes = bytes;
+      topic.stats = stats;
       context.topics.markChanged(topic);
     }
-    traffic.meanBytes += Math.ceilDiv(bytes - traffic.meanBytes, 8);
+    stats.meanBytes += Math.ceilDiv(bytes - stats.meanBytes, 8);
     int largeBytes = context.config.gossip().largeMessageBytes();
-    if (traffic.large ? traffic.meanBytes < largeBytes / 2 : traffic.meanBytes >= largeBytes) {
-      traffic.large = !traffic.large;
+    if (stats.large ? stats.meanBytes < largeBytes / 2 : stats.meanBytes >= largeBytes) {
+      stats.large = !stats.large;
       context.topics.markChanged(topic);
     }
     if (!pulled) {
-      traffic.pushed++;
-    } else if (++traffic.pulled > (from.remote ? 2 * traffic.pushed : traffic.pushed / 8)
+      stats.pushed++;
+    } else if (++stats.pulled > (from.remote ? 2 * stats.pushed : stats.pushed / 8)
         && from.kaiku
-        && !traffic.promoted) {
-      traffic.promoted = true;
+        && !stats.promoted) {
+      stats.promoted = true;
       promote(topic, from);
     }
     Member member = topic.member(from);
@@ -70,70 +71,71 @@ final class ChokeManager {
   }
 
   void heartbeat(LocalTopic topic) {
-    TopicStats traffic = topic.stats;
-    if (traffic == null) {
+    TopicStats stats = topic.stats;
+    if (stats == null) {
       return;
     }
-    if (traffic.pushed + traffic.pulled > 0) {
+    if (stats.pushed + stats.pulled > 0) {
       for (Member member : topic.mesh) {
         member.firstDeliveries = member.firstDeliveries < 0.1 ? 0 : 0.8 * member.firstDeliveries;
         member.lease = Math.max(0, member.lease - 1);
       }
     }
-    traffic.pushed /= 2;
-    traffic.pulled /= 2;
-    traffic.promoted = false;
+    stats.pushed /= 2;
+    stats.pulled /= 2;
+    stats.promoted = false;
     updateFeeds(topic);
   }
 
-  /** Tells the peers of a mesh what has changed for them. */
+  /** Recomputes the push mode of each mesh peer, and sends a {@code Feed} where it has changed. */
   void updateFeeds(LocalTopic topic) {
     if (context.scorer.paramsOf(topic).expectsDeliveries()) {
-      // P3 counts copies: an announcement proves nothing.
+      // P3 counts full messages, because an IHAVE proves nothing.
       topic.mesh.stream()
           .filter(member -> member.peer.kaiku)
-          .forEach(member -> ask(topic, member, PushMode.COPIES));
+          .forEach(member -> requestPush(topic, member, PushMode.COPIES));
       return;
     }
-    TopicStats traffic = topic.stats;
-    if (traffic == null) {
+    TopicStats stats = topic.stats;
+    if (stats == null) {
       return;
     }
-    int wanted = context.config.gossip().dEager();
-    List<Member> near = new ArrayList<>();
-    boolean alone = true;
+    int dEager = context.config.gossip().dEager();
+    List<Member> local = new ArrayList<>();
+    boolean isolated = true;
     for (Member member : topic.mesh) {
       if (member.peer.kaiku && !member.peer.remote) {
-        near.add(member);
-        alone &= member.peer.dataCentre.isEmpty();
+        local.add(member);
+        isolated &= member.peer.dataCentre.isEmpty();
       }
     }
-    // What enters our data centre elsewhere does not reach a peer that has no neighbour in it.
-    int helpers = alone ? wanted : 0;
+    // Without a neighbour in its own data centre, this peer misses messages that enter elsewhere.
+    int remoteFeeders = isolated ? dEager : 0;
     for (Member member : topic.mesh) {
       if (member.peer.remote) {
-        ask(topic, member, member.lease > 0 || helpers-- > 0 ? PushMode.ALL : PushMode.USUAL);
+        requestPush(
+            topic, member, member.lease > 0 || remoteFeeders-- > 0 ? PushMode.ALL : PushMode.USUAL);
       }
     }
-    if (traffic.large && near.size() > wanted) {
-      // By lot, not by speed: the fastest are close, and would feed one another in a circle.
+    if (stats.large && local.size() > dEager) {
+      // Chosen at random, because the fastest peers are close together and would form a cycle.
       context
-          .shufflePrefix(near, near.size())
-          .sort(Comparator.comparingInt(ChokeManager::claim).reversed());
+          .shufflePrefix(local, local.size())
+          .sort(Comparator.comparingInt(ChokeManager::priority).reversed());
     }
-    for (int i = 0; i < near.size(); i++) {
-      Member member = near.get(i);
-      member.eager = traffic.large && i < wanted;
-      ask(topic, member, member.eager || !traffic.large ? PushMode.USUAL : PushMode.NONE);
+    for (int i = 0; i < local.size(); i++) {
+      Member member = local.get(i);
+      member.eager = stats.large && i < dEager;
+      requestPush(topic, member, member.eager || !stats.large ? PushMode.USUAL : PushMode.NONE);
     }
   }
 
-  /** Who was chosen stays; then come those that we have dialed, whom no attacker has picked. */
-  private static int claim(Member member) {
+  /** Ranks current eager peers first, then outbound peers, which an attacker cannot choose. */
+  private static int priority(Member member) {
     return member.peer.slow ? -1 : member.eager ? 2 : member.peer.outbound ? 1 : 0;
   }
 
-  /** Another data centre is asked for a short while, and for longer each time. */
+  /** Makes a peer eager. A peer in another data centre gets a lease, which grows each time. */
   private void promote(LocalTopic topic, Neighbour peer) {
     mesh.tryGraft(topic, peer);
     Member member = topic.member(peer);
@@ -141,23 +143,23 @@ final class ChokeManager {
       return;
     }
     if (peer.remote) {
-      member.lastLease = Math.clamp(4L * member.lastLease, 1, LONGEST_LEASE);
+      member.lastLease = Math.clamp(4L * member.lastLease, 1, MAX_LEASE_HEARTBEATS);
       member.lease = member.lastLease;
     } else {
       topic.mesh.stream()
           .filter(other -> other.eager)
           .min(Comparator.comparingDouble(other -> other.firstDeliveries))
           .ifPresent(
-              least -> {
-                least.eager = false;
-                mesh.pruneIfFull(topic, least);
+              worst -> {
+                worst.eager = false;
+                mesh.pruneIfFull(topic, worst);
               });
       member.eager = true;
     }
     context.topics.markChanged(topic);
   }
 
-  private void ask(LocalTopic topic, Member member, PushMode push) {
+  private void requestPush(LocalTopic topic, Member member, PushMode push) {
     if (member.inboundPush != push) {
       member.inboundPush = push;
       context.out.feed(member.peer.id, new Extension.Feed(topic.name, push));

@@ -5,32 +5,32 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
-/** A set of 64-bit hashes: an open table with linear probing, in which 0 is a free place. */
+/** A set of non-zero 64-bit hashes, using open addressing with linear probing. */
 final class FingerprintSet {
   private static final VarHandle WORDS =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
   private static final long[] NONE = {};
-  private long[] places = NONE;
+  private long[] slots = NONE;
   private int size;
 
-  /** The hash of an id, never 0. The salt is a secret, so that no peer knows which ids collide. */
+  /** Returns the non-zero hash of an id. The salt is secret, so peers cannot cause collisions. */
   static long fingerprint(Bytes id, long salt) {
     long factor = Long.rotateLeft(salt * 0x9e3779b97f4a7c15L + 0xbf58476d1ce4e5b9L, 32) | 1;
     long hash = fold(salt ^ id.size(), factor);
-    int at = 0;
-    for (; at + Long.BYTES <= id.size(); at += Long.BYTES) {
-      hash = fold(hash ^ (long) WORDS.get(id.array(), id.offset() + at), factor);
+    int index = 0;
+    for (; index + Long.BYTES <= id.size(); index += Long.BYTES) {
+      hash = fold(hash ^ (long) WORDS.get(id.array(), id.offset() + index), factor);
     }
     long rest = 0;
-    for (; at < id.size(); at++) {
-      rest = rest << Byte.SIZE | id.unsignedAt(at);
+    for (; index < id.size(); index++) {
+      rest = rest << Byte.SIZE | id.unsignedAt(index);
     }
     hash = fold(fold(hash ^ rest, factor), factor);
     return hash == 0 ? 1 : hash;
   }
 
-  private static long fold(long one, long other) {
-    return (one * other) ^ Math.unsignedMultiplyHigh(one, other);
+  private static long fold(long a, long b) {
+    return (a * b) ^ Math.unsignedMultiplyHigh(a, b);
   }
 
   int size() {
@@ -38,55 +38,55 @@ final class FingerprintSet {
   }
 
   long bytes() {
-    return (long) Long.BYTES * places.length;
+    return (long) Long.BYTES * slots.length;
   }
 
-  /** Where the hash stands, or the free place where it would. */
+  /** Returns the slot that holds a hash, or the free slot where it would be inserted. */
   private int find(long hash) {
-    int at = (int) hash & (places.length - 1);
-    while (places[at] != 0 && places[at] != hash) {
-      at = (at + 1) & (places.length - 1);
+    int index = (int) hash & (slots.length - 1);
+    while (slots[index] != 0 && slots[index] != hash) {
+      index = (index + 1) & (slots.length - 1);
     }
-    return at;
+    return index;
   }
 
   boolean contains(long hash) {
-    return size > 0 && places[find(hash)] == hash;
+    return size > 0 && slots[find(hash)] == hash;
   }
 
-  /** Adds one that is not there. */
+  /** Adds a hash that is not in the set. */
   void add(long hash) {
-    if (4 * (size + 1) > 3 * places.length) {
-      resize(Math.max(8, 2 * places.length));
+    if (4 * (size + 1) > 3 * slots.length) {
+      resize(Math.max(8, 2 * slots.length));
     }
-    places[find(hash)] = hash;
+    slots[find(hash)] = hash;
     size++;
   }
 
-  /** Closes the gap with what had found its place taken. */
+  /** Removes a hash that is in the set, using backward-shift deletion. */
   void remove(long hash) {
     int gap = find(hash);
-    int mask = places.length - 1;
-    for (int next = (gap + 1) & mask; places[next] != 0; next = (next + 1) & mask) {
-      int home = (int) places[next] & mask;
+    int mask = slots.length - 1;
+    for (int next = (gap + 1) & mask; slots[next] != 0; next = (next + 1) & mask) {
+      int home = (int) slots[next] & mask;
       if (((next - home) & mask) >= ((next - gap) & mask)) {
-        places[gap] = places[next];
+        slots[gap] = slots[next];
         gap = next;
       }
     }
-    places[gap] = 0;
+    slots[gap] = 0;
     size--;
-    if (8 * size < places.length) {
-      resize(size == 0 ? 0 : places.length / 2);
+    if (8 * size < slots.length) {
+      resize(size == 0 ? 0 : slots.length / 2);
     }
   }
 
   private void resize(int length) {
-    long[] before = places;
-    places = length == 0 ? NONE : new long[length];
-    for (long hash : before) {
+    long[] previous = slots;
+    slots = length == 0 ? NONE : new long[length];
+    for (long hash : previous) {
       if (hash != 0) {
-        places[find(hash)] = hash;
+        slots[find(hash)] = hash;
       }
     }
   }

@@ -19,27 +19,27 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Tells others which messages we have, and hands out those we are asked for (gossipsub v1.0 "Gossip
- * Emission"; v1.1 "Adaptive Gossip Dissemination", "Spam Protection Measures").
+ * Sends IHAVE and answers IWANT (gossipsub v1.0 "Gossip Emission"; v1.1 "Adaptive Gossip
+ * Dissemination", "Spam Protection Measures").
  *
- * <p>Departs from the spec: a peer that enters our mesh is told of recent messages at once, so that
- * what was published while it came is not lost to it; and Kaiku peers are told between heartbeats
- * of what was not pushed to them.
+ * <p>Departs from the spec: a newly grafted peer gets an IHAVE for recent messages at once, so that
+ * it does not lose those published while it was joining. Kaiku peers also get IHAVEs between
+ * heartbeats, for messages that were not pushed to them.
  */
 final class GossipEmitter {
   private final RouterContext context;
   private final PartialMessages partials;
   private final GossipsubConfig.GossipParams params;
   private final GossipsubConfig.PeerLimits limits;
-  private List<Notice> notices = new ArrayList<>();
-  private final List<Newcomer> newcomers = new ArrayList<>(0);
+  private List<PendingIHave> pendingIHaves = new ArrayList<>();
+  private final List<GraftedPeer> grafted = new ArrayList<>(0);
 
-  /** Who was told at the last heartbeats, the latest first. */
-  private final List<Map<LocalTopic, Set<Neighbour>>> toldBefore = new ArrayList<>();
+  /** The gossip targets of the last heartbeats, most recent first. */
+  private final List<Map<LocalTopic, Set<Neighbour>>> recentTargets = new ArrayList<>();
 
-  private record Notice(LocalTopic topic, Bytes id, List<Neighbour> to) {}
+  private record PendingIHave(LocalTopic topic, Bytes id, List<Neighbour> to) {}
 
-  private record Newcomer(LocalTopic topic, Neighbour peer) {}
+  private record GraftedPeer(LocalTopic topic, Neighbour peer) {}
 
   GossipEmitter(RouterContext context, PartialMessages partials) {
     this.context = context;
@@ -48,15 +48,15 @@ final class GossipEmitter {
     this.limits = context.config.limits().peer();
   }
 
-  /** IWANT: hands out what we have; nothing is said of what we have not. */
+  /** Sends the requested messages that are in the cache, and ignores the other ids. */
   void handleIWant(Neighbour from, List<Bytes> wanted) {
     if (wanted.isEmpty() || !from.meetsThreshold(context.thresholds.gossip())) {
       return;
     }
-    int heard = Math.min(wanted.size(), limits.maxIds() - from.iwantIdsReceived);
-    from.iwantIdsReceived += heard;
+    int allowed = Math.min(wanted.size(), limits.maxIds() - from.iwantIdsReceived);
+    from.iwantIdsReceived += allowed;
     List<GossipMessage> found = new ArrayList<>();
-    for (Bytes id : wanted.subList(0, heard)) {
+    for (Bytes id : wanted.subList(0, allowed)) {
       for (Entry entry = context.cache.get(id); entry != null; entry = entry.nextWithSameId) {
         if (context.topics.configOf(entry.message.topic()).access().maySubscribe(from.id)
             && entry.increment(from.id) <= limits.maxRetransmissions()) {
@@ -69,30 +69,31 @@ final class GossipEmitter {
         }
       }
     }
-    context.reportDrop(from.id, DropReason.IWANT_FLOOD, wanted.size() - heard, "");
+    context.reportDrop(from.id, DropReason.IWANT_FLOOD, wanted.size() - allowed, "");
     context.out.sendSplit(from.id, Rpc.ofMessages(found));
   }
 
-  /** Tells peers of a message soon, together with others. */
+  /** Queues an IHAVE for the next {@link #flush}. */
   void announce(LocalTopic topic, Bytes id, List<Neighbour> to) {
     if (!to.isEmpty()) {
-      notices.add(new Notice(topic, id, to));
+      pendingIHaves.add(new PendingIHave(topic, id, to));
       context.scheduleRepair();
     }
   }
 
-  /** Sends what is to be announced. */
+  /** Sends the queued IHAVEs, batched by peer and topic. */
   void flush() {
-    Map<Neighbour, Map<LocalTopic, List<Bytes>>> news = new LinkedHashMap<>();
-    for (Notice notice : notices) {
-      for (Neighbour peer : notice.to) {
-        news.computeIfAbsent(peer, first -> new LinkedHashMap<>(2))
-            .computeIfAbsent(notice.topic, first -> new ArrayList<>())
-            .add(notice.id);
+    Map<Neighbour, Map<LocalTopic, List<Bytes>>> idsByPeer = new LinkedHashMap<>();
+    for (PendingIHave pending : pendingIHaves) {
+      for (Neighbour peer : pending.to) {
+        idsByPeer
+            .computeIfAbsent(peer, unused -> new LinkedHashMap<>(2))
+            .computeIfAbsent(pending.topic, unused -> new ArrayList<>())
+            .add(pending.id);
       }
     }
-    notices = new ArrayList<>();
-    news.forEach(
+    pendingIHaves = new ArrayList<>();
+    idsByPeer.forEach(
         (peer, topics) -> {
           if (context.peers.get(peer.id) == peer) {
             topics.forEach((topic, ids) -> context.out.ihave(peer, topic.name, ids));
@@ -100,94 +101,102 @@ final class GossipEmitter {
         });
   }
 
-  /** A peer has entered our mesh. */
+  /** Records that a peer has entered a mesh. */
   void onGrafted(LocalTopic topic, Neighbour peer) {
-    if (context.cache.size() > 0 && listens(topic, peer)) {
-      newcomers.add(new Newcomer(topic, peer));
+    if (context.cache.size() > 0 && acceptsGossip(topic, peer)) {
+      grafted.add(new GraftedPeer(topic, peer));
     }
   }
 
-  /** Tells those that have entered meshes in this step what they may have missed. */
+  /** Sends an IHAVE for recent messages to the peers that were grafted in this step. */
   void gossipToGrafted() {
-    if (!newcomers.isEmpty()) {
+    if (!grafted.isEmpty()) {
       Map<String, MessageCache.Recent> byTopic = context.cache.recent(params.historyGossip());
-      for (Newcomer one : newcomers) {
-        MessageCache.Recent recent = byTopic.get(one.topic.name);
+      for (GraftedPeer newcomer : grafted) {
+        MessageCache.Recent recent = byTopic.get(newcomer.topic.name);
         if (recent != null) {
-          context.out.ihave(one.peer, one.topic.name, selection(recent.ids));
+          context.out.ihave(newcomer.peer, newcomer.topic.name, sample(recent.ids));
         }
       }
-      newcomers.clear();
+      grafted.clear();
     }
   }
 
-  /** What the heartbeat does: tells of recent messages, then lets the oldest go. */
+  /** Emits gossip about recent messages, then shifts the message cache. */
   void heartbeat() {
-    Map<LocalTopic, Set<Neighbour>> now = new HashMap<>();
+    Map<LocalTopic, Set<Neighbour>> targetsByTopic = new HashMap<>();
     for (var recent : context.cache.recent(params.historyGossip()).entrySet()) {
       LocalTopic topic = context.topics.get(recent.getKey());
       if (topic != null) {
-        now.put(topic, new HashSet<>(tell(topic, recent.getValue())));
+        targetsByTopic.put(topic, new HashSet<>(emitGossip(topic, recent.getValue())));
       }
     }
-    toldBefore.addFirst(now);
-    if (toldBefore.size() >= params.historyGossip()) {
-      toldBefore.removeLast();
+    recentTargets.addFirst(targetsByTopic);
+    if (recentTargets.size() >= params.historyGossip()) {
+      recentTargets.removeLast();
     }
     context.cache.shift();
   }
 
-  /** Of our neighbours in this data centre and us, about one tells a peer of each other. */
-  private List<Neighbour> tell(LocalTopic topic, MessageCache.Recent recent) {
+  /**
+   * Emits gossip for one topic, and returns the targets. Gossip crosses data centres with a
+   * probability such that about one peer of the local neighbourhood sends it.
+   */
+  private List<Neighbour> emitGossip(LocalTopic topic, MessageCache.Recent recent) {
     Predicate<Neighbour> outside =
         peer ->
             !peer.direct
                 && topic.member(peer) == null
                 && !topic.fanout.contains(peer)
-                && listens(topic, peer);
-    List<Neighbour> near =
+                && acceptsGossip(topic, peer);
+    List<Neighbour> local =
         context.peers.select(topic.peers, peer -> !peer.remote && outside.test(peer));
-    List<Neighbour> told =
+    List<Neighbour> targets =
         new ArrayList<>(
             context.shufflePrefix(
-                near, Math.max(params.dLazy(), (int) (params.factor() * near.size()))));
+                local, Math.max(params.dLazy(), (int) (params.factor() * local.size()))));
     if (!topic.bridges.isEmpty()) {
-      int here =
+      int localPeers =
           context
               .peers
               .select(topic.peers, peer -> !peer.remote && !peer.dataCentre.isEmpty())
               .size();
-      if (context.random.nextInt(1 + here) == 0) {
-        told.addAll(
+      if (context.random.nextInt(1 + localPeers) == 0) {
+        targets.addAll(
             context.randomPeers(
                 topic, topic.bridges.size(), peer -> peer.remote && outside.test(peer)));
       }
     }
-    for (Neighbour peer : told) {
-      context.out.ihave(peer, topic.name, selection(recent.newest(untold(topic, peer))));
+    for (Neighbour peer : targets) {
+      context.out.ihave(peer, topic.name, sample(recent.newest(windowsToSend(topic, peer))));
     }
-    return told;
+    return targets;
   }
 
-  /** How many windows a peer is told of. Kaiku peers remember offers, and need none twice. */
-  private int untold(LocalTopic topic, Neighbour peer) {
-    for (int beats = 1; peer.kaiku && beats <= toldBefore.size(); beats++) {
-      if (toldBefore.get(beats - 1).getOrDefault(topic, Collections.emptySet()).contains(peer)) {
-        return beats;
+  /**
+   * Returns how many cache windows to announce. Kaiku peers keep IHAVEs, so they need none twice.
+   */
+  private int windowsToSend(LocalTopic topic, Neighbour peer) {
+    for (int age = 1; peer.kaiku && age <= recentTargets.size(); age++) {
+      if (recentTargets.get(age - 1).getOrDefault(topic, Collections.emptySet()).contains(peer)) {
+        return age;
       }
     }
     return params.historyGossip();
   }
 
-  private boolean listens(LocalTopic topic, Neighbour peer) {
+  private boolean acceptsGossip(LocalTopic topic, Neighbour peer) {
     return peer.meetsThreshold(context.thresholds.gossip())
         && !partials.requestsPartial(topic, peer);
   }
 
-  /** Peers who cannot be told all are told different stretches, each in its order. */
-  private List<Bytes> selection(List<Bytes> ids) {
-    int most = Math.ceilDiv(limits.maxIds(), 2);
-    int from = ids.size() <= most ? 0 : context.random.nextInt(ids.size() - most + 1);
-    return ids.subList(from, Math.min(ids.size(), from + most));
+  /**
+   * Returns the ids, or a random contiguous range if there are too many, so that peers get
+   * different ones.
+   */
+  private List<Bytes> sample(List<Bytes> ids) {
+    int max = Math.ceilDiv(limits.maxIds(), 2);
+    int from = ids.size() <= max ? 0 : context.random.nextInt(ids.size() - max + 1);
+    return ids.subList(from, Math.min(ids.size(), from + max));
   }
 }

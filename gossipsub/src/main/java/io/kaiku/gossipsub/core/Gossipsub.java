@@ -24,19 +24,19 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The gossipsub router of one peer, v1.0 to v1.3: hands each thing that happens to the part that
- * knows what to do.
+ * The gossipsub router of one peer (v1.0 to v1.3), as a pure state machine that dispatches each
+ * input to one of its components.
  *
- * <p>{@link SubscriptionHandler} knows who takes part in a topic, {@link Mesh} and {@link
- * ChokeManager} choose among them by {@link PeerScorer}. A message comes through {@link
- * MessageHandler} or {@link Publisher} and leaves by {@link MessageForwarder}. {@link
- * GossipEmitter} and {@link IWantScheduler} bring what that has missed.
+ * <p>{@link SubscriptionHandler} tracks the subscribers of each topic. {@link Mesh} and {@link
+ * ChokeManager} select among them, using the scores of {@link PeerScorer}. Messages enter through
+ * {@link MessageHandler} or {@link Publisher}, and leave through {@link MessageForwarder}. {@link
+ * GossipEmitter} and {@link IWantScheduler} recover the messages that were not pushed.
  */
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
   /**
-   * The protocol ids that it speaks, preferred first. Ours are the same with receipts ({@code
-   * actors/node/docs/receipts.md}).
+   * The supported protocol ids, most preferred first. The {@code /kaiku} ids are the standard
+   * protocols plus link-level acknowledgements.
    */
   public static final List<String> PROTOCOLS =
       List.of(
@@ -52,13 +52,13 @@ public final class Gossipsub
   final IWantScheduler iwants;
   private final PartialMessages partials;
   private final GossipEmitter gossip;
-  private final ChokeManager feeds;
-  private final MessageForwarder routes;
+  private final ChokeManager choker;
+  private final MessageForwarder forwarder;
   private final SubscriptionHandler subscriptions;
   private final Publisher publisher;
-  private final MessageHandler intake;
-  private boolean beating;
-  private long improvedMs;
+  private final MessageHandler messages;
+  private boolean heartbeatStarted;
+  private long opportunisticGraftMs;
 
   /** The state that a router passes to its successor after a crash. */
   public static final class RetainedState {
@@ -102,23 +102,23 @@ public final class Gossipsub
     this.gossip = new GossipEmitter(context, partials);
     this.iwants = new IWantScheduler(context);
     this.mesh = new Mesh(context, gossip);
-    this.feeds = new ChokeManager(context, mesh);
-    this.routes = new MessageForwarder(context, gossip, partials);
+    this.choker = new ChokeManager(context, mesh);
+    this.forwarder = new MessageForwarder(context, gossip, partials);
     this.subscriptions = new SubscriptionHandler(context, mesh, partials);
-    this.publisher = new Publisher(context, routes, inherited != null);
-    this.intake = new MessageHandler(context, iwants, routes, feeds);
+    this.publisher = new Publisher(context, forwarder, inherited != null);
+    this.messages = new MessageHandler(context, iwants, forwarder, choker);
   }
 
-  /** What must be the first RPC on each substream of a protocol (v1.3), so its carrier sends it. */
+  /** Returns the RPC that announces extensions, which must open every v1.3 substream. */
   public static Optional<Rpc> hello(String protocol, String dataCentre) {
-    boolean ours = protocol.equals(PROTOCOLS.getFirst());
-    var hello = new Extension.Hello(true, !ours, ours ? dataCentre : null);
+    boolean kaiku = protocol.equals(PROTOCOLS.getFirst());
+    var hello = new Extension.Hello(true, !kaiku, kaiku ? dataCentre : null);
     return minorVersionOf(protocol) < 3
         ? Optional.empty()
         : Optional.of(Rpc.ofExtensions(Priority.CONTROL, List.of(hello)));
   }
 
-  /** The x of a protocol id that ends in 1.x.0. */
+  /** Returns the x of a protocol id that ends in 1.x.0. */
   static int minorVersionOf(String protocol) {
     return protocol.charAt(protocol.length() - 3) - '0';
   }
@@ -130,20 +130,20 @@ public final class Gossipsub
       Outbox<Rpc, GossipsubTimer, GossipsubEvent> out) {
     context.nowMs = nowMs;
     context.out.begin(out);
-    beginToBeat();
+    startHeartbeat();
     publisher.beginStep();
     switch (in) {
-      case In.Received(var from, var rpc) -> received(from, rpc);
-      case In.Do(var command) -> asked(command);
-      case In.Fired(var timer) -> fired(timer);
-      case In.PeerUp(var peer, var link) -> up(peer, link);
-      case In.PeerDown(var peer) -> down(peer);
+      case In.Received(var from, var rpc) -> handleRpc(from, rpc);
+      case In.Do(var command) -> handleCommand(command);
+      case In.Fired(var timer) -> handleTimer(timer);
+      case In.PeerUp(var peer, var link) -> addPeer(peer, link);
+      case In.PeerDown(var peer) -> removePeer(peer);
       default -> throw in.unexpected();
     }
     if (!context.topics.changed().isEmpty()) {
       for (LocalTopic topic : context.topics.changed()) {
         publisher.sendHeld(topic);
-        feeds.updateFeeds(topic);
+        choker.updateFeeds(topic);
       }
       gossip.gossipToGrafted();
       context.topics.reportChanges(context.out);
@@ -157,24 +157,24 @@ public final class Gossipsub
     return context.topics.joined(topic) != null;
   }
 
-  /** The peers in our mesh of a topic, in the order in which they entered it. */
+  /** Returns the mesh peers of a topic, in the order in which they were grafted. */
   public List<PeerId> meshOf(String topic) {
     LocalTopic local = context.topics.get(topic);
     return local == null ? List.of() : local.mesh.stream().map(member -> member.peer.id).toList();
   }
 
-  /** The connected peers that subscribe to a topic. */
+  /** Returns the connected peers that subscribe to a topic. */
   public List<PeerId> peersOf(String topic) {
     LocalTopic local = context.topics.get(topic);
-    BitSet numbers =
+    BitSet indices =
         local == null
             ? context.remoteTopics.subscribers(
                 topic, context.peers.all(context.topics.configOf(topic).access()::maySubscribe))
             : local.peers;
-    return NeighbourTable.ids(context.peers.select(numbers, peer -> true));
+    return NeighbourTable.ids(context.peers.select(indices, peer -> true));
   }
 
-  /** Those of them that exchange partial messages with us. */
+  /** Returns the subscribers of a topic that exchange partial messages with this peer. */
   public List<PeerId> partialPeersOf(String topic) {
     LocalTopic local = context.topics.get(topic);
     return local == null || !local.config.partial()
@@ -183,7 +183,7 @@ public final class Gossipsub
             context.peers.select(local.peers, peer -> partials.supportsPartial(local, peer)));
   }
 
-  /** The scores of the connected peers that have any. */
+  /** Returns the scores of the connected peers that are slow or have a non-zero score. */
   public Map<PeerId, Score> scores() {
     Map<PeerId, Score> scores = new LinkedHashMap<>();
     for (Neighbour peer : context.peers.all()) {
@@ -199,10 +199,10 @@ public final class Gossipsub
     return context.retained;
   }
 
-  private void asked(GossipsubCommand command) {
+  private void handleCommand(GossipsubCommand command) {
     switch (command) {
-      case GossipsubCommand.CompleteValidation(var ticket, var verdict) ->
-          intake.completeValidation(ticket, verdict);
+      case GossipsubCommand.CompleteValidation(var ticket, var result) ->
+          messages.completeValidation(ticket, result);
       case GossipsubCommand.Publish publish -> publisher.publish(publish);
       case GossipsubCommand.SendCompleted send -> publisher.onSendCompleted(send);
       case GossipsubCommand.ExpectPeers(boolean expected) -> publisher.expectPeers(expected);
@@ -218,7 +218,7 @@ public final class Gossipsub
       case GossipsubCommand.ResendSubscriptions(var peer) ->
           subscriptions.resendSubscriptions(peer);
       case GossipsubCommand.UnsubscribeAll() -> {
-        intake.shutDown();
+        messages.shutDown();
         subscriptions.unsubscribeAll();
       }
       case GossipsubCommand.SetAppScore(var peer, double score) -> {
@@ -231,8 +231,11 @@ public final class Gossipsub
     }
   }
 
-  /** What a peer says only once is heard even while it is graylisted, for it may recover. */
-  private void received(PeerId sender, Rpc rpc) {
+  /**
+   * Handles an RPC. Extensions and subscriptions are processed even for a graylisted peer, because
+   * it sends them only once and its score may recover.
+   */
+  private void handleRpc(PeerId sender, Rpc rpc) {
     Neighbour from = context.peers.get(sender);
     if (from == null) {
       context.reportDrop(sender, DropReason.UNKNOWN_PEER, 1, "");
@@ -240,7 +243,7 @@ public final class Gossipsub
     }
     for (Extension extension : rpc.extensions()) {
       if (extension instanceof Extension.Hello hello && from.hello == null) {
-        met(from, hello);
+        handleHello(from, hello);
       }
     }
     Rpc.Control control = rpc.control();
@@ -252,29 +255,29 @@ public final class Gossipsub
       return;
     }
     for (GossipMessage message : rpc.messages()) {
-      intake.handleMessage(from, message, from.kaiku ? rpc.served() : Served.EMPTY);
+      messages.handleMessage(from, message, from.kaiku ? rpc.served() : Served.EMPTY);
     }
     if (!control.isEmpty()) {
       control.prune().forEach(prune -> mesh.handlePrune(from, prune));
-      routes.handleIDontWant(from, control.idontwant());
+      forwarder.handleIDontWant(from, control.idontwant());
       iwants.handleIHave(from, control.ihave());
       gossip.handleIWant(from, control.iwant());
     }
     for (Extension extension : rpc.extensions()) {
-      extended(from, extension);
+      handleExtension(from, extension);
     }
-    routes.applyBackpressure(from, rpc);
+    forwarder.applyBackpressure(from, rpc);
   }
 
-  private void met(Neighbour peer, Extension.Hello hello) {
+  private void handleHello(Neighbour peer, Extension.Hello hello) {
     peer.hello = hello;
-    String theirs = hello.dataCentre();
-    String ours = context.config.dataCentre();
-    if (theirs != null) {
+    String label = hello.dataCentre();
+    String localLabel = context.config.dataCentre();
+    if (label != null) {
       peer.kaiku = true;
-      peer.dataCentre = theirs;
-      peer.dataCentreMark = Served.markOf(theirs);
-      peer.remote = !ours.isEmpty() && !theirs.isEmpty() && !ours.equals(theirs);
+      peer.dataCentre = label;
+      peer.dataCentreMark = Served.markOf(label);
+      peer.remote = !localLabel.isEmpty() && !label.isEmpty() && !localLabel.equals(label);
     }
     if (hello.test()) {
       context.out.send(
@@ -282,13 +285,13 @@ public final class Gossipsub
     }
   }
 
-  private void extended(Neighbour from, Extension extension) {
+  private void handleExtension(Neighbour from, Extension extension) {
     switch (extension) {
       case Served served -> {}
       case Extension.Hello hello -> {}
-      case Extension.TestExtension probe -> {}
+      case Extension.TestExtension test -> {}
       case Extension.Partial part -> partials.handlePartial(from, part);
-      case Extension.Reached reached -> routes.handleReached(from, reached);
+      case Extension.Reached reached -> forwarder.handleReached(from, reached);
       case Extension.Feed(String name, PushMode push) -> {
         LocalTopic topic = context.topics.joined(name);
         Member member = topic == null ? null : topic.member(from);
@@ -299,24 +302,24 @@ public final class Gossipsub
     }
   }
 
-  private void up(PeerId peer, PeerLink link) {
-    down(peer);
-    PeerScorer.PeerStats account = context.scorer.addPeer(peer, link.address(), context.nowMs);
+  private void addPeer(PeerId peer, PeerLink link) {
+    removePeer(peer);
+    PeerScorer.PeerStats stats = context.scorer.addPeer(peer, link.address(), context.nowMs);
     subscriptions.addPeer(
-        context.peers.add(peer, link, context.config.direct().contains(peer), account),
+        context.peers.add(peer, link, context.config.direct().contains(peer), stats),
         link.protocol());
   }
 
-  private void down(PeerId peer) {
-    Neighbour gone = context.peers.remove(peer);
-    if (gone != null) {
-      subscriptions.removePeer(gone);
-      iwants.removePeer(gone);
-      context.scorer.removePeer(gone);
+  private void removePeer(PeerId peer) {
+    Neighbour removed = context.peers.remove(peer);
+    if (removed != null) {
+      subscriptions.removePeer(removed);
+      iwants.removePeer(removed);
+      context.scorer.removePeer(removed);
     }
   }
 
-  private void fired(GossipsubTimer timer) {
+  private void handleTimer(GossipsubTimer timer) {
     switch (timer) {
       case HEARTBEAT -> heartbeat(context.nowMs);
       case SEND_SUBSCRIPTIONS -> context.peers.all().forEach(subscriptions::sendSubscriptions);
@@ -337,16 +340,17 @@ public final class Gossipsub
     iwants.heartbeat();
     context.scorer.heartbeat(context.peers.all(), nowMs);
     mesh.backoffs.expire(nowMs);
-    intake.heartbeat();
-    boolean opportunistic = nowMs - improvedMs >= context.config.score().opportunisticMs();
-    improvedMs = opportunistic ? nowMs : improvedMs;
+    messages.heartbeat();
+    boolean opportunistic =
+        nowMs - opportunisticGraftMs >= context.config.score().opportunisticMs();
+    opportunisticGraftMs = opportunistic ? nowMs : opportunisticGraftMs;
     for (LocalTopic topic : context.topics.all()) {
       topic.bridgesStale = true;
       if (topic.joined) {
         mesh.maintain(topic, opportunistic);
-        feeds.heartbeat(topic);
+        choker.heartbeat(topic);
       } else if (!topic.fanout.isEmpty()) {
-        routes.maintainFanout(topic);
+        forwarder.maintainFanout(topic);
       }
     }
     publisher.heartbeat();
@@ -355,13 +359,11 @@ public final class Gossipsub
     context.out.after(timing.heartbeatMs(), GossipsubTimer.HEARTBEAT);
   }
 
-  /**
-   * The first heartbeat comes at a random moment, so that peers started together do not beat so.
-   */
-  private void beginToBeat() {
-    if (!beating) {
-      beating = true;
-      improvedMs = context.nowMs;
+  /** Schedules the first heartbeat at a random offset, so that peers do not run it in step. */
+  private void startHeartbeat() {
+    if (!heartbeatStarted) {
+      heartbeatStarted = true;
+      opportunisticGraftMs = context.nowMs;
       context.out.after(
           1 + context.random.nextLong(context.config.timing().heartbeatMs()),
           GossipsubTimer.HEARTBEAT);

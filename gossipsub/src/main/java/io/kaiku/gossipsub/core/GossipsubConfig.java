@@ -6,13 +6,13 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Parameters of the router, named as in the specs (gossipsub v1.0 "Parameters", v1.1 "Overview of
- * New Parameters"). What the specs forbid cannot be constructed.
+ * The parameters of the router, named as in the specs (gossipsub v1.0 "Parameters", v1.1 "Overview
+ * of New Parameters"). The constructors reject values that the specs forbid.
  *
- * @param topicDefaults for topics that are not configured on their own
- * @param dataCentre our label; empty if we have none
- * @param direct peers that get every message, outside of meshes and scores (v1.1, "Explicit Peering
- *     Agreements")
+ * @param topicDefaults the configuration of topics that have none of their own
+ * @param dataCentre the local data centre label, or empty
+ * @param direct peers that receive every message regardless of mesh and score (v1.1, "Explicit
+ *     Peering Agreements")
  */
 public record GossipsubConfig(
     MeshParams mesh,
@@ -24,19 +24,19 @@ public record GossipsubConfig(
     String dataCentre,
     List<PeerId> direct) {
 
-  /** The same for a peer of this data centre. */
+  /** Returns a copy with another data centre label. */
   public GossipsubConfig withDataCentre(String label) {
     return new GossipsubConfig(mesh, gossip, timing, limits, topicDefaults, score, label, direct);
   }
 
   /**
-   * The mesh of a topic.
+   * The mesh degrees.
    *
-   * @param d the degree it is brought to
-   * @param dLow the degree below which peers are added
-   * @param dHigh the degree above which peers are removed
-   * @param dScore how many of the best peers stay when peers are removed
-   * @param dOut how many of its peers we have dialed, at least
+   * @param d the target degree
+   * @param dLow the degree below which peers are grafted
+   * @param dHigh the degree above which peers are pruned
+   * @param dScore how many of the best-scoring peers survive pruning
+   * @param dOut the least number of outbound peers
    */
   public record MeshParams(int d, int dLow, int dHigh, int dScore, int dOut) {
     public MeshParams {
@@ -53,17 +53,16 @@ public record GossipsubConfig(
   }
 
   /**
-   * How messages go beside the mesh.
+   * The parameters of gossip, flood publishing and duplicate avoidance.
    *
-   * @param floodPublish whether our own messages go to every peer of the topic (v1.1)
-   * @param dLazy to how many peers outside the mesh we gossip, at least
-   * @param factor to which share of those peers we gossip, if that is more
-   * @param historyLength for how many heartbeats messages are kept to be asked for
-   * @param historyGossip for how many heartbeats we gossip about a message
-   * @param largeMessageBytes from which size of payload copies are avoided, by IDONTWANT and by
-   *     choking
-   * @param dEager how many Kaiku peers of the mesh push large messages to us
-   * @param peerExchange whether a peer that finds our mesh full is told of others
+   * @param floodPublish whether local messages are sent to every subscriber (v1.1)
+   * @param dLazy the least number of peers outside the mesh that receive gossip
+   * @param factor the share of those peers that receive gossip, if that is more
+   * @param historyLength for how many heartbeats messages are cached for IWANT
+   * @param historyGossip for how many heartbeats a message is announced with IHAVE
+   * @param largeMessageBytes the payload size from which IDONTWANT and choking are used
+   * @param dEager how many Kaiku mesh peers push large messages to this peer
+   * @param peerExchange whether a PRUNE from a full mesh offers other peers
    */
   public record GossipParams(
       boolean floodPublish,
@@ -87,13 +86,13 @@ public record GossipsubConfig(
   }
 
   /**
-   * Periods in milliseconds.
+   * Intervals and timeouts, in milliseconds.
    *
-   * @param heartbeatMs between two heartbeats
-   * @param fanoutTtlMs how long we remember the peers of a topic that we only publish to
-   * @param seenTtlMs how long a message is recognised as seen
-   * @param pruneBackoffMs how long not to graft after a PRUNE
-   * @param unsubscribeBackoffMs the same after we left the topic
+   * @param heartbeatMs the heartbeat interval
+   * @param fanoutTtlMs how long the fanout of a topic is kept after the last publish
+   * @param seenTtlMs how long the seen cache retains an id
+   * @param pruneBackoffMs the back-off after a PRUNE
+   * @param unsubscribeBackoffMs the back-off after leaving a topic
    * @param minAckTimeoutMs the least time that a publish waits for an acknowledgement
    */
   public record Timing(
@@ -118,14 +117,14 @@ public record GossipsubConfig(
   }
 
   /**
-   * What peers may make us hold or do.
+   * Limits on the memory and work that remote peers can cause.
    *
-   * @param peer what one peer may do
-   * @param maxPending messages that wait for their verdict
-   * @param maxPendingBytes the same in bytes
-   * @param maxCacheBytes messages that are kept to be asked for, in bytes
-   * @param maxSeen ids of messages that are recognised as seen, in each topic
-   * @param maxRemoteTopicsBytes what is remembered of topics that we do not use, in bytes
+   * @param peer the limits per peer
+   * @param maxPending the most messages that may await validation
+   * @param maxPendingBytes the most bytes that may await validation
+   * @param maxCacheBytes the size of the message cache
+   * @param maxSeen the most ids in the seen cache of each topic
+   * @param maxRemoteTopicsBytes the memory for subscriptions to topics that this peer does not use
    */
   public record RouterLimits(
       PeerLimits peer,
@@ -146,13 +145,13 @@ public record GossipsubConfig(
   }
 
   /**
-   * What one peer may do; counts are per heartbeat unless they say otherwise.
+   * The limits for one remote peer.
    *
-   * @param maxTopics topics that it subscribes to and we do not use, of which we remember so many
-   * @param maxTopicBytes the length of a topic's name in UTF-8
-   * @param maxIhaveRpcs RPCs with IHAVE that are read
-   * @param maxIds ids that we ask it for, and ids that it may ask us for
-   * @param maxRetransmissions how often it is given the same message, in all
+   * @param maxTopics the most recorded subscriptions to topics that this peer does not use
+   * @param maxTopicBytes the longest topic name, in bytes of UTF-8
+   * @param maxIhaveRpcs the most RPCs with IHAVE per heartbeat
+   * @param maxIds the most IWANT ids per heartbeat, in each direction
+   * @param maxRetransmissions how often the peer is sent the same message on IWANT
    */
   public record PeerLimits(
       int maxTopics, int maxTopicBytes, int maxIhaveRpcs, int maxIds, int maxRetransmissions) {
@@ -167,7 +166,7 @@ public record GossipsubConfig(
       require(maxRetransmissions >= 1, "1 <= maxRetransmissions", maxRetransmissions);
     }
 
-    /** Whether a topic may be named so. */
+    /** Returns whether a name has a valid length. */
     public boolean isTopicName(String name) {
       return !name.isEmpty()
           && name.length() <= maxTopicBytes
@@ -176,8 +175,8 @@ public record GossipsubConfig(
     }
   }
 
-  static void require(boolean holds, String rule, Object... values) {
-    if (!holds) {
+  static void require(boolean condition, String rule, Object... values) {
+    if (!condition) {
       throw new IllegalArgumentException(
           "gossipsub needs " + rule + ", not " + Arrays.toString(values));
     }

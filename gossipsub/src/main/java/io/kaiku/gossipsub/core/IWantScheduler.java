@@ -15,171 +15,189 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Asks for messages that peers have announced and nobody has pushed (gossipsub v1.0 "Message
+ * Sends IWANT for messages that peers have announced but not pushed (gossipsub v1.0 "Message
  * Processing"; v1.1 "Spam Protection Measures").
  *
- * <p>Departs from the spec: not everybody who has a message is asked for it, but one or two, and
- * twice as many each time that they are late. Kaiku peers announce early, so their offers wait for
- * the copy that is probably on its way.
+ * <p>Departs from the spec: a message is requested from one or two of the peers that announced it,
+ * and from twice as many each time they are late. Kaiku peers announce early, so their IHAVEs are
+ * deferred while a pushed copy is probably in transit.
  */
 final class IWantScheduler {
-  /** Messages that were asked for and are followed, and offers that wait, of all peers. */
+  /** The limit for tracked requests, and for deferred IHAVE ids, over all peers. */
   static final int MAX_MESSAGES = 20_000;
 
-  /** Whatever the others have offered, so many wait of everybody. */
-  private static final int SURE_OFFERS = 100;
+  /** The number of deferred ids that every peer may have, even if the total limit is reached. */
+  private static final int MIN_IHAVES_PER_PEER = 100;
 
-  private static final long PROMISE_MS = 3_000;
+  private static final long PROMISE_TIMEOUT_MS = 3_000;
 
-  /** While so many messages are pushed, a late one probably stands in a queue. */
-  private static final int BUSY = 300;
+  /** Above this number of recently pushed messages, a late one is probably still queued. */
+  private static final int BUSY_MESSAGES = 300;
 
-  /** What a poor link carries: large messages are waited for longer. */
+  /** The assumed throughput of a poor link, so that large messages are given more time. */
   private static final int BYTES_PER_MS = 1_000;
 
   private final RouterContext context;
   private final GossipsubConfig.PeerLimits limits;
-  private final LinkedHashMap<Bytes, Asked> asked = new LinkedHashMap<>();
-  private final Map<Neighbour, List<Offer>> offers = new LinkedHashMap<>();
+  private final LinkedHashMap<Bytes, IWantRequest> requests = new LinkedHashMap<>();
+  private final Map<Neighbour, List<PendingIHave>> pendingByPeer = new LinkedHashMap<>();
 
-  /** One request of each peer and heartbeat, the oldest first. */
+  /** One sampled request per peer and heartbeat, oldest first, to detect broken promises. */
   private final ArrayDeque<Promise> promises = new ArrayDeque<>(0);
 
-  private int offered;
+  private int pendingCount;
 
-  private record Asked(long sinceMs, List<PeerId> peers) {}
+  private record IWantRequest(long sinceMs, List<PeerId> peers) {}
 
-  private record Offer(LocalTopic topic, Bytes id, long sinceMs, long patienceMs) {}
+  private record PendingIHave(LocalTopic topic, Bytes id, long sinceMs, long delayMs) {}
 
-  private record Promise(Neighbour peer, int news, Offer offer, long dueMs) {}
+  private record Promise(Neighbour peer, int newMessages, PendingIHave pending, long dueMs) {}
 
   IWantScheduler(RouterContext context) {
     this.context = context;
     this.limits = context.config.limits().peer();
   }
 
-  /** IHAVE. */
   void handleIHave(Neighbour from, List<IHave> announced) {
     if (announced.isEmpty() || !from.meetsThreshold(context.thresholds.gossip())) {
       return;
     }
-    boolean listens =
+    boolean withinLimit =
         ++from.ihaveRpcs <= limits.maxIhaveRpcs() * (from.kaiku ? RpcBatcher.KAIKU_IHAVE_RPCS : 1);
-    int refused = 0;
+    int dropped = 0;
     for (IHave ihave : announced) {
       LocalTopic topic = context.topics.joined(ihave.topic());
-      if (!listens) {
-        refused += ihave.ids().size();
+      if (!withinLimit) {
+        dropped += ihave.ids().size();
       } else if (topic != null && topic.config.access().isMember(from.id)) {
-        refused += hear(from, topic, ihave.ids());
+        dropped += addIds(from, topic, ihave.ids());
       }
     }
-    context.reportDrop(from.id, DropReason.IHAVE_FLOOD, refused, "");
+    context.reportDrop(from.id, DropReason.IHAVE_FLOOD, dropped, "");
   }
 
-  /** Returns how many ids were too many. */
-  private int hear(Neighbour from, LocalTopic topic, List<Bytes> ids) {
-    long patienceMs = 0;
-    int refused = 0;
+  /** Requests or defers the missing ids, and returns how many exceeded a limit. */
+  private int addIds(Neighbour from, LocalTopic topic, List<Bytes> ids) {
+    long delayMs = 0;
+    int dropped = 0;
     for (Bytes id : ids) {
-      if (!misses(topic, id)) {
+      if (!isMissing(topic, id)) {
         continue;
       }
       if (from.iwantIdsSent >= limits.maxIds()) {
-        refused++;
+        dropped++;
         continue;
       }
-      patienceMs = patienceMs == 0 ? patienceMs(from, topic) : patienceMs;
-      var offer = new Offer(topic, id.compact(), context.nowMs, patienceMs);
-      boolean taken = (!from.kaiku && ask(from, offer)) || keep(from, offer);
-      refused += taken ? 0 : 1;
+      delayMs = delayMs == 0 ? delayMs(from, topic) : delayMs;
+      var pending = new PendingIHave(topic, id.compact(), context.nowMs, delayMs);
+      boolean accepted = (!from.kaiku && tryRequest(from, pending)) || defer(from, pending);
+      dropped += accepted ? 0 : 1;
     }
-    return refused;
+    return dropped;
   }
 
-  /** A message has come; whether its sender was asked for it. */
+  /**
+   * Ends the request for a received message, and returns whether it was requested from its sender.
+   */
   boolean onMessage(Bytes id, Neighbour from) {
-    Asked request = asked.isEmpty() ? null : asked.remove(id);
+    IWantRequest request = requests.isEmpty() ? null : requests.remove(id);
     return request != null && request.peers.contains(from.id);
   }
 
-  /** Asks for what is overdue: those first that we have dialed, then the best. */
+  /**
+   * Requests the overdue messages, preferring responsive local peers, then outbound peers, then
+   * higher scores.
+   */
   void requestOverdue() {
-    long keptMs = context.config.timing().heartbeatMs() * context.config.gossip().historyLength();
-    List<Neighbour> peers = new ArrayList<>(offers.keySet());
+    long cacheTtlMs =
+        context.config.timing().heartbeatMs() * context.config.gossip().historyLength();
+    List<Neighbour> peers = new ArrayList<>(pendingByPeer.keySet());
     peers.sort(
         Comparator.<Neighbour, Boolean>comparing(peer -> peer.remote || peer.slow)
             .thenComparing(peer -> !peer.outbound)
             .thenComparingDouble(peer -> -peer.score()));
     for (Neighbour peer : peers) {
-      List<Offer> waiting = Objects.requireNonNull(offers.get(peer));
-      // While the oldest arrive by themselves we only lag behind, and asking would make it worse.
-      boolean flows = !misses(waiting.getFirst().topic, waiting.getFirst().id);
-      List<Offer> left = new ArrayList<>();
-      for (Offer offer : waiting) {
-        long ageMs = context.nowMs - offer.sinceMs;
-        boolean due = ageMs >= keptMs / 2 || (!flows && ageMs >= offer.patienceMs);
-        if (misses(offer.topic, offer.id) && !(due && ask(peer, offer)) && ageMs < keptMs) {
-          left.add(offer);
+      List<PendingIHave> waiting = Objects.requireNonNull(pendingByPeer.get(peer));
+      // If the oldest messages arrive by push, this peer merely lags, and IWANT would add to the
+      // load.
+      boolean arriving = !isMissing(waiting.getFirst().topic, waiting.getFirst().id);
+      List<PendingIHave> remaining = new ArrayList<>();
+      for (PendingIHave pending : waiting) {
+        long ageMs = context.nowMs - pending.sinceMs;
+        boolean due = ageMs >= cacheTtlMs / 2 || (!arriving && ageMs >= pending.delayMs);
+        if (isMissing(pending.topic, pending.id)
+            && !(due && tryRequest(peer, pending))
+            && ageMs < cacheTtlMs) {
+          remaining.add(pending);
         }
       }
-      offered += left.size() - waiting.size();
-      offers.compute(peer, (same, before) -> left.isEmpty() ? null : left);
+      pendingCount += remaining.size() - waiting.size();
+      pendingByPeer.compute(peer, (same, before) -> remaining.isEmpty() ? null : remaining);
     }
-    if (!offers.isEmpty()) {
+    if (!pendingByPeer.isEmpty()) {
       context.scheduleRepair();
     }
   }
 
-  /** A peer that has brought other messages meanwhile is busy, or we are: it has not lied. */
+  /**
+   * Expires requests and penalises broken promises (P7). A peer that has delivered other messages
+   * meanwhile is not penalised, because one side is probably just busy.
+   */
   void heartbeat() {
-    while (!asked.isEmpty()
-        && context.nowMs - asked.firstEntry().getValue().sinceMs >= PROMISE_MS) {
-      asked.pollFirstEntry();
+    while (!requests.isEmpty()
+        && context.nowMs - requests.firstEntry().getValue().sinceMs >= PROMISE_TIMEOUT_MS) {
+      requests.pollFirstEntry();
     }
     while (!promises.isEmpty() && promises.element().dueMs - context.nowMs <= 0) {
       Promise promise = promises.remove();
-      if (promise.news == promise.peer.newMessages
-          && misses(promise.offer.topic, promise.offer.id)) {
-        context.reportDrop(promise.peer.id, DropReason.BROKEN_PROMISE, 1, promise.offer.topic.name);
+      if (promise.newMessages == promise.peer.newMessages
+          && isMissing(promise.pending.topic, promise.pending.id)) {
+        context.reportDrop(
+            promise.peer.id, DropReason.BROKEN_PROMISE, 1, promise.pending.topic.name);
         context.scorer.addPenalty(promise.peer, 1);
       }
     }
   }
 
-  void removePeer(Neighbour gone) {
-    List<Offer> waiting = offers.remove(gone);
-    offered -= waiting == null ? 0 : waiting.size();
+  void removePeer(Neighbour peer) {
+    List<PendingIHave> waiting = pendingByPeer.remove(peer);
+    pendingCount -= waiting == null ? 0 : waiting.size();
   }
 
-  /** Messages that were asked for, and offers that wait. */
+  /** Returns the number of tracked requests and deferred ids. */
   int size() {
-    return asked.size() + offered;
+    return requests.size() + pendingCount;
   }
 
-  /** Across data centres by lot, so that one of us asks and serves the others. */
-  private long patienceMs(Neighbour from, LocalTopic topic) {
+  /**
+   * Returns how long to wait for a push before sending IWANT. The delay is random across data
+   * centres, so that one local peer requests the message and forwards it to the rest.
+   */
+  private long delayMs(Neighbour from, LocalTopic topic) {
     int bytes = topic.stats == null ? 0 : topic.stats.meanBytes;
-    boolean busy = topic.stats != null && topic.stats.pushed > BUSY;
+    boolean busy = topic.stats != null && topic.stats.pushed > BUSY_MESSAGES;
     return (busy ? context.config.timing().heartbeatMs() : 0)
         + context.repairIntervalMs() * (from.remote ? 1 + context.random.nextInt(4) : 1)
         + bytes / BYTES_PER_MS;
   }
 
-  private boolean keep(Neighbour from, Offer offer) {
-    List<Offer> waiting = offers.computeIfAbsent(from, first -> new ArrayList<>());
-    if (waiting.size() >= (offered < MAX_MESSAGES ? limits.maxIds() : SURE_OFFERS)) {
+  private boolean defer(Neighbour from, PendingIHave pending) {
+    List<PendingIHave> waiting = pendingByPeer.computeIfAbsent(from, unused -> new ArrayList<>());
+    if (waiting.size() >= (pendingCount < MAX_MESSAGES ? limits.maxIds() : MIN_IHAVES_PER_PEER)) {
       return false;
     }
-    waiting.add(offer);
-    offered++;
+    waiting.add(pending);
+    pendingCount++;
     context.scheduleRepair();
     return true;
   }
 
-  /** Whether the peer was asked, now or before; else others still have time. */
-  private boolean ask(Neighbour peer, Offer offer) {
-    Asked request = asked.get(offer.id);
+  /**
+   * Sends an IWANT unless enough other peers have been asked. Returns whether this peer has been
+   * asked, now or earlier.
+   */
+  private boolean tryRequest(Neighbour peer, PendingIHave pending) {
+    IWantRequest request = requests.get(pending.id);
     if (request != null && request.peers.contains(peer.id)) {
       return true;
     }
@@ -187,25 +205,26 @@ final class IWantScheduler {
       return false;
     }
     if (request == null) {
-      request = new Asked(context.nowMs, new ArrayList<>(1));
-      asked.put(offer.id, request);
-      if (asked.size() > MAX_MESSAGES) {
-        asked.pollFirstEntry();
+      request = new IWantRequest(context.nowMs, new ArrayList<>(1));
+      requests.put(pending.id, request);
+      if (requests.size() > MAX_MESSAGES) {
+        requests.pollFirstEntry();
       }
     }
-    long rounds = Math.min(10, (context.nowMs - request.sinceMs) / (2 * offer.patienceMs));
+    long rounds = Math.min(10, (context.nowMs - request.sinceMs) / (2 * pending.delayMs));
     if (request.peers.size() >= (peer.kaiku ? 1L : 2L) << rounds) {
       return false;
     }
     request.peers.add(peer.id);
     if (peer.iwantIdsSent++ == 0) {
-      promises.add(new Promise(peer, peer.newMessages, offer, context.nowMs + PROMISE_MS));
+      promises.add(
+          new Promise(peer, peer.newMessages, pending, context.nowMs + PROMISE_TIMEOUT_MS));
     }
-    context.out.iwant(peer.id, offer.id);
+    context.out.iwant(peer.id, pending.id);
     return true;
   }
 
-  private boolean misses(LocalTopic topic, Bytes id) {
+  private boolean isMissing(LocalTopic topic, Bytes id) {
     return topic.joined
         && !id.isEmpty()
         && id.size() <= GossipsubConfig.RouterLimits.MAX_ID_BYTES

@@ -14,54 +14,54 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The topics that we use: those that the local user joined or published to of late. */
+/** The topics that this peer uses: those that it has joined, or has recently published to. */
 final class LocalTopics {
   private final GossipsubConfig config;
   private final NeighbourTable peers;
-  private final RemoteTopics others;
+  private final RemoteTopics remoteTopics;
   private final SeenMessages seen;
   private final Map<String, TopicConfig> configured = new LinkedHashMap<>();
   private final Map<String, LocalTopic> topics = new LinkedHashMap<>();
   private final Set<LocalTopic> changed = new LinkedHashSet<>();
 
-  /** One topic and whom we exchange its messages with. */
+  /** The state of one topic. */
   static final class LocalTopic {
     final String name;
     final SeenCache seen;
 
-    /** The numbers of connected peers that subscribe to it. */
+    /** The connected subscribers, by {@link Neighbour#index}. */
     final BitSet peers;
 
     final List<Mesh.Member> mesh = new ArrayList<>(0);
     final List<Neighbour> fanout = new ArrayList<>(0);
 
     /**
-     * One for each other data centre, and whether they are to be chosen anew; of {@link
-     * MessageForwarder}.
+     * One bridge per remote data centre. {@link MessageForwarder} recomputes them when they are
+     * stale.
      */
     List<MessageForwarder.Bridge> bridges = List.of();
 
     boolean bridgesStale = true;
 
-    /** Null until a message of ours has reached a data centre through others. */
+    /** Null until a local message has reached a data centre through other peers. */
     @Nullable BridgeDelegates delegates;
 
-    /** Null until a message has come. */
+    /** Null until a message has been received. */
     ChokeManager.@Nullable TopicStats stats;
 
-    /** Messages of ours that nobody was there for, the oldest first; kept by {@link Publisher}. */
+    /** The local messages that wait for a first remote subscriber, oldest first. */
     final Deque<Publisher.HeldMessage> held = new ArrayDeque<>(0);
 
     final long createdMs;
     TopicConfig config;
     boolean joined;
 
-    /** Whether its rules end with its next use or its expiry. */
+    /** Whether the configuration is dropped at the next use of the topic, or when it expires. */
     boolean released;
 
     long lastUsedMs;
-    private int toldPeers;
-    private List<Mesh.Member> toldMesh = List.of();
+    private int reportedPeers;
+    private List<Mesh.Member> reportedMesh = List.of();
 
     LocalTopic(String name, long createdMs, TopicConfig config, SeenCache seen, BitSet peers) {
       this.name = name;
@@ -82,11 +82,11 @@ final class LocalTopics {
   }
 
   LocalTopics(
-      GossipsubConfig config, NeighbourTable peers, RemoteTopics others, SeenMessages seen) {
+      GossipsubConfig config, NeighbourTable peers, RemoteTopics remoteTopics, SeenMessages seen) {
     this.seen = seen;
     this.config = config;
     this.peers = peers;
-    this.others = others;
+    this.remoteTopics = remoteTopics;
   }
 
   void configure(String name, TopicConfig topicConfig) {
@@ -112,12 +112,12 @@ final class LocalTopics {
     }
   }
 
-  /** The rules of a topic, used or not. */
+  /** Returns the configuration of a topic, whether or not it is in use. */
   TopicConfig configOf(String name) {
     return configured.getOrDefault(name, config.topicDefaults());
   }
 
-  /** The topic, which counts as used now. */
+  /** Returns a topic, creating it if necessary, and renews its time of last use. */
   LocalTopic use(String name, long nowMs) {
     LocalTopic topic = topics.get(name);
     if (topic == null) {
@@ -127,7 +127,7 @@ final class LocalTopics {
               nowMs,
               configOf(name),
               seen.of(name),
-              others.takeSubscribers(name, peers.all(configOf(name).access()::maySubscribe)));
+              remoteTopics.takeSubscribers(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
     } else if (topic.released) {
       configure(name, config.topicDefaults());
@@ -140,7 +140,7 @@ final class LocalTopics {
     return topics.get(name);
   }
 
-  /** The topic if we joined it. */
+  /** Returns a topic if it is joined, or else null. */
   @Nullable LocalTopic joined(String name) {
     LocalTopic topic = topics.get(name);
     return topic != null && topic.joined ? topic : null;
@@ -150,7 +150,10 @@ final class LocalTopics {
     return topics.values();
   }
 
-  /** Forgets topics that we left, or published to, too long ago, and ids that are too old. */
+  /**
+   * Removes expired message ids, and topics that are not joined and have been idle for the fanout
+   * TTL.
+   */
   void expire(long nowMs) {
     seen.expire(nowMs, topics::containsKey);
     long ttlMs = config.timing().fanoutTtlMs();
@@ -163,39 +166,42 @@ final class LocalTopics {
         }
         for (Neighbour peer : peers.all()) {
           if (topic.peers.get(peer.index)) {
-            others.add(peer, topic.name);
+            remoteTopics.add(peer, topic.name);
           }
         }
       }
     }
   }
 
-  /** Notes that the peers of the topic, or those in its mesh, may have changed. */
+  /** Records that the subscribers or the mesh of a topic may have changed. */
   void markChanged(LocalTopic topic) {
     topic.bridgesStale = true;
     changed.add(topic);
   }
 
-  /** The topics that were touched since {@link #reportChanges}. */
+  /** Returns the topics that were marked since the last {@link #reportChanges}. */
   Collection<LocalTopic> changed() {
     return changed;
   }
 
-  /** The same for a change that numbers do not show. */
+  /** Marks a topic, and reports it even if its subscriber count and mesh are unchanged. */
   void forceReport(LocalTopic topic) {
-    topic.toldPeers = -1;
+    topic.reportedPeers = -1;
     markChanged(topic);
   }
 
-  /** Tells of the topics of which not the same is true as was told last. */
-  void reportChanges(RpcBatcher outflow) {
+  /**
+   * Emits {@link GossipsubEvent.TopicChanged} for each marked topic that differs from its last
+   * report.
+   */
+  void reportChanges(RpcBatcher out) {
     for (LocalTopic topic : changed) {
       int count = topic.peers.cardinality();
-      boolean meshChanged = !topic.mesh.equals(topic.toldMesh);
-      if (count != topic.toldPeers || meshChanged) {
-        topic.toldPeers = count;
-        topic.toldMesh = List.copyOf(topic.mesh);
-        outflow.emit(new GossipsubEvent.TopicChanged(topic.name, count, topic.mesh.size()));
+      boolean meshChanged = !topic.mesh.equals(topic.reportedMesh);
+      if (count != topic.reportedPeers || meshChanged) {
+        topic.reportedPeers = count;
+        topic.reportedMesh = List.copyOf(topic.mesh);
+        out.emit(new GossipsubEvent.TopicChanged(topic.name, count, topic.mesh.size()));
       }
     }
     changed.clear();

@@ -14,27 +14,31 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * With whom messages of a joined topic are exchanged (gossipsub v1.0 "Topic Membership", "Mesh
- * Maintenance"; v1.1 "PRUNE Backoff and Peer Exchange", "Outbound Mesh Quotas", "Opportunistic
- * Grafting").
+ * Maintains the mesh of each joined topic (gossipsub v1.0 "Topic Membership", "Mesh Maintenance";
+ * v1.1 "PRUNE Backoff and Peer Exchange", "Outbound Mesh Quotas", "Opportunistic Grafting").
  *
- * <p>Departs from the spec: a peer that subscribes is grafted at once while the mesh wants peers,
- * so that the first message after a subscription arrives. Peers of other data centres are grafted
- * only for want of others.
+ * <p>Departs from the spec: while the mesh is below D_low, a new subscriber is grafted at once, so
+ * that it receives the first message after its subscription. Peers in other data centres are
+ * grafted only if there are too few local ones.
  */
 final class Mesh {
-  /** A GRAFT so soon after a PRUNE counts twice. */
+  /** A GRAFT within this time after a PRUNE is penalised twice. */
   private static final long GRAFT_FLOOD_MS = 10_000;
 
-  /** For a peer that has done nothing wrong, and may need us. */
+  /** The back-off for a well-behaved peer that may need to graft again soon. */
   private static final long SHORT_BACKOFF_MS = 1_000;
 
-  /** For a Kaiku peer that finds the mesh full: if those in it fail, we need each other soon. */
+  /**
+   * The back-off for a Kaiku peer that finds the mesh full. It is needed soon if mesh peers fail.
+   */
   private static final long FULL_BACKOFF_MS = 5_000;
 
   private static final int OPPORTUNISTIC_PEERS = 2;
 
-  /** Sixteen of them fit into what rust-libp2p reads. */
+  /**
+   * The largest signed record in a PRUNE. Sixteen of this size fit rust-libp2p's control size
+   * limit.
+   */
   private static final int MAX_RECORD_BYTES = 900;
 
   final Backoffs backoffs;
@@ -46,21 +50,28 @@ final class Mesh {
   static final class Member {
     final Neighbour peer;
 
-    /** Whether we have grafted it, not it us. */
+    /** Whether this peer sent the GRAFT. */
     final boolean graftedLocally;
 
-    /** What it wants pushed, and what we do; the rest belongs to {@link ChokeManager}. */
+    /** Which messages this peer pushes to the member, as the member has requested. */
     PushMode outboundPush = PushMode.USUAL;
 
+    /**
+     * Which messages the member was asked to push. {@link ChokeManager} owns this and the following
+     * fields.
+     */
     PushMode inboundPush = PushMode.USUAL;
 
-    /** Messages that it was the first to bring; decays. */
+    /** A decaying count of the messages that the member delivered first. */
     double firstDeliveries;
 
-    /** Whether it is one of the few that push large messages. */
+    /** Whether the member is one of the few that push large messages. */
     boolean eager;
 
-    /** For how many more heartbeats it is to push all, and for how many it was last asked to. */
+    /**
+     * The remaining heartbeats for which the member pushes all messages, and the length of its last
+     * lease.
+     */
     int lease;
 
     int lastLease;
@@ -78,7 +89,7 @@ final class Mesh {
     this.backoffs = new Backoffs(context.config.timing().heartbeatMs());
   }
 
-  /** JOIN: those we published to first, then others of the topic. */
+  /** Builds the mesh of a newly joined topic, starting with its fanout peers. */
   void join(LocalTopic topic) {
     graftSome(topic, Math.min(params.d(), topic.fanout.size()), topic.fanout::contains);
     topic.fanout.clear();
@@ -86,7 +97,7 @@ final class Mesh {
     context.topics.markChanged(topic);
   }
 
-  /** LEAVE. */
+  /** Prunes all mesh peers of a topic that is being left. */
   void leave(LocalTopic topic) {
     for (Member member : List.copyOf(topic.mesh)) {
       prune(topic, member.peer, context.config.timing().unsubscribeBackoffMs(), false);
@@ -94,14 +105,14 @@ final class Mesh {
     context.topics.markChanged(topic);
   }
 
-  /** A peer of the topic appeared. */
+  /** Grafts a new subscriber if the mesh is below D_low. */
   void onSubscribed(LocalTopic topic, Neighbour peer) {
     if (count(topic, other -> peer.remote || !other.remote) < params.dLow()) {
       tryGraft(topic, peer);
     }
   }
 
-  /** A peer of the topic left it, or is gone. */
+  /** Removes a peer from the mesh and the fanout, without sending a PRUNE. */
   void removePeer(LocalTopic topic, Neighbour peer) {
     topic.fanout.remove(peer);
     if (topic.mesh.remove(topic.member(peer))) {
@@ -110,7 +121,7 @@ final class Mesh {
     }
   }
 
-  /** Grafts a peer, if nothing forbids it. */
+  /** Grafts a subscriber if it is eligible. */
   void tryGraft(LocalTopic topic, Neighbour peer) {
     if (params.d() > 0 && topic.peers.get(peer.index) && mayGraft(topic, peer)) {
       context.out.graft(peer.id, topic.name);
@@ -118,52 +129,59 @@ final class Mesh {
     }
   }
 
-  /** A full mesh turns honest peers away, so one that should push and brings nothing goes. */
-  void pruneIfFull(LocalTopic topic, Member failed) {
-    if (topic.mesh.size() >= params.dHigh() && failed.firstDeliveries < 1) {
-      expel(topic, failed.peer, false);
+  /**
+   * Prunes an eager peer that delivers nothing if the mesh is full, because a full mesh rejects
+   * honest peers.
+   */
+  void pruneIfFull(LocalTopic topic, Member unproductive) {
+    if (topic.mesh.size() >= params.dHigh() && unproductive.firstDeliveries < 1) {
+      pruneWithDefaultBackoff(topic, unproductive.peer, false);
     }
   }
 
-  /** GRAFT of a topic that we have joined. */
+  /** Handles a GRAFT for a joined topic. */
   void handleGraft(Neighbour from, LocalTopic topic) {
     if (topic.member(from) != null) {
       return;
     }
     topic.peers.set(from.index);
     context.topics.markChanged(topic);
-    Backoffs.Backoff running = backoffs.active(topic.name, from.id, context.nowMs);
-    if (running != null) {
+    Backoffs.Backoff backoff = backoffs.active(topic.name, from.id, context.nowMs);
+    if (backoff != null) {
       context.reportDrop(from.id, DropReason.EARLY_GRAFT, 1, topic.name);
-      blame(from, running);
+      penaliseEarlyGraft(from, backoff);
     }
-    if (running != null || from.direct || from.score() < 0) {
-      expel(topic, from, false);
+    if (backoff != null || from.direct || from.score() < 0) {
+      pruneWithDefaultBackoff(topic, from, false);
     } else if (topic.mesh.size() >= params.dHigh() && !from.outbound) {
-      long usualMs = context.config.timing().pruneBackoffMs();
-      boolean soon = from.kaiku && params.dHigh() > 0;
-      prune(topic, from, soon ? Math.min(FULL_BACKOFF_MS, usualMs) : usualMs, true);
+      long defaultMs = context.config.timing().pruneBackoffMs();
+      boolean shortBackoff = from.kaiku && params.dHigh() > 0;
+      prune(topic, from, shortBackoff ? Math.min(FULL_BACKOFF_MS, defaultMs) : defaultMs, true);
     } else {
       add(topic, from, false);
     }
   }
 
   /**
-   * A peer that was restarted has forgotten the back-offs of all its topics, so first offences
-   * count once a heartbeat. One of v1.0 knows none, and tries again each heartbeat.
+   * Applies P7 for a GRAFT during back-off. A restarted peer has lost the back-offs of all its
+   * topics, so first violations count only once per heartbeat. A v1.0 peer has no back-offs and
+   * retries at each heartbeat, which is not penalised.
    */
-  private void blame(Neighbour peer, Backoffs.Backoff broken) {
-    long afterMs = context.nowMs - broken.startedMs;
+  private void penaliseEarlyGraft(Neighbour peer, Backoffs.Backoff backoff) {
+    long elapsedMs = context.nowMs - backoff.startedMs;
     boolean excused =
-        (broken.violations++ == 0 && peer.graftedEarly)
-            || (peer.minorVersion == 0 && afterMs > context.config.timing().heartbeatMs() / 2);
+        (backoff.violations++ == 0 && peer.graftedEarly)
+            || (peer.minorVersion == 0 && elapsedMs > context.config.timing().heartbeatMs() / 2);
     peer.graftedEarly = true;
     if (!excused) {
-      context.scorer.addPenalty(peer, afterMs < GRAFT_FLOOD_MS ? 2 : 1);
+      context.scorer.addPenalty(peer, elapsedMs < GRAFT_FLOOD_MS ? 2 : 1);
     }
   }
 
-  /** PRUNE; peers that it names are passed on only with a signed record, and if we lack some. */
+  /**
+   * Handles a PRUNE. Exchanged peers are reported only if they have a signed record and the mesh is
+   * below D_low.
+   */
   void handlePrune(Neighbour from, Prune prune) {
     LocalTopic topic = context.topics.joined(prune.topic());
     if (topic == null) {
@@ -178,24 +196,24 @@ final class Mesh {
     if (topic.mesh.size() >= params.dLow() || !from.meetsThreshold(context.thresholds.acceptPx())) {
       return;
     }
-    List<PeerInfo> named =
+    List<PeerInfo> offered =
         prune.peers().stream()
             .filter(info -> !info.peerId().isEmpty() && !info.signedRecord().isEmpty())
             .limit(RpcCodec.MAX_EXCHANGED_PEERS)
             .map(info -> new PeerInfo(info.peerId().compact(), info.signedRecord().compact()))
             .toList();
-    if (!named.isEmpty()) {
-      context.out.emit(new GossipsubEvent.PeersExchanged(from.id, topic.name, named));
+    if (!offered.isEmpty()) {
+      context.out.emit(new GossipsubEvent.PeersExchanged(from.id, topic.name, offered));
     }
   }
 
-  /** What the heartbeat does for one topic. */
+  /** Performs the heartbeat's mesh maintenance for one topic. */
   void maintain(LocalTopic topic, boolean opportunistic) {
     boolean dense = count(topic, peer -> !peer.remote) >= params.dLow();
     for (int i = topic.mesh.size() - 1; i >= 0; i--) {
       Member member = topic.mesh.get(i);
       if (member.peer.score() < 0) {
-        expel(topic, member.peer, false);
+        pruneWithDefaultBackoff(topic, member.peer, false);
       } else if (dense
           && member.peer.remote
           && member.graftedLocally
@@ -206,7 +224,9 @@ final class Mesh {
     }
     if (topic.mesh.size() > params.dHigh()) {
       List<Neighbour> ranked = ranked(topic);
-      ranked.subList(params.d(), ranked.size()).forEach(peer -> expel(topic, peer, true));
+      ranked
+          .subList(params.d(), ranked.size())
+          .forEach(peer -> pruneWithDefaultBackoff(topic, peer, true));
     }
     if (topic.mesh.size() == topic.peers.cardinality()) {
       return;
@@ -231,8 +251,8 @@ final class Mesh {
   }
 
   /**
-   * The mesh in the order in which its peers should stay: the best, then others at random, and
-   * among the first D of them enough that we have dialed.
+   * Returns the mesh peers in the order in which to keep them: the D_score best, then the rest at
+   * random, with at least D_out outbound peers among the first D.
    */
   private List<Neighbour> ranked(LocalTopic topic) {
     List<Neighbour> ranked = new ArrayList<>();
@@ -262,18 +282,18 @@ final class Mesh {
     graftSome(topic, params.dLow() - count(topic, peer -> true), peer -> peer.remote);
   }
 
-  /** A slow peer keeps its place, but does not fill it. */
-  private static int count(LocalTopic topic, Predicate<Neighbour> which) {
+  /** Counts the matching mesh peers. Slow peers stay in the mesh but do not count towards D. */
+  private static int count(LocalTopic topic, Predicate<Neighbour> filter) {
     int count = 0;
     for (Member member : topic.mesh) {
-      count += !member.peer.slow && which.test(member.peer) ? 1 : 0;
+      count += !member.peer.slow && filter.test(member.peer) ? 1 : 0;
     }
     return count;
   }
 
-  private void graftSome(LocalTopic topic, int count, Predicate<Neighbour> which) {
+  private void graftSome(LocalTopic topic, int count, Predicate<Neighbour> filter) {
     context
-        .randomPeers(topic, count, peer -> which.test(peer) && mayGraft(topic, peer))
+        .randomPeers(topic, count, peer -> filter.test(peer) && mayGraft(topic, peer))
         .forEach(peer -> tryGraft(topic, peer));
   }
 
@@ -285,29 +305,35 @@ final class Mesh {
         && !backoffs.blocksGraft(topic.name, peer.id, context.nowMs);
   }
 
-  private void add(LocalTopic topic, Neighbour peer, boolean invited) {
-    topic.mesh.add(new Member(peer, invited));
+  private void add(LocalTopic topic, Neighbour peer, boolean graftedLocally) {
+    topic.mesh.add(new Member(peer, graftedLocally));
     context.topics.markChanged(topic);
     context.scorer.onGraft(peer, topic, context.nowMs);
     gossip.onGrafted(topic, peer);
   }
 
-  private void expel(LocalTopic topic, Neighbour peer, boolean full) {
-    prune(topic, peer, context.config.timing().pruneBackoffMs(), full);
+  private void pruneWithDefaultBackoff(LocalTopic topic, Neighbour peer, boolean withPeerExchange) {
+    prune(topic, peer, context.config.timing().pruneBackoffMs(), withPeerExchange);
   }
 
-  private void prune(LocalTopic topic, Neighbour peer, long backoffMs, boolean full) {
+  private void prune(LocalTopic topic, Neighbour peer, long backoffMs, boolean withPeerExchange) {
     removePeer(topic, peer);
     backoffs.add(topic.name, peer.id, backoffMs, context.nowMs);
     context.out.prune(
         peer.id,
         peer.minorVersion == 0
             ? new Prune(topic.name, 0, List.of())
-            : new Prune(topic.name, backoffMs / 1_000, full ? others(topic, peer) : List.of()));
+            : new Prune(
+                topic.name,
+                backoffMs / 1_000,
+                withPeerExchange ? peersToExchange(topic, peer) : List.of()));
   }
 
-  /** Once a heartbeat for each peer: the answer is a hundred times the size of a GRAFT. */
-  private List<PeerInfo> others(LocalTopic topic, Neighbour pruned) {
+  /**
+   * Returns the peers to offer in a PRUNE. Each peer gets them once per heartbeat, because the list
+   * is a hundred times the size of a GRAFT.
+   */
+  private List<PeerInfo> peersToExchange(LocalTopic topic, Neighbour pruned) {
     if (pruned.peerExchangeSent || !context.config.gossip().peerExchange()) {
       return List.of();
     }

@@ -13,12 +13,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The messages of the last few heartbeats, to gossip about and to hand out (gossipsub v1.0,
- * "Message Cache"). Bounded in bytes: beyond the bound the oldest go first.
+ * The messages of the last few heartbeats, for IHAVE and IWANT (gossipsub v1.0, "Message Cache").
+ * Beyond its size limit, the oldest messages are evicted early.
  */
 final class MessageCache {
-  /** What an entry costs beside its message. */
-  private static final int ENTRY_BYTES = 200;
+  /** The estimated memory of an entry without its message. */
+  private static final int ENTRY_OVERHEAD_BYTES = 200;
 
   private final int windows;
   private final long maxBytes;
@@ -27,7 +27,7 @@ final class MessageCache {
   private int window;
   private long bytes;
 
-  /** A message, and how it came. */
+  /** A message with its source and time of arrival. */
   static final class Entry {
     final Bytes id;
     final GossipMessage message;
@@ -35,7 +35,7 @@ final class MessageCache {
     final long receivedMs;
     Served served;
 
-    /** The next with the same id: payloads of several unsigned topics may be equal. */
+    /** Another message with this id. Unsigned topics may carry equal payloads, and so equal ids. */
     @Nullable Entry nextWithSameId;
 
     private int window;
@@ -49,20 +49,23 @@ final class MessageCache {
       this.receivedMs = receivedMs;
     }
 
-    /** Counts something that may happen only so often to a message; which time this is. */
-    int increment(Object what) {
+    /**
+     * Increments a counter of this message, such as its retransmissions to one peer, and returns
+     * the new value.
+     */
+    int increment(Object key) {
       if (counts == null) {
         counts = new HashMap<>(2);
       }
-      return counts.merge(what, 1, Integer::sum);
+      return counts.merge(key, 1, Integer::sum);
     }
 
     private long cost() {
-      return (long) message.encodedSize() + ENTRY_BYTES;
+      return (long) message.encodedSize() + ENTRY_OVERHEAD_BYTES;
     }
   }
 
-  /** An empty cache that keeps messages for so many heartbeats. */
+  /** Creates a cache that keeps messages for {@code windows} heartbeats. */
   MessageCache(int windows, long maxBytes) {
     this.windows = windows;
     this.maxBytes = maxBytes;
@@ -83,11 +86,11 @@ final class MessageCache {
     oldestFirst.add(entry);
     bytes += entry.cost();
     while (bytes > maxBytes) {
-      forgetOldest();
+      evictOldest();
     }
   }
 
-  /** The oldest with this id. */
+  /** Returns the oldest entry with this id, or null. */
   @Nullable Entry get(Bytes id) {
     return byId.get(id);
   }
@@ -100,9 +103,7 @@ final class MessageCache {
     return entry;
   }
 
-  /**
-   * The ids of one topic, the oldest first, and how many of them each window has, the newest first.
-   */
+  /** The recent ids of one topic, oldest first, with the number in each window, newest first. */
   static final class Recent {
     final List<Bytes> ids = new ArrayList<>();
     private final int[] counts;
@@ -120,7 +121,7 @@ final class MessageCache {
     }
   }
 
-  /** What has come in the newest windows, by topic. */
+  /** Returns the ids in the newest windows, by topic. */
   Map<String, Recent> recent(int newestWindows) {
     Map<String, Recent> byTopic = new LinkedHashMap<>();
     for (Entry entry : oldestFirst) {
@@ -135,11 +136,11 @@ final class MessageCache {
     return byTopic;
   }
 
-  /** Begins a new window and forgets the oldest one. */
+  /** Starts a new window and evicts the oldest one. */
   void shift() {
     window++;
     while (!oldestFirst.isEmpty() && window - oldestFirst.element().window >= windows) {
-      forgetOldest();
+      evictOldest();
     }
   }
 
@@ -147,12 +148,12 @@ final class MessageCache {
     return oldestFirst.size();
   }
 
-  /** What is kept, in bytes. */
+  /** Returns the estimated memory of the cached messages. */
   long bytes() {
     return bytes;
   }
 
-  private void forgetOldest() {
+  private void evictOldest() {
     Entry oldest = oldestFirst.remove();
     byId.compute(oldest.id, (id, first) -> oldest.nextWithSameId);
     bytes -= oldest.cost();

@@ -24,21 +24,24 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides to whom a message is pushed, and to whom it is only announced (gossipsub v1.0 "Message
- * Processing", v1.1 "Flood Publishing", v1.2; docs/extension.md).
+ * Decides which peers receive a message in full and which only an IHAVE (gossipsub v1.0 "Message
+ * Processing", v1.1 "Flood Publishing", v1.2 IDONTWANT, and the Kaiku extension).
  *
- * <p>The publisher pushes to all its peers, but to only one in each other data centre, which does
- * the same within its own. Both write beside the message whom they have served. Everybody else
- * pushes along the mesh, to those who are not named there and have not declined.
+ * <p>The publisher pushes to all its subscribers, but to only one in each remote data centre: the
+ * bridge, which then pushes to its own data centre. Both attach a {@link Served} list of the peers
+ * and data centres that they have covered. Every other peer pushes along the mesh, except to peers
+ * that are on that list or have sent IDONTWANT.
  */
 final class MessageForwarder {
-  /** Data centres that are bridged to; the peers of further ones are treated one by one. */
+  /**
+   * The most data centres that get a bridge. Peers in further ones are treated like local peers.
+   */
   static final int MAX_BRIDGES = 32;
 
-  /** Ids in IDONTWANT that are heard of one peer between two heartbeats, and for how many. */
-  private static final int MAX_DECLINED = 1_000;
+  /** The most IDONTWANT ids that are accepted from one peer per heartbeat. */
+  private static final int MAX_IDONTWANT_IDS = 1_000;
 
-  private static final int DECLINED_BEATS = 3;
+  private static final int IDONTWANT_TTL_HEARTBEATS = 3;
 
   private final RouterContext context;
   private final GossipEmitter gossip;
@@ -48,7 +51,8 @@ final class MessageForwarder {
   private final int mark;
 
   /**
-   * The way into another data centre: one peer is pushed to, and one is told in case that fails.
+   * The entry into a remote data centre. Messages are pushed to the primary, and announced to the
+   * standby in case that fails.
    */
   record Bridge(Neighbour primary, Neighbour standby) {}
 
@@ -61,34 +65,34 @@ final class MessageForwarder {
     this.mark = Served.markOf(context.self);
   }
 
-  /** Who gets a message of ours first. */
+  /** Returns the peers to which a local message is pushed. */
   List<Neighbour> firstHop(LocalTopic topic) {
-    boolean floods = context.config.gossip().floodPublish();
-    if (!floods && topic.mesh.isEmpty()) {
+    boolean floodPublish = context.config.gossip().floodPublish();
+    if (!floodPublish && topic.mesh.isEmpty()) {
       maintainFanout(topic);
     }
     List<Bridge> bridges = bridges(topic);
     return context.peers.select(
         topic.peers,
         peer -> {
-          if (!takes(topic, peer)) {
+          if (!isEligible(topic, peer)) {
             return false;
           }
           Bridge bridge = peer.remote ? bridgeTo(peer, bridges) : null;
           Member member = topic.member(peer);
-          PushMode wish = member == null ? PushMode.USUAL : member.outboundPush;
-          if (peer.direct || wish == PushMode.ALL || wish == PushMode.COPIES) {
+          PushMode mode = member == null ? PushMode.USUAL : member.outboundPush;
+          if (peer.direct || mode == PushMode.ALL || mode == PushMode.COPIES) {
             return true;
           }
           return bridge != null
               ? bridge.primary == peer
-              : floods || member != null || topic.fanout.contains(peer);
+              : floodPublish || member != null || topic.fanout.contains(peer);
         });
   }
 
-  /** Sends a message of ours to its first hop. */
+  /** Sends a local message to its first hop. */
   void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
-    entry.served = serving(Served.EMPTY, targets);
+    entry.served = servedList(Served.EMPTY, targets);
     if (topic.delegates == null) {
       push(entry, entry.served, targets, Priority.PUBLISH);
     } else {
@@ -97,43 +101,46 @@ final class MessageForwarder {
           .groupByServed(entry.served, targets, context.nowMs)
           .forEach((served, peers) -> push(entry, served, peers, Priority.PUBLISH));
     }
-    // Subscribers of one data centre need not be connected with one another.
+    // The subscribers in a remote data centre may not be connected to each other.
     gossip.announce(
         topic,
         entry.id,
         context.peers.select(
-            topic.peers, peer -> peer.remote && takes(topic, peer) && !targets.contains(peer)));
+            topic.peers,
+            peer -> peer.remote && isEligible(topic, peer) && !targets.contains(peer)));
   }
 
-  /** Sends an accepted message on, but to nobody who has sent it. */
+  /** Forwards an accepted message, except to its author and to the peers that sent it. */
   void forward(LocalTopic topic, Entry entry, @Nullable Neighbour from, List<PeerId> sources) {
     Served served = entry.served;
-    Predicate<Neighbour> lacks =
+    Predicate<Neighbour> needsMessage =
         peer ->
             !sources.contains(peer.id)
                 && !peer.id.bytes().equals(entry.message.from())
-                && takes(topic, peer);
+                && isEligible(topic, peer);
     List<Neighbour> pushed = new ArrayList<>();
-    List<Neighbour> told = new ArrayList<>();
-    boolean enters = !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
-    boolean firstHand = from != null && served.startsWith(from.mark);
-    if (enters) {
+    List<Neighbour> announced = new ArrayList<>();
+    boolean entersDataCentre =
+        !dataCentre.isEmpty() && from != null && !from.dataCentre.equals(dataCentre);
+    boolean fromPublisher = from != null && served.startsWith(from.mark);
+    if (entersDataCentre) {
       pushed.addAll(
-          context.peers.select(topic.peers, lacks.and(peer -> isOursToServe(peer, served))));
+          context.peers.select(
+              topic.peers, needsMessage.and(peer -> isUnservedLocalPeer(peer, served))));
     }
-    if (enters || firstHand) {
+    if (entersDataCentre || fromPublisher) {
       for (Neighbour bridge : unservedBridges(topic, served)) {
-        if (lacks.test(bridge)) {
+        if (needsMessage.test(bridge)) {
           pushed.add(bridge);
         }
       }
     }
-    if (enters || !pushed.isEmpty()) {
-      entry.served = serving(served, pushed);
+    if (entersDataCentre || !pushed.isEmpty()) {
+      entry.served = servedList(served, pushed);
     }
     for (Member member : topic.mesh) {
       Neighbour peer = member.peer;
-      if (lacks.test(peer) && !pushed.contains(peer)) {
+      if (needsMessage.test(peer) && !pushed.contains(peer)) {
         boolean declined = peer.unwanted != null && peer.unwanted.contains(entry.id);
         boolean hasEntered = peer.remote && entry.served.contains(peer.dataCentreMark);
         boolean eager =
@@ -143,7 +150,7 @@ final class MessageForwarder {
         if (eager) {
           pushed.add(peer);
         } else if (peer.kaiku) {
-          told.add(peer); // also if it has declined: what it had may have been a forgery
+          announced.add(peer); // even after IDONTWANT, which may have referred to a forgery
         }
         if (eager && peer.remote && !peer.slow) {
           entry.served = entry.served.plus(List.of(peer.dataCentreMark));
@@ -153,14 +160,19 @@ final class MessageForwarder {
     if (!context.config.direct().isEmpty()) {
       pushed.addAll(
           context.peers.select(
-              topic.peers, peer -> peer.direct && lacks.test(peer) && !pushed.contains(peer)));
+              topic.peers,
+              peer -> peer.direct && needsMessage.test(peer) && !pushed.contains(peer)));
     }
     push(entry, entry.served, pushed, Priority.FORWARD);
     addStandbys(
-        topic, entry.served, firstHand || enters, lacks.and(peer -> !pushed.contains(peer)), told);
-    gossip.announce(topic, entry.id, told);
-    if (enters && !firstHand) {
-      passBack(entry, dataCentre);
+        topic,
+        entry.served,
+        fromPublisher || entersDataCentre,
+        needsMessage.and(peer -> !pushed.contains(peer)),
+        announced);
+    gossip.announce(topic, entry.id, announced);
+    if (entersDataCentre && !fromPublisher) {
+      reportReached(entry, dataCentre);
     }
   }
 
@@ -186,11 +198,11 @@ final class MessageForwarder {
     }
   }
 
-  private boolean isOursToServe(Neighbour peer, Served served) {
+  private boolean isUnservedLocalPeer(Neighbour peer, Served served) {
     return peer.dataCentre.equals(dataCentre) && !served.contains(peer.mark);
   }
 
-  /** The bridges into data centres that are not served. */
+  /** Returns the primary bridges into the data centres that are not on a served list. */
   private List<Neighbour> unservedBridges(LocalTopic topic, Served served) {
     List<Neighbour> targets = new ArrayList<>();
     for (Bridge bridge : bridges(topic)) {
@@ -201,7 +213,7 @@ final class MessageForwarder {
     return targets;
   }
 
-  /** Says IDONTWANT of a large message that has just come, to those who would push it. */
+  /** Sends IDONTWANT for a newly received large message to the mesh peers that would push it. */
   void sendIDontWant(LocalTopic topic, Entry entry, Neighbour from) {
     if (entry.message.data().size() < context.config.gossip().largeMessageBytes()) {
       return;
@@ -222,18 +234,18 @@ final class MessageForwarder {
     }
   }
 
-  /** IDONTWANT: what we have sent is cancelled if it still waits, the rest is remembered. */
+  /** Cancels queued copies of cached messages, and records the other ids for later forwarding. */
   void handleIDontWant(Neighbour from, List<Bytes> ids) {
-    int heard = Math.min(ids.size(), MAX_DECLINED - from.idontwantIds);
-    from.idontwantIds += heard;
-    for (Bytes id : ids.subList(0, heard)) {
+    int allowed = Math.min(ids.size(), MAX_IDONTWANT_IDS - from.idontwantIds);
+    from.idontwantIds += allowed;
+    for (Bytes id : ids.subList(0, allowed)) {
       Entry sent = context.cache.get(id);
       if (sent == null) {
         if (from.unwanted == null) {
           from.unwanted =
               new SeenCache(
-                  DECLINED_BEATS * context.config.timing().heartbeatMs(),
-                  DECLINED_BEATS * MAX_DECLINED,
+                  IDONTWANT_TTL_HEARTBEATS * context.config.timing().heartbeatMs(),
+                  IDONTWANT_TTL_HEARTBEATS * MAX_IDONTWANT_IDS,
                   context.salt);
         }
         from.unwanted.add(id, context.nowMs);
@@ -241,47 +253,50 @@ final class MessageForwarder {
         context.out.emit(new GossipsubEvent.IDontWantReceived(from.id, sent.id));
       }
     }
-    context.reportDrop(from.id, DropReason.IDONTWANT_FLOOD, ids.size() - heard, "");
+    context.reportDrop(from.id, DropReason.IDONTWANT_FLOOD, ids.size() - allowed, "");
   }
 
-  /** Each data centre is passed back once. */
+  /** Relays a {@code Reached} towards the publisher, once per message and data centre. */
   void handleReached(Neighbour from, Extension.Reached reached) {
     Entry entry = context.cache.get(reached.id());
     if (entry == null) {
       return;
     }
     if (entry.from.equals(context.self)) {
-      appoint(from, entry, Served.markOf(reached.dataCentre()));
+      updateDelegate(from, entry, Served.markOf(reached.dataCentre()));
     }
     if (++from.reachedIds <= context.config.limits().peer().maxIds()
         && entry.increment(Extension.Reached.class) <= 2 * MAX_BRIDGES
         && entry.increment(reached.dataCentre()) == 1) {
-      passBack(entry, reached.dataCentre());
+      reportReached(entry, reached.dataCentre());
     }
   }
 
-  private void appoint(Neighbour deputy, Entry ours, int reached) {
-    LocalTopic topic = context.topics.get(ours.message.topic());
-    if (topic != null && !ours.served.contains(reached)) {
+  private void updateDelegate(Neighbour delegate, Entry entry, int reached) {
+    LocalTopic topic = context.topics.get(entry.message.topic());
+    if (topic != null && !entry.served.contains(reached)) {
       if (topic.delegates == null) {
         topic.delegates = new BridgeDelegates(context.config.timing().heartbeatMs());
       }
-      topic.delegates.onReached(reached, deputy);
+      topic.delegates.onReached(reached, delegate);
     }
   }
 
-  /** Replaces those that have left the topic or our trust (v1.0, "Fanout Maintenance"). */
+  /**
+   * Replaces fanout peers that have left or are below the publish threshold (v1.0, "Fanout
+   * Maintenance").
+   */
   void maintainFanout(LocalTopic topic) {
-    topic.fanout.removeIf(peer -> !takes(topic, peer));
+    topic.fanout.removeIf(peer -> !isEligible(topic, peer));
     topic.fanout.addAll(
         context.randomPeers(
             topic,
             context.config.mesh().d() - topic.fanout.size(),
-            peer -> !peer.remote && !topic.fanout.contains(peer) && takes(topic, peer)));
+            peer -> !peer.remote && !topic.fanout.contains(peer) && isEligible(topic, peer)));
   }
 
-  private static boolean isPushed(PushMode wish, Served served, int receiver, boolean hasEntered) {
-    return switch (wish) {
+  private static boolean isPushed(PushMode mode, Served served, int receiver, boolean hasEntered) {
+    return switch (mode) {
       case NONE -> false;
       case USUAL -> !served.contains(receiver) && !hasEntered;
       case ALL -> !served.contains(receiver);
@@ -289,16 +304,17 @@ final class MessageForwarder {
     };
   }
 
-  private boolean takes(LocalTopic topic, Neighbour peer) {
+  private boolean isEligible(LocalTopic topic, Neighbour peer) {
     return peer.meetsThreshold(context.thresholds.publish())
         && !partials.requestsPartial(topic, peer);
   }
 
   /**
-   * Data centres come before peers, for which there may be no room: some is left for deputies. One
-   * whose bridge is slow is not named, so others serve it.
+   * Extends a served list with the targets of a push. Data centres come first, because not all
+   * peers may fit, and room is left for delegates. A data centre whose bridge is slow is omitted,
+   * so that other peers serve it.
    */
-  private Served serving(Served before, List<Neighbour> pushed) {
+  private Served servedList(Served before, List<Neighbour> pushed) {
     List<Neighbour> targets = pushed.stream().filter(peer -> !peer.remote || !peer.slow).toList();
     Set<Integer> marks = new LinkedHashSet<>();
     marks.add(mark);
@@ -318,14 +334,14 @@ final class MessageForwarder {
     return before.plus(marks);
   }
 
-  /** One RPC serves all Kaiku peers, and one all others. */
+  /** Pushes a message, using one shared RPC for Kaiku peers and another for all other peers. */
   private void push(Entry entry, Served served, List<Neighbour> targets, Priority priority) {
-    Rpc ours = null;
+    Rpc forKaiku = null;
     Rpc plain = null;
     for (Neighbour peer : targets) {
       if (peer.kaiku) {
-        ours = ours == null ? Rpc.ofMessage(entry.message, entry.id, priority, served) : ours;
-        context.out.send(peer.id, ours);
+        forKaiku = forKaiku == null ? Rpc.ofMessage(entry.message, entry.id, priority, served) : forKaiku;
+        context.out.send(peer.id, forKaiku);
       } else {
         plain = plain == null ? Rpc.ofMessage(entry.message, entry.id, priority) : plain;
         context.out.send(peer.id, plain);
@@ -334,29 +350,30 @@ final class MessageForwarder {
   }
 
   /**
-   * A data centre that was served is told by witnesses: those next to the publisher, and those
-   * where the message enters another. Any other is told by all.
+   * Adds one IHAVE target per remote data centre. For a data centre on the served list, only
+   * witnesses do so: the publisher's neighbours, and the peers at which the message enters a data
+   * centre.
    */
   private void addStandbys(
       LocalTopic topic,
       Served served,
       boolean witness,
-      Predicate<Neighbour> lacks,
-      List<Neighbour> told) {
+      Predicate<Neighbour> needsMessage,
+      List<Neighbour> announced) {
     for (Bridge bridge : bridges(topic)) {
-      boolean firstWillDo =
+      boolean usePrimary =
           !served.contains(bridge.primary.mark)
               && (bridge.primary.outbound || served.contains(bridge.standby.mark));
-      Neighbour peer = firstWillDo ? bridge.primary : bridge.standby;
+      Neighbour peer = usePrimary ? bridge.primary : bridge.standby;
       if ((witness || !served.contains(peer.dataCentreMark))
-          && lacks.test(peer)
-          && !told.contains(peer)) {
-        told.add(peer);
+          && needsMessage.test(peer)
+          && !announced.contains(peer)) {
+        announced.add(peer);
       }
     }
   }
 
-  private void passBack(Entry entry, String reached) {
+  private void reportReached(Entry entry, String reached) {
     Neighbour before = context.peers.get(entry.from);
     if (entry.from.equals(context.self)) {
       if (context.retained.dataCentreAcks.onAck(
@@ -372,16 +389,19 @@ final class MessageForwarder {
 
   private List<Bridge> bridges(LocalTopic topic) {
     if (topic.bridgesStale && !dataCentre.isEmpty()) {
-      Map<String, List<Candidate>> byLabel = new LinkedHashMap<>();
+      Map<String, List<Candidate>> byDataCentre = new LinkedHashMap<>();
       for (Neighbour peer :
-          context.peers.select(topic.peers, peer -> peer.remote && takes(topic, peer))) {
-        byLabel
+          context.peers.select(topic.peers, peer -> peer.remote && isEligible(topic, peer))) {
+        byDataCentre
             .computeIfAbsent(peer.dataCentre, first -> new ArrayList<>())
             .add(new Candidate(peer, cost(peer, bridgeTo(peer, topic.bridges))));
       }
-      byLabel.values().forEach(all -> all.sort(Comparator.comparingLong(Candidate::cost)));
+      byDataCentre.values().forEach(all -> all.sort(Comparator.comparingLong(Candidate::cost)));
       topic.bridges =
-          byLabel.values().stream().limit(MAX_BRIDGES).map(MessageForwarder::bridgeOf).toList();
+          byDataCentre.values().stream()
+              .limit(MAX_BRIDGES)
+              .map(MessageForwarder::bridgeOf)
+              .toList();
       topic.bridgesStale = false;
     }
     return topic.bridges;
@@ -389,7 +409,10 @@ final class MessageForwarder {
 
   private record Candidate(Neighbour peer, long cost) {}
 
-  /** Anybody can claim a label and be near, so the standby is one that we have dialed, if any. */
+  /**
+   * Builds a bridge. The standby is an outbound peer if possible, because an attacker can claim any
+   * label and be nearby.
+   */
   private static Bridge bridgeOf(List<Candidate> bestFirst) {
     Neighbour first = bestFirst.getFirst().peer;
     Neighbour standby =
@@ -402,15 +425,16 @@ final class MessageForwarder {
   }
 
   /**
-   * The round trip. A bridge stays unless another is far better, for a change disturbs the order.
+   * Returns the round-trip time, discounted for the current primary because a change of bridge can
+   * reorder messages.
    */
-  private long cost(Neighbour peer, @Nullable Bridge present) {
+  private long cost(Neighbour peer, @Nullable Bridge current) {
     if (peer.slow || peer.score() < 0) {
       return Long.MAX_VALUE;
     }
     long roundTripMs = context.links.roundTripMs(peer.id);
     long known = roundTripMs == 0 ? Integer.MAX_VALUE : roundTripMs;
-    return present != null && present.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
+    return current != null && current.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
   }
 
   private static @Nullable Bridge bridgeTo(Neighbour peer, List<Bridge> bridges) {

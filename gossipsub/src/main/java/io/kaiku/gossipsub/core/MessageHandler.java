@@ -16,91 +16,102 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes messages in (gossipsub v1.0 "Message Processing", v1.1 "Extended Validators"): first what
- * costs nothing, duplicates included, then the wait for a verdict from outside, then delivery.
+ * The router's pipeline for received messages (gossipsub v1.0 "Message Processing", v1.1 "Extended
+ * Validators"): cheap checks, duplicate suppression, asynchronous validation, and then delivery and
+ * forwarding in {@link #accept}.
  *
- * <p>An id counts as seen only when its message is known to be its author's: a forgery does not
- * keep the true message out.
+ * <p>An id is marked as seen only after its message has been authenticated, so that a forgery
+ * cannot suppress the genuine message.
  */
 final class MessageHandler {
-  /** How long a verdict may take. */
-  private static final long VERDICT_DEADLINE_MS = 30_000;
 
-  /** Validators of honest peers may disagree; about a signature nobody does. */
-  private static final int INVALID_A_FORGERY = 20;
+  private static final long VALIDATION_TIMEOUT_MS = 30_000;
+
+  /**
+   * A forgery counts as this many invalid messages: honest validators may disagree, but signature
+   * checks cannot.
+   */
+  private static final int FORGERY_WEIGHT = 20;
 
   private final SeenMessages seen;
   private final RouterContext context;
-  private final IWantScheduler repair;
-  private final MessageForwarder routes;
-  private final ChokeManager feeds;
+  private final IWantScheduler iwants;
+  private final MessageForwarder forwarder;
+  private final ChokeManager choker;
   private final PeerGater gater;
-  private final ValidationReorderBuffer order;
-  private boolean retired;
+  private final ValidationReorderBuffer reorderBuffer;
+  private boolean stopping;
 
   MessageHandler(
-      RouterContext context, IWantScheduler repair, MessageForwarder routes, ChokeManager feeds) {
+      RouterContext context,
+      IWantScheduler iwants,
+      MessageForwarder forwarder,
+      ChokeManager choker) {
     this.context = context;
     this.seen = context.retained.seen();
-    this.repair = repair;
-    this.routes = routes;
-    this.feeds = feeds;
+    this.iwants = iwants;
+    this.forwarder = forwarder;
+    this.choker = choker;
     this.gater = new PeerGater(context);
-    this.order = new ValidationReorderBuffer(this::apply, context.out::emit);
+    this.reorderBuffer = new ValidationReorderBuffer(this::apply, context.out::emit);
   }
 
   void handleMessage(Neighbour from, GossipMessage message, Served served) {
     LocalTopic topic = context.topics.joined(message.topic());
     if (topic == null) {
       context.reportDrop(from.id, DropReason.NOT_JOINED, 1, "");
-      if (retired) {
-        dropAfterRetiring(from, message);
+      if (stopping) {
+        dropAfterShutdown(from, message);
       }
       return;
     }
-    DropReason why = flawOf(topic.config, message);
-    if (why == null) {
-      why = take(from, topic, message, served);
+    DropReason reason = checkMessage(topic.config, message);
+    if (reason == null) {
+      reason = admit(from, topic, message, served);
     }
-    if (why != DropReason.DUPLICATE) {
+    if (reason != DropReason.DUPLICATE) {
       from.newMessages++;
     }
-    if (why != null) {
-      context.reportDrop(from.id, why, 1, topic.name);
+    if (reason != null) {
+      context.reportDrop(from.id, reason, 1, topic.name);
     }
   }
 
-  private void dropAfterRetiring(Neighbour from, GossipMessage message) {
+  private void dropAfterShutdown(Neighbour from, GossipMessage message) {
     LocalTopic topic = context.topics.get(message.topic());
     Bytes id =
-        topic == null || flawOf(topic.config, message) != null ? null : topic.config.idOf(message);
+        topic == null || checkMessage(topic.config, message) != null
+            ? null
+            : topic.config.idOf(message);
     if (topic != null && id != null && !topic.seen.contains(id)) {
-      order.drop(id, message, from.id, context.nowMs);
+      reorderBuffer.drop(id, message, from.id, context.nowMs);
     }
   }
 
-  private @Nullable DropReason flawOf(TopicConfig rules, GossipMessage message) {
-    if (!rules.policy().allows(message)) {
+  private @Nullable DropReason checkMessage(TopicConfig config, GossipMessage message) {
+    if (!config.policy().allows(message)) {
       return DropReason.POLICY;
     }
     if (context.self.bytes().equals(message.from())) {
       return DropReason.OUR_OWN;
     }
-    if (!rules.access().mayPublish(message.from())) {
+    if (!config.access().mayPublish(message.from())) {
       return DropReason.NO_PUBLISHER;
     }
-    return message.data().size() > rules.maxDataBytes() ? DropReason.TOO_LARGE : null;
+    return message.data().size() > config.maxDataBytes() ? DropReason.TOO_LARGE : null;
   }
 
-  /** Returns why not, if not. */
-  private @Nullable DropReason take(
+  /**
+   * Deduplicates a message and starts its validation. Returns the reason for dropping it, or null.
+   */
+  private @Nullable DropReason admit(
       Neighbour from, LocalTopic topic, GossipMessage message, Served served) {
     Bytes id = topic.config.idOf(message);
     if (id == null) {
       return DropReason.NO_ID;
     }
     if (topic.seen.contains(id)) {
-      credit(from, topic, id);
+      countMeshDelivery(from, topic, id);
       return DropReason.DUPLICATE;
     }
     if (context.validationQueue.addSourceIfPending(from.id, id, message)) {
@@ -109,15 +120,15 @@ final class MessageHandler {
     if (seen.isReplay(message, context.nowMs)) {
       return DropReason.REPLAYED;
     }
-    boolean waits = topic.config.needsValidation();
-    if (waits && !gater.accepts(from)) {
+    boolean needsValidation = topic.config.needsValidation();
+    if (needsValidation && !gater.accepts(from)) {
       return shed(from, id, message, DropReason.THROTTLED);
     }
     var entry = new Entry(id, message.detached(), from.id, served, context.nowMs);
-    boolean pulled = repair.onMessage(id, from);
-    if (!waits) {
+    boolean pulled = iwants.onMessage(id, from);
+    if (!needsValidation) {
       topic.seen.add(id, context.nowMs);
-      routes.sendIDontWant(topic, entry, from);
+      forwarder.sendIDontWant(topic, entry, from);
       accept(topic, entry, List.of(from.id), pulled);
       return null;
     }
@@ -129,15 +140,15 @@ final class MessageHandler {
       gater.onQueueFull();
       return shed(from, id, message, DropReason.QUEUE_FULL);
     }
-    order.onAdmitted(topic.name, id);
+    reorderBuffer.onAdmitted(topic.name, id);
     if (topic.config.validated()) { // signature checks alone already finish in order
-      order.add(pending);
+      reorderBuffer.add(pending);
     }
     boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
     context.out.emit(
         new GossipsubEvent.Validate(
             pending.ticket(), id, entry.message, from.id, signed, topic.config.validated()));
-    routes.sendIDontWant(topic, entry, from);
+    forwarder.sendIDontWant(topic, entry, from);
     return null;
   }
 
@@ -146,7 +157,7 @@ final class MessageHandler {
    * Abandoning that one message is better than dropping all that arrive until its deadline.
    */
   private boolean abandonStalled(LocalTopic topic, GossipMessage message, PeerId forwarder) {
-    ValidationReorderBuffer.Stall stall = order.stallOf(message, forwarder);
+    ValidationReorderBuffer.Stall stall = reorderBuffer.stallOf(message, forwarder);
     if (stall == null
         || !context.validationQueue.fillsHalfOfQuota(
             stall.accepted(), stall.acceptedBytes(), topic.config.maxPending())) {
@@ -157,22 +168,22 @@ final class MessageHandler {
   }
 
   /** Reports a message that is dropped under load, unless a variant of it is pending. */
-  private DropReason shed(Neighbour from, Bytes id, GossipMessage message, DropReason why) {
+  private DropReason shed(Neighbour from, Bytes id, GossipMessage message, DropReason reason) {
     if (!context.validationQueue.contains(id)) {
-      order.drop(id, message, from.id, context.nowMs);
+      reorderBuffer.drop(id, message, from.id, context.nowMs);
     }
-    return why;
+    return reason;
   }
 
-  /** A verdict; one for a message that does not wait any more says nothing. */
-  void completeValidation(long ticket, ValidationResult verdict) {
+  /** Handles a validation result. It is ignored if the message is no longer pending. */
+  void completeValidation(long ticket, ValidationResult result) {
     Pending pending = context.validationQueue.get(ticket);
     if (pending != null) {
-      order.complete(pending, verdict);
+      reorderBuffer.complete(pending, result);
     }
   }
 
-  private void apply(ValidationResult verdict, long ticket) {
+  private void apply(ValidationResult result, long ticket) {
     Pending pending = context.validationQueue.remove(ticket);
     LocalTopic topic = pending == null ? null : context.topics.joined(pending.message().topic());
     if (pending == null || topic == null) {
@@ -181,14 +192,14 @@ final class MessageHandler {
     PeerId first = pending.firstSource();
     Neighbour peer = context.peers.get(first);
     if (peer != null) {
-      gater.onValidated(peer, verdict);
+      gater.onValidated(peer, result);
     }
     // A variant with the same id may have been accepted, and evicted, while this one waited.
     boolean isNew =
-        verdict != ValidationResult.FORGED
+        result != ValidationResult.FORGED
             && !seen.isReplay(pending.message(), context.nowMs)
             && topic.seen.add(pending.id(), context.nowMs);
-    switch (verdict) {
+    switch (result) {
       case ACCEPT -> {
         if (isNew) {
           accept(
@@ -201,16 +212,16 @@ final class MessageHandler {
         }
       }
       case IGNORE -> context.reportDrop(first, DropReason.IGNORED, 1, topic.name);
-      case REJECT -> blame(topic, pending, DropReason.REJECTED, 1);
-      case FORGED -> blame(topic, pending, DropReason.FORGED, INVALID_A_FORGERY);
+      case REJECT -> penalise(topic, pending, DropReason.REJECTED, 1);
+      case FORGED -> penalise(topic, pending, DropReason.FORGED, FORGERY_WEIGHT);
     }
   }
 
-  /** Gives up messages whose verdict does not come. */
+  /** Times out overdue validations. */
   void heartbeat() {
     gater.heartbeat();
-    order.expire(context.nowMs);
-    context.validationQueue.overdue(context.nowMs - VERDICT_DEADLINE_MS).forEach(this::timeOut);
+    reorderBuffer.expire(context.nowMs);
+    context.validationQueue.overdue(context.nowMs - VALIDATION_TIMEOUT_MS).forEach(this::timeOut);
   }
 
   private void timeOut(Pending late) {
@@ -221,7 +232,7 @@ final class MessageHandler {
 
   /** Reports the pending messages, and all that still arrive, as missed. */
   void shutDown() {
-    retired = true;
+    stopping = true;
     context.validationQueue.overdue(context.nowMs).forEach(this::abandon);
   }
 
@@ -229,14 +240,14 @@ final class MessageHandler {
   private boolean abandon(Pending pending) {
     boolean waiting = context.validationQueue.remove(pending.ticket()) != null;
     if (waiting) {
-      order.abandon(pending, context.nowMs);
+      reorderBuffer.abandon(pending, context.nowMs);
     }
     return waiting;
   }
 
-  private void blame(LocalTopic topic, Pending pending, DropReason why, int weight) {
+  private void penalise(LocalTopic topic, Pending pending, DropReason reason, int weight) {
     for (PeerId source : pending.sources()) {
-      context.reportDrop(source, why, 1, topic.name);
+      context.reportDrop(source, reason, 1, topic.name);
       Neighbour peer = context.peers.get(source);
       if (peer != null) {
         context.scorer.markInvalidDelivery(peer, topic, weight);
@@ -249,25 +260,25 @@ final class MessageHandler {
     context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
     context.cache.put(entry);
     seen.recordSeqno(topic.name, entry.message, topic.seen.newest());
-    routes.forward(topic, entry, first, sources);
+    forwarder.forward(topic, entry, first, sources);
     if (first != null) {
       context.scorer.markFirstDelivery(first, topic);
-      feeds.onFirstDelivery(topic, first, entry.message.data().size(), pulled);
+      choker.onFirstDelivery(topic, first, entry.message.data().size(), pulled);
     }
     for (PeerId source : sources) {
       Neighbour peer = context.peers.get(source);
       if (peer != null) {
-        credit(peer, topic, entry.id);
+        countMeshDelivery(peer, topic, entry.id);
       }
     }
   }
 
-  /** A copy counts for P3 if it comes in time, once. */
-  private void credit(Neighbour peer, LocalTopic topic, Bytes id) {
-    ScoreParams.TopicScoreParams weights = context.scorer.paramsOf(topic);
-    Entry entry = weights.expectsDeliveries() ? context.cache.get(topic.name, id) : null;
+  /** Counts a copy towards P3, once per peer, if it arrives within the delivery window. */
+  private void countMeshDelivery(Neighbour peer, LocalTopic topic, Bytes id) {
+    ScoreParams.TopicScoreParams params = context.scorer.paramsOf(topic);
+    Entry entry = params.expectsDeliveries() ? context.cache.get(topic.name, id) : null;
     if (entry != null
-        && context.nowMs - entry.receivedMs <= weights.windowMs()
+        && context.nowMs - entry.receivedMs <= params.windowMs()
         && entry.increment(peer) == 1) {
       context.scorer.markMeshDelivery(peer, topic);
     }

@@ -13,82 +13,81 @@ import java.util.Map;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** The connected peers that speak gossipsub. The swarm's limits bound how many there are. */
+/** The connected peers that speak gossipsub. The swarm's connection limits bound their number. */
 final class NeighbourTable {
   private final Map<PeerId, Neighbour> byId = new LinkedHashMap<>();
 
-  /** By {@link Neighbour#index}; null where nobody has it. */
-  private final List<@Nullable Neighbour> byNumber = new ArrayList<>();
+  /** By {@link Neighbour#index}; null where an index is free. */
+  private final List<@Nullable Neighbour> byIndex = new ArrayList<>();
 
-  /** One connected peer and what it has used up since the last heartbeat. */
+  /** One connected peer, with the quotas that it has used since the last heartbeat. */
   static final class Neighbour {
     final PeerId id;
 
-    /** The smallest that nobody else had when it came: its place in sets of neighbours. */
+    /** The peer's position in bit sets: the lowest index that was free when it connected. */
     final int index;
 
-    /** Whether we dialed it: such peers cannot have been chosen by an attacker. */
+    /** Whether this peer dialed the connection. An attacker cannot choose outbound peers. */
     final boolean outbound;
 
-    /** The x of the v1.x that it speaks. */
+    /** The x of the negotiated protocol version 1.x. */
     final int minorVersion;
 
-    /** Whether it gets every message, outside of meshes and scores. */
+    /** Whether it is a direct peer, which receives every message regardless of mesh and score. */
     final boolean direct;
 
-    /** How {@link Extension.Served} names it. */
+    /** Identifies the peer in {@link Extension.Served}. */
     final int mark;
 
     final PeerScorer.PeerStats stats;
 
-    /** Null until it has named extensions. */
+    /** Null until the peer has announced its extensions. */
     Extension.@Nullable Hello hello;
 
-    /** Whether it has our extension. */
+    /** Whether the peer supports the Kaiku extension. */
     boolean kaiku;
 
-    /** Its label; empty if it has none. */
+    /** The peer's data centre label, or empty. */
     String dataCentre = "";
 
     int dataCentreMark;
 
-    /** Whether it and we have labels, and they differ. */
+    /** Whether both peers have data centre labels, and they differ. */
     boolean remote;
 
-    /** Whether what we send has to wait long for it. */
+    /** Whether the peer's link was {@linkplain LinkStatus#isSlow slow} at the last heartbeat. */
     boolean slow;
 
-    /** Belongs to {@link RemoteTopics}. */
+    /** Owned by {@link RemoteTopics}. */
     FingerprintSet remoteTopics = new FingerprintSet();
 
-    /** The ids of its IDONTWANTs; null while there are none. */
+    /** The ids in the peer's recent IDONTWANTs; null if there are none. */
     @Nullable SeenCache unwanted;
 
-    /** Messages that it has sent and we had not. */
+    /** The number of messages from the peer that were not duplicates. */
     int newMessages;
 
-    /** Whether it was told of our topics. */
+    /** Whether the local subscriptions have been sent to the peer. */
     boolean subscriptionsSent;
 
-    /** RPCs with IHAVE that it sent. */
+    /**
+     * The number of RPCs with IHAVE received. This and the following fields are reset at each
+     * heartbeat.
+     */
     int ihaveRpcs;
 
-    /** Ids that we asked it for. */
     int iwantIdsSent;
 
-    /** Ids that it asked us for. */
     int iwantIdsReceived;
 
-    /** GRAFTs and SUBSCRIBEs of it that were work for us. */
+    /** The number of GRAFTs and subscription changes received for topics that this peer uses. */
     int subscriptionChanges;
 
-    /** Ids in its IDONTWANTs. */
     int idontwantIds;
 
-    /** Ids of which it has said that they have entered a data centre. */
+    /** The number of {@link Extension.Reached} reports received. */
     int reachedIds;
 
-    /** Whether it was told of other peers, and whether it has grafted too early. */
     boolean peerExchangeSent;
 
     boolean graftedEarly;
@@ -108,32 +107,32 @@ final class NeighbourTable {
       return stats.total;
     }
 
-    /** Whether it is trusted with what takes this score. */
+    /** Returns whether the peer's score reaches a threshold. Direct peers always do. */
     boolean meetsThreshold(double threshold) {
       return direct || stats.total >= threshold;
     }
   }
 
-  /** Adds a peer that is not there. */
-  Neighbour add(PeerId peer, PeerLink link, boolean direct, PeerScorer.PeerStats account) {
-    int free = byNumber.indexOf(null);
+  /** Adds a peer that is not in the table. */
+  Neighbour add(PeerId peer, PeerLink link, boolean direct, PeerScorer.PeerStats stats) {
+    int free = byIndex.indexOf(null);
     if (free < 0) {
-      free = byNumber.size();
-      byNumber.add(null);
+      free = byIndex.size();
+      byIndex.add(null);
     }
-    var neighbour = new Neighbour(peer, free, link, direct, account);
-    byNumber.set(free, neighbour);
+    var neighbour = new Neighbour(peer, free, link, direct, stats);
+    byIndex.set(free, neighbour);
     byId.put(peer, neighbour);
     return neighbour;
   }
 
-  /** Removes a peer; null if it was not there. */
+  /** Removes and returns a peer; null if it was not in the table. */
   @Nullable Neighbour remove(PeerId peer) {
-    Neighbour gone = byId.remove(peer);
-    if (gone != null) {
-      byNumber.set(gone.index, null);
+    Neighbour removed = byId.remove(peer);
+    if (removed != null) {
+      byIndex.set(removed.index, null);
     }
-    return gone;
+    return removed;
   }
 
   @Nullable Neighbour get(PeerId peer) {
@@ -144,16 +143,16 @@ final class NeighbourTable {
     return byId.values();
   }
 
-  /** Those that match. */
+  /** Returns the peers whose id matches. */
   List<Neighbour> all(Predicate<PeerId> matching) {
-    return byId.values().stream().filter(one -> matching.test(one.id)).toList();
+    return byId.values().stream().filter(peer -> matching.test(peer.id)).toList();
   }
 
-  /** Those with these numbers that match. */
-  List<Neighbour> select(BitSet numbers, Predicate<Neighbour> matching) {
+  /** Returns the matching peers among those with the given indices. */
+  List<Neighbour> select(BitSet indices, Predicate<Neighbour> matching) {
     List<Neighbour> found = new ArrayList<>();
-    for (int i = numbers.nextSetBit(0); i >= 0; i = numbers.nextSetBit(i + 1)) {
-      Neighbour neighbour = byNumber.get(i);
+    for (int i = indices.nextSetBit(0); i >= 0; i = indices.nextSetBit(i + 1)) {
+      Neighbour neighbour = byIndex.get(i);
       if (neighbour != null && matching.test(neighbour)) {
         found.add(neighbour);
       }
@@ -167,7 +166,7 @@ final class NeighbourTable {
     return ids;
   }
 
-  /** Begins a new allowance for every peer. */
+  /** Resets the per-heartbeat quotas, and updates which peers are slow. */
   void heartbeat(LinkStatus links, long nowMs) {
     for (Neighbour neighbour : byId.values()) {
       neighbour.ihaveRpcs = 0;

@@ -12,14 +12,17 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * The partial messages extension (gossipsub/partial-messages.md): carries parts between the
- * application and the peers that exchange such. Those who want parts get no whole messages.
+ * The partial messages extension of gossipsub. It carries parts between the application and the
+ * peers that support them. Peers that request partial messages receive no full ones.
  */
 final class PartialMessages {
-  /** Behind the name of a topic: the flags of a subscription are kept as {@link RemoteTopics}. */
-  private static final String WANTS = "\0wants";
+  /**
+   * The flags of a subscription are stored in {@link RemoteTopics}, as the topic name plus a
+   * suffix.
+   */
+  private static final String REQUESTS_SUFFIX = "\0wants";
 
-  private static final String SENDS = "\0sends";
+  private static final String SUPPORTS_SUFFIX = "\0sends";
 
   private final RouterContext context;
 
@@ -27,15 +30,17 @@ final class PartialMessages {
     this.context = context;
   }
 
-  void handleSubscription(Neighbour from, SubOpts said) {
+  void handleSubscription(Neighbour from, SubOpts subscription) {
     if (from.hello == null || !from.hello.partialMessages()) {
       return;
     }
-    boolean sends = said.subscribe() && (said.requestsPartial() || said.supportsPartial());
-    if (sends || context.remoteTopics.contains(from, said.topic() + SENDS)) {
-      set(from, said.topic() + WANTS, sends && said.requestsPartial());
-      set(from, said.topic() + SENDS, sends);
-      LocalTopic topic = context.topics.get(said.topic());
+    boolean supports =
+        subscription.subscribe()
+            && (subscription.requestsPartial() || subscription.supportsPartial());
+    if (supports || context.remoteTopics.contains(from, subscription.topic() + SUPPORTS_SUFFIX)) {
+      set(from, subscription.topic() + REQUESTS_SUFFIX, supports && subscription.requestsPartial());
+      set(from, subscription.topic() + SUPPORTS_SUFFIX, supports);
+      LocalTopic topic = context.topics.get(subscription.topic());
       if (topic != null) {
         context.topics.forceReport(topic);
       }
@@ -51,7 +56,10 @@ final class PartialMessages {
     }
   }
 
-  /** Who only sends parts is told only what we have and want. */
+  /**
+   * Sends a partial message. A peer that supports them without requesting them gets only the
+   * metadata.
+   */
   void send(PeerId to, Extension.Partial part) {
     LocalTopic topic = context.topics.get(part.topic());
     Neighbour peer = context.peers.get(to);
@@ -69,11 +77,13 @@ final class PartialMessages {
   }
 
   boolean requestsPartial(LocalTopic topic, Neighbour peer) {
-    return topic.config.partial() && context.remoteTopics.contains(peer, topic.name + WANTS);
+    return topic.config.partial()
+        && context.remoteTopics.contains(peer, topic.name + REQUESTS_SUFFIX);
   }
 
   boolean supportsPartial(LocalTopic topic, Neighbour peer) {
-    return topic.config.partial() && context.remoteTopics.contains(peer, topic.name + SENDS);
+    return topic.config.partial()
+        && context.remoteTopics.contains(peer, topic.name + SUPPORTS_SUFFIX);
   }
 
   private void set(Neighbour peer, String flag, boolean value) {

@@ -9,46 +9,49 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Bounds the dials that peers make us do by naming others in a PRUNE: in all, and into each
- * network, so that nobody has us knock at addresses of its choice for long. Thread-safe.
+ * Rate-limits the dials that peer exchange in PRUNEs can trigger, in total and per IP network, so
+ * that an attacker cannot use this peer to flood addresses of its choice. Thread-safe.
  */
 public final class PeerExchangeBudget {
-  private static final int PEERS_A_MINUTE = 8;
-  private static final int HOSTS_A_NETWORK = 4;
+  private static final int PEERS_PER_MINUTE = 8;
+  private static final int HOSTS_PER_NETWORK = 4;
   private static final long MINUTE_MS = 60_000;
 
-  /** A peer with more of them counts for several. */
-  private static final int ADDRESSES_A_PEER = 8;
+  /** A record with more addresses than this costs several permits. */
+  private static final int ADDRESSES_PER_PEER = 8;
 
   private final TokenBucket peers;
   private final Map<IpPrefix, Integer> byNetwork = new HashMap<>();
-  private long sinceMs;
+  private long windowStartMs;
 
   public PeerExchangeBudget(long nowMs) {
-    this.peers = new TokenBucket(PEERS_A_MINUTE, PEERS_A_MINUTE / 60.0, nowMs);
-    this.sinceMs = nowMs;
+    this.peers = new TokenBucket(PEERS_PER_MINUTE, PEERS_PER_MINUTE / 60.0, nowMs);
+    this.windowStartMs = nowMs;
   }
 
-  /** Whether one more record may be opened. */
+  /** Takes a permit to verify one signed record, and returns whether one was available. */
   public synchronized boolean tryVerify(long nowMs) {
     return peers.take(nowMs);
   }
 
-  /** Whether the addresses of an opened record may be dialed. */
+  /**
+   * Takes the permits to dial the addresses of a record, and returns whether they were available.
+   */
   public synchronized boolean tryDial(List<Multiaddr> addresses, long nowMs) {
-    if (nowMs - sinceMs >= MINUTE_MS) {
-      sinceMs = nowMs;
+    if (nowMs - windowStartMs >= MINUTE_MS) {
+      windowStartMs = nowMs;
       byNetwork.clear();
     }
-    boolean may =
-        peers.take(Math.min((addresses.size() - 1) / ADDRESSES_A_PEER, PEERS_A_MINUTE - 1), nowMs);
+    boolean allowed =
+        peers.take(
+            Math.min((addresses.size() - 1) / ADDRESSES_PER_PEER, PEERS_PER_MINUTE - 1), nowMs);
     for (InetAddress host :
         addresses.stream().flatMap(address -> address.ip().stream()).distinct().toList()) {
-      may =
-          may
+      allowed =
+          allowed
               && (host.isLoopbackAddress()
-                  || byNetwork.merge(IpPrefix.siteOf(host), 1, Integer::sum) <= HOSTS_A_NETWORK);
+                  || byNetwork.merge(IpPrefix.siteOf(host), 1, Integer::sum) <= HOSTS_PER_NETWORK);
     }
-    return may;
+    return allowed;
   }
 }

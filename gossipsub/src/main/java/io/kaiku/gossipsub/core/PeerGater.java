@@ -6,11 +6,12 @@ import java.util.LinkedHashMap;
 import java.util.Objects;
 
 /**
- * While messages are lost for want of room to wait for their verdict, lets in those of each address
- * by lot, with the odds of what it has sent of late (gossipsub/red.md).
+ * Random early drop for the validation queue (gossipsub, "Random Early Drop"). While the queue
+ * overflows, a message is admitted with a probability given by the recent share of valid messages
+ * from its IP address.
  *
- * <p>Departs from the spec: duplicates do not count, for they take no room; and peers at allowed
- * addresses are judged one by one.
+ * <p>Departs from the spec: duplicates are not counted, because they take no room in the queue, and
+ * peers at allow-listed addresses are tracked individually.
  */
 final class PeerGater {
   private static final double THRESHOLD = 0.33;
@@ -18,19 +19,21 @@ final class PeerGater {
   private static final double REJECT_WEIGHT = 16;
   private static final int MAX_SOURCES = 4_096;
 
-  /** Each heartbeat: to a hundredth in 120 of them, and in 3,600. */
+  /**
+   * Decay factors per heartbeat: this one reaches 1 % after 120 heartbeats, the next after 3,600.
+   */
   private static final double DECAY = 0.9624;
 
   private static final double SOURCE_DECAY = 0.9987;
 
   private final RouterContext context;
 
-  /** Those that have sent something bad. */
+  /** The sources that have sent a message that was not accepted. */
   private final LinkedHashMap<Object, Source> sources = new LinkedHashMap<>();
 
   private double onValidated;
-  private double lost;
-  private long lostMs;
+  private double dropped;
+  private long lastDropMs;
 
   private static final class Source {
     double good;
@@ -42,24 +45,23 @@ final class PeerGater {
   }
 
   boolean accepts(Neighbour peer) {
-    boolean pressed = lost > THRESHOLD * onValidated && context.nowMs - lostMs < QUIET_MS;
-    Source source = pressed && !peer.direct ? sources.get(keyOf(peer)) : null;
+    boolean overloaded = dropped > THRESHOLD * onValidated && context.nowMs - lastDropMs < QUIET_MS;
+    Source source = overloaded && !peer.direct ? sources.get(keyOf(peer)) : null;
     return source == null
         || context.random.nextDouble() < (1 + source.good) / (1 + source.good + source.bad);
   }
 
-  /** A message has found no room. */
   void onQueueFull() {
-    lost++;
-    lostMs = context.nowMs;
+    dropped++;
+    lastDropMs = context.nowMs;
   }
 
-  void onValidated(Neighbour peer, ValidationResult verdict) {
+  void onValidated(Neighbour peer, ValidationResult result) {
     onValidated++;
     Source known = sources.get(keyOf(peer));
-    if (verdict != ValidationResult.ACCEPT) {
-      sources.computeIfAbsent(keyOf(peer), first -> new Source()).bad +=
-          verdict == ValidationResult.IGNORE ? 1 : REJECT_WEIGHT;
+    if (result != ValidationResult.ACCEPT) {
+      sources.computeIfAbsent(keyOf(peer), unused -> new Source()).bad +=
+          result == ValidationResult.IGNORE ? 1 : REJECT_WEIGHT;
       if (sources.size() > MAX_SOURCES) {
         sources.pollFirstEntry();
       }
@@ -70,7 +72,7 @@ final class PeerGater {
 
   void heartbeat() {
     onValidated *= DECAY;
-    lost *= DECAY;
+    dropped *= DECAY;
     for (Source source : sources.values()) {
       source.good *= SOURCE_DECAY;
       source.bad *= SOURCE_DECAY;

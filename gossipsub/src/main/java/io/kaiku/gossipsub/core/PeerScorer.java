@@ -15,43 +15,41 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What we think of peers (gossipsub v1.1, "Peer Scoring"). A fault counts at once, a merit from the
- * next heartbeat on.
+ * Computes peer scores (gossipsub v1.1, "Peer Scoring"). Penalties apply at once, and rewards at
+ * the next heartbeat.
  *
- * <p>Departs from the spec: the cap holds for the rewards of topics alone, and their penalties are
- * added afterwards. Else merits in many topics would pay for any fault in one.
+ * <p>Departs from the spec: the topic cap applies only to rewards, and penalties are added
+ * afterwards. Otherwise rewards in many topics would offset any misbehaviour in one.
  */
 final class PeerScorer {
-  /**
-   * Peers that have gone and whose faults are remembered; beyond it the first to go is forgotten.
-   */
+  /** The most disconnected peers whose penalties are retained; the oldest is evicted first. */
   private static final int MAX_RETAINED = 4_096;
 
   private final ScoreParams params;
-  private final Map<IpPrefix, Origin> origins = new HashMap<>();
+  private final Map<IpPrefix, SharedAddress> sharedAddresses = new HashMap<>();
   private final LinkedHashMap<PeerId, PeerStats> retained = new LinkedHashMap<>();
-  private final Map<PeerId, Double> rated = new HashMap<>();
+  private final Map<PeerId, Double> appScores = new HashMap<>();
   private long nowMs;
 
-  /** The connected peers at one address. */
-  private static final class Origin {
+  /** The number of connected peers at one IP address. */
+  private static final class SharedAddress {
     int peers;
   }
 
-  /** The counters of one peer. */
+  /** The score counters of one peer. */
   static final class PeerStats {
     double total;
 
-    /** Its IPv4 address or IPv6 network; null if it is allowed, or not known. */
+    /** The peer's IPv4 address or IPv6 /64; null if it is unknown or exempt from P6. */
     @Nullable IpPrefix address;
 
-    private @Nullable Origin origin;
+    private @Nullable SharedAddress sharedAddress;
     private final Map<String, TopicCounts> topics = new LinkedHashMap<>(2);
     private double behaviour;
     private long decayedMs;
   }
 
-  /** Its counters in one topic. */
+  /** The score counters of one peer in one topic. */
   private static final class TopicCounts {
     ScoreParams.TopicScoreParams params;
     boolean inMesh;
@@ -72,7 +70,7 @@ final class PeerScorer {
           : 0;
     }
 
-    /** Whether nothing is left afterwards. */
+    /** Decays the counters, and returns whether they can be discarded. */
     boolean decay(long seconds) {
       first = params.firstDeliveries().decayed(first, seconds);
       delivered = params.meshDeliveries().decayed(delivered, seconds);
@@ -86,106 +84,111 @@ final class PeerScorer {
     this.params = params;
   }
 
-  /** The account of a peer that connects: its old one, if it has left faults behind. */
-  PeerStats addPeer(PeerId peer, Multiaddr at, long atMs) {
-    PeerStats account = Objects.requireNonNullElseGet(retained.remove(peer), PeerStats::new);
-    account.decayedMs = atMs;
-    account.address =
-        at.ip()
+  /** Returns the counters of a newly connected peer, including any retained penalties. */
+  PeerStats addPeer(PeerId peer, Multiaddr remoteAddress, long atMs) {
+    PeerStats stats = Objects.requireNonNullElseGet(retained.remove(peer), PeerStats::new);
+    stats.decayedMs = atMs;
+    stats.address =
+        remoteAddress
+            .ip()
             .filter(
                 ip ->
-                    at.scope() != AddressScope.RELAYED
+                    remoteAddress.scope() != AddressScope.RELAYED
                         && params.allowed().stream().noneMatch(prefix -> prefix.contains(ip)))
             .map(ip -> IpPrefix.of(ip, ip instanceof Inet4Address ? 32 : 64))
             .orElse(null);
-    account.origin =
-        account.address == null
+    stats.sharedAddress =
+        stats.address == null
             ? null
-            : origins.computeIfAbsent(account.address, first -> new Origin());
-    if (account.origin != null) {
-      account.origin.peers++;
+            : sharedAddresses.computeIfAbsent(stats.address, first -> new SharedAddress());
+    if (stats.sharedAddress != null) {
+      stats.sharedAddress.peers++;
     }
-    account.total = scoreOf(peer, account, false).total();
-    return account;
+    stats.total = scoreOf(peer, stats, false).total();
+    return stats;
   }
 
-  /** Its merits go with a peer; its faults stay, and do not decay while it is away. */
+  /**
+   * Discards the rewards of a disconnected peer. Its penalties are retained and do not decay
+   * meanwhile.
+   */
   void removePeer(Neighbour peer) {
-    PeerStats account = peer.stats;
-    if (account.origin != null && --account.origin.peers == 0) {
-      origins.remove(account.address);
+    PeerStats stats = peer.stats;
+    if (stats.sharedAddress != null && --stats.sharedAddress.peers == 0) {
+      sharedAddresses.remove(stats.address);
     }
-    account.topics.values().removeIf(topic -> topic.invalid + topic.failures == 0);
-    account.topics.values().forEach(topic -> topic.first = 0);
-    if (account.behaviour > 0 || !account.topics.isEmpty()) {
-      retained.put(peer.id, account);
+    stats.topics.values().removeIf(topic -> topic.invalid + topic.failures == 0);
+    stats.topics.values().forEach(topic -> topic.first = 0);
+    if (stats.behaviour > 0 || !stats.topics.isEmpty()) {
+      retained.put(peer.id, stats);
       if (retained.size() > MAX_RETAINED) {
         retained.pollFirstEntry();
       }
     }
   }
 
-  /** P1. */
+  /** Starts counting the time in the mesh (P1). */
   void onGraft(Neighbour peer, LocalTopic topic, long atMs) {
-    TopicCounts counters = in(peer, topic);
+    TopicCounts counters = countsOf(peer, topic);
     counters.inMesh = true;
     counters.graftedMs = atMs;
   }
 
-  /** P3b. */
+  /** Turns a mesh delivery deficit into a lasting penalty (P3b). */
   void onPrune(Neighbour peer, LocalTopic topic, long atMs) {
-    TopicCounts counters = in(peer, topic);
+    TopicCounts counters = countsOf(peer, topic);
     counters.failures += counters.squaredDeficit(atMs);
     counters.inMesh = false;
   }
 
-  /** P2. */
+  /** Counts a first delivery (P2). */
   void markFirstDelivery(Neighbour peer, LocalTopic topic) {
-    TopicCounts counters = in(peer, topic);
+    TopicCounts counters = countsOf(peer, topic);
     counters.first = Math.min(counters.params.firstDeliveries().bound(), counters.first + 1);
   }
 
-  /** P3. */
+  /** Counts a mesh delivery within the window (P3). */
   void markMeshDelivery(Neighbour peer, LocalTopic topic) {
-    TopicCounts counters = in(peer, topic);
+    TopicCounts counters = countsOf(peer, topic);
     if (counters.inMesh) {
       counters.delivered = Math.min(counters.params.meshDeliveriesCap(), counters.delivered + 1);
     }
   }
 
-  /** P4. */
+  /** Counts invalid messages (P4). */
   void markInvalidDelivery(Neighbour peer, LocalTopic topic, int count) {
-    TopicCounts counters = in(peer, topic);
+    TopicCounts counters = countsOf(peer, topic);
     peer.stats.total +=
-        counters.params.weight() * growth(counters.params.invalid(), counters.invalid, count);
+        counters.params.weight()
+            * penaltyIncrease(counters.params.invalid(), counters.invalid, count);
     counters.invalid += count;
   }
 
-  /** P5. */
+  /** Sets the application-specific score (P5). */
   void setAppScore(PeerId peer, double score) {
     if (score == 0) {
-      rated.remove(peer);
+      appScores.remove(peer);
     } else {
-      rated.put(peer, score);
+      appScores.put(peer, score);
     }
   }
 
-  /** P7. */
+  /** Adds a behaviour penalty (P7). */
   void addPenalty(Neighbour peer, int count) {
-    peer.stats.total += growth(params.behaviour(), peer.stats.behaviour, count);
+    peer.stats.total += penaltyIncrease(params.behaviour(), peer.stats.behaviour, count);
     peer.stats.behaviour += count;
   }
 
-  /** Lets counters decay, and adds them up anew. */
+  /** Decays the counters and recomputes all scores. */
   void heartbeat(Collection<Neighbour> peers, long atMs) {
     nowMs = atMs;
     for (Neighbour peer : peers) {
-      PeerStats account = peer.stats;
-      long seconds = (nowMs - account.decayedMs) / 1_000;
+      PeerStats stats = peer.stats;
+      long seconds = (nowMs - stats.decayedMs) / 1_000;
       if (seconds > 0) {
-        account.decayedMs += 1_000 * seconds;
-        account.behaviour = params.behaviour().decayed(account.behaviour, seconds);
-        account.topics.values().removeIf(topic -> topic.decay(seconds));
+        stats.decayedMs += 1_000 * seconds;
+        stats.behaviour = params.behaviour().decayed(stats.behaviour, seconds);
+        stats.topics.values().removeIf(topic -> topic.decay(seconds));
       }
       recompute(peer);
     }
@@ -203,26 +206,26 @@ final class PeerScorer {
     return scoreOf(peer.id, peer.stats, peer.slow);
   }
 
-  private Score scoreOf(PeerId peer, PeerStats account, boolean slow) {
+  private Score scoreOf(PeerId peer, PeerStats stats, boolean slow) {
     double time = 0;
     double first = 0;
     double mesh = 0;
     double invalid = 0;
-    for (TopicCounts topic : account.topics.values()) {
-      ScoreParams.TopicScoreParams weights = topic.params;
+    for (TopicCounts topic : stats.topics.values()) {
+      ScoreParams.TopicScoreParams topicParams = topic.params;
       long seconds = topic.inMesh ? Math.max(0, nowMs - topic.graftedMs) / 1_000 : 0;
-      time += weights.weight() * weights.timeInMesh().reward((double) seconds);
-      first += weights.weight() * weights.firstDeliveries().reward(topic.first);
+      time += topicParams.weight() * topicParams.timeInMesh().reward((double) seconds);
+      first += topicParams.weight() * topicParams.firstDeliveries().reward(topic.first);
       mesh +=
-          weights.weight()
-              * (weights.meshDeliveries().weight() * topic.squaredDeficit(nowMs)
-                  + weights.meshFailures().weight() * topic.failures);
-      invalid += weights.weight() * weights.invalid().penalty(topic.invalid);
+          topicParams.weight()
+              * (topicParams.meshDeliveries().weight() * topic.squaredDeficit(nowMs)
+                  + topicParams.meshFailures().weight() * topic.failures);
+      invalid += topicParams.weight() * topicParams.invalid().penalty(topic.invalid);
     }
-    double application = rated.isEmpty() ? 0 : rated.getOrDefault(peer, 0.0);
+    double application = appScores.isEmpty() ? 0 : appScores.getOrDefault(peer, 0.0);
     double colocation =
-        account.origin == null ? 0 : params.colocation().penalty(account.origin.peers);
-    double behaviour = params.behaviour().penalty(account.behaviour);
+        stats.sharedAddress == null ? 0 : params.colocation().penalty(stats.sharedAddress.peers);
+    double behaviour = params.behaviour().penalty(stats.behaviour);
     double total =
         Math.min(params.topicCap(), time + first)
             + mesh
@@ -245,20 +248,20 @@ final class PeerScorer {
     return Objects.requireNonNullElse(topic.config.score(), params.topic());
   }
 
-  /** A topic has other weights. */
+  /** Applies the changed score parameters of a topic to its mesh peers. */
   void updateParams(LocalTopic topic) {
-    topic.mesh.forEach(member -> in(member.peer, topic));
+    topic.mesh.forEach(member -> countsOf(member.peer, topic));
   }
 
-  private static double growth(ScoreParams.Term term, double counter, int more) {
-    return term.penalty(counter + more) - term.penalty(counter);
+  private static double penaltyIncrease(ScoreParams.Term term, double counter, int increment) {
+    return term.penalty(counter + increment) - term.penalty(counter);
   }
 
-  private TopicCounts in(Neighbour peer, LocalTopic topic) {
-    ScoreParams.TopicScoreParams weights = paramsOf(topic);
+  private TopicCounts countsOf(Neighbour peer, LocalTopic topic) {
+    ScoreParams.TopicScoreParams topicParams = paramsOf(topic);
     TopicCounts counters =
-        peer.stats.topics.computeIfAbsent(topic.name, first -> new TopicCounts(weights));
-    counters.params = weights;
+        peer.stats.topics.computeIfAbsent(topic.name, first -> new TopicCounts(topicParams));
+    counters.params = topicParams;
     return counters;
   }
 }

@@ -5,12 +5,12 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
 /**
- * A message that was published.
+ * The result of a successful publish.
  *
- * @param id what identifies it in the topic
- * @param acknowledged the peers that have confirmed that they have it
- * @param sent the peers to which it was sent besides: they do not confirm, or had not yet
- * @param remoteDataCentres the data centres that it has reached through others
+ * @param id the message id
+ * @param acknowledged the peers that have acknowledged the message
+ * @param sent the other peers that it was sent to, which send no acknowledgements or were late
+ * @param remoteDataCentres the data centres that it has reached through other peers
  */
 public record PublishResult(
     String topic,

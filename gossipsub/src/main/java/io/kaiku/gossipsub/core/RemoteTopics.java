@@ -4,15 +4,16 @@ import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import java.util.BitSet;
 
 /**
- * The topics of connected peers that we do not use, so that their peers are found when we come to
- * use them. Of each name a hash is kept, in a set for each peer: 8 to 21 bytes.
+ * The subscriptions of connected peers to topics that this peer does not use, so that their
+ * subscribers are known when it starts to use one. Only a hash of each name is kept, in a set per
+ * peer, which takes 8 to 21 bytes.
  *
- * <p>Bounded for each peer, so that nobody takes the place of others, and in bytes for all
- * together; what goes beyond is forgotten.
+ * <p>There is a limit per peer, so that one peer cannot displace the others, and a limit in bytes
+ * for all peers. Subscriptions beyond either are not recorded.
  */
 final class RemoteTopics {
-  /** Whatever the others have, this many are kept of everybody. */
-  private static final int SURE = 100;
+  /** The number of topics that every peer may have, even if the total limit is reached. */
+  private static final int MIN_PER_PEER = 100;
 
   private final int maxPerPeer;
   private final long maxBytes;
@@ -20,11 +21,11 @@ final class RemoteTopics {
   private long bytes;
 
   /**
-   * Keeps nothing yet.
+   * Creates an empty table.
    *
-   * @param maxPerPeer how many topics of one peer are kept
-   * @param maxBytes what those of all peers may take
-   * @param salt a secret: peers must not know which names collide
+   * @param maxPerPeer the limit of topics per peer
+   * @param maxBytes the memory limit for all peers
+   * @param salt a secret, so that peers cannot choose names that collide
    */
   RemoteTopics(int maxPerPeer, long maxBytes, long salt) {
     this.maxPerPeer = maxPerPeer;
@@ -32,14 +33,14 @@ final class RemoteTopics {
     this.salt = salt;
   }
 
-  /** Keeps a topic of a peer; false if there is no place for it. */
+  /** Records a subscription. Returns false if a limit is reached. */
   boolean add(Neighbour peer, String topic) {
     FingerprintSet names = peer.remoteTopics;
     long hash = hash(topic);
     if (names.contains(hash)) {
       return true;
     }
-    if (names.size() >= maxPerPeer || (names.size() >= SURE && bytes >= maxBytes)) {
+    if (names.size() >= maxPerPeer || (names.size() >= MIN_PER_PEER && bytes >= maxBytes)) {
       return false;
     }
     long before = names.bytes();
@@ -48,7 +49,6 @@ final class RemoteTopics {
     return true;
   }
 
-  /** Forgets a topic of a peer. */
   void remove(Neighbour peer, String topic) {
     FingerprintSet names = peer.remoteTopics;
     long hash = hash(topic);
@@ -63,36 +63,35 @@ final class RemoteTopics {
     return peer.remoteTopics.contains(hash(topic));
   }
 
-  /** Which of these peers have a topic, by number. */
+  /** Returns the indices of the given peers that subscribe to a topic. */
   BitSet subscribers(String topic, Iterable<Neighbour> peers) {
     long hash = hash(topic);
-    BitSet numbers = new BitSet();
+    BitSet indices = new BitSet();
     for (Neighbour peer : peers) {
       if (peer.remoteTopics.contains(hash)) {
-        numbers.set(peer.index);
+        indices.set(peer.index);
       }
     }
-    return numbers;
+    return indices;
   }
 
-  /** The same of a topic that we come to use, and forgets it. */
+  /** Like {@link #subscribers}, and removes the topic because this peer starts to use it. */
   BitSet takeSubscribers(String topic, Iterable<Neighbour> peers) {
-    BitSet numbers = subscribers(topic, peers);
+    BitSet indices = subscribers(topic, peers);
     for (Neighbour peer : peers) {
-      if (numbers.get(peer.index)) {
+      if (indices.get(peer.index)) {
         remove(peer, topic);
       }
     }
-    return numbers;
+    return indices;
   }
 
-  /** Forgets all topics of a peer. */
   void removePeer(Neighbour peer) {
     bytes -= peer.remoteTopics.bytes();
     peer.remoteTopics = new FingerprintSet();
   }
 
-  /** What all of it takes, in bytes. */
+  /** Returns the memory of all hash sets. */
   long bytes() {
     return bytes;
   }

@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** What the parts of one router share. */
+/** The state that the components of one router share. */
 final class RouterContext {
   final PeerId self;
   final GossipsubConfig config;
@@ -19,7 +19,7 @@ final class RouterContext {
   final LinkStatus links;
   final RandomGenerator random;
 
-  /** A secret of our hash tables. */
+  /** The secret salt of the hash tables, so that remote peers cannot cause collisions. */
   final long salt;
 
   final NeighbourTable peers = new NeighbourTable();
@@ -31,10 +31,10 @@ final class RouterContext {
   final ValidationQueue validationQueue;
   final RpcBatcher out = new RpcBatcher();
 
-  /** The time of the step that is being taken. */
+  /** The time of the current step. */
   long nowMs;
 
-  /** Whether {@link GossipsubTimer#REPAIR} is set. */
+  /** Whether the {@link GossipsubTimer#REPAIR} timer is pending. */
   boolean repairScheduled;
 
   RouterContext(
@@ -59,14 +59,14 @@ final class RouterContext {
     this.validationQueue = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
   }
 
-  /** Does not take something of a peer, and says so to whoever may want to know. */
-  void reportDrop(PeerId from, DropReason why, int count, String topic) {
+  /** Emits {@link GossipsubEvent.Dropped} if the count is positive. */
+  void reportDrop(PeerId from, DropReason reason, int count, String topic) {
     if (count > 0) {
-      out.emit(new GossipsubEvent.Dropped(from, why, count, topic));
+      out.emit(new GossipsubEvent.Dropped(from, reason, count, topic));
     }
   }
 
-  /** The period of announcements and of the requests that follow them. */
+  /** Returns the interval of the IHAVEs and IWANTs that are sent between heartbeats. */
   long repairIntervalMs() {
     return Math.ceilDiv(config.timing().heartbeatMs(), 5);
   }
@@ -78,17 +78,17 @@ final class RouterContext {
     }
   }
 
-  /** Up to so many peers of a topic that match, chosen at random, in random order. */
+  /** Returns up to {@code count} matching subscribers of a topic, in random order. */
   List<Neighbour> randomPeers(LocalTopic topic, int count, Predicate<Neighbour> matching) {
     return count <= 0 ? List.of() : shufflePrefix(peers.select(topic.peers, matching), count);
   }
 
-  /** Draws up to so many to the front of the list, and returns them. */
+  /** Moves up to {@code count} random elements to the front of a list, and returns that prefix. */
   <T> List<T> shufflePrefix(List<T> all, int count) {
-    int drawn = Math.min(count, all.size());
-    for (int i = 0; i < drawn; i++) {
+    int selected = Math.min(count, all.size());
+    for (int i = 0; i < selected; i++) {
       Collections.swap(all, i, i + random.nextInt(all.size() - i));
     }
-    return all.subList(0, drawn);
+    return all.subList(0, selected);
   }
 }

@@ -16,17 +16,22 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What leaves the router in one step: control messages are gathered per peer and leave at its end,
- * as few RPCs as peers read.
+ * The router's output during one step. Control messages are batched per peer and sent at the end of
+ * the step, in as few RPCs as the limits of other implementations allow.
  */
 final class RpcBatcher {
-  /** Peers read IHAVE from ten RPCs of a peer between two heartbeats; some are left for others. */
-  private static final int IHAVE_RPCS = 8;
+  /**
+   * Peers accept IHAVE in ten RPCs per heartbeat; the rest is left for IHAVEs outside this batch.
+   */
+  private static final int MAX_IHAVE_RPCS = 8;
 
-  /** How many times as many Kaiku peers read, who announce all that they do not push. */
+  /**
+   * Kaiku peers announce every message that they do not push. They may fill this many RPCs per
+   * batch, and send this many times the usual RPCs per heartbeat.
+   */
   static final int KAIKU_IHAVE_RPCS = 50;
 
-  private static final int FEEDS_AN_RPC = 100;
+  private static final int FEEDS_PER_RPC = 100;
 
   private final Map<PeerId, Batch> batches = new LinkedHashMap<>();
   private Outbox<Rpc, GossipsubTimer, GossipsubEvent> out = new Outbox<>();
@@ -49,7 +54,7 @@ final class RpcBatcher {
     out.emit(event);
   }
 
-  /** Sends an RPC as it is. */
+  /** Sends an RPC without batching or splitting it. */
   void send(PeerId to, Rpc rpc) {
     out.send(to, rpc);
   }
@@ -58,7 +63,7 @@ final class RpcBatcher {
     out.after(delayMs, timer);
   }
 
-  /** Subscriptions in as many RPCs as peers read. */
+  /** Splits subscriptions into RPCs that every implementation accepts. */
   List<Rpc> subscriptionRpcs(List<SubOpts> subscriptions) {
     return subscriptions.isEmpty()
         ? List.of()
@@ -66,8 +71,8 @@ final class RpcBatcher {
   }
 
   /**
-   * Tells every peer of subscriptions of ours: in RPCs that are the same for all, but for the last,
-   * which goes together with what else a peer is told.
+   * Sends subscriptions to several peers. The RPCs are shared, except that the last part joins a
+   * peer's batch if it has one.
    */
   void announce(Iterable<Neighbour> peers, List<SubOpts> subscriptions) {
     List<Rpc> parts = subscriptionRpcs(subscriptions);
@@ -93,15 +98,16 @@ final class RpcBatcher {
     batch(to).prunes.add(prune);
   }
 
-  /** Tells of messages, as many of them as the peer will read. */
+  /** Adds an IHAVE with as many of the ids as the peer accepts. */
   void ihave(Neighbour to, String topic, List<Bytes> ids) {
     if (ids.isEmpty()) {
       return;
     }
     Batch batch = batch(to.id);
-    int most = (to.kaiku ? KAIKU_IHAVE_RPCS : IHAVE_RPCS) * RpcSplitter.PORTABLE.maxControlBytes();
+    int maxBytes =
+        (to.kaiku ? KAIKU_IHAVE_RPCS : MAX_IHAVE_RPCS) * RpcSplitter.PORTABLE.maxControlBytes();
     int taken = 0;
-    while (taken < ids.size() && batch.ihaveBytes + ids.get(taken).size() + 8 <= most) {
+    while (taken < ids.size() && batch.ihaveBytes + ids.get(taken).size() + 8 <= maxBytes) {
       batch.ihaveBytes += ids.get(taken).size() + 8;
       taken++;
     }
@@ -118,14 +124,14 @@ final class RpcBatcher {
     batch(to).feeds.add(feed);
   }
 
-  /** Sends what an RPC says, if anything, in as many as peers read. */
+  /** Sends an RPC unless it is empty, split into parts that every implementation accepts. */
   void sendSplit(PeerId to, Rpc rpc) {
     if (!rpc.isEmpty()) {
       RpcSplitter.PORTABLE.split(rpc).forEach(part -> send(to, part));
     }
   }
 
-  /** Sends what was gathered. */
+  /** Sends the batches of this step. */
   void flush() {
     if (!batches.isEmpty()) {
       batches.forEach(this::flush);
@@ -135,12 +141,12 @@ final class RpcBatcher {
 
   private void flush(PeerId to, Batch batch) {
     sendSplit(to, Rpc.control(batch.subscriptions, batch.grafts, batch.prunes));
-    for (int i = 0; i < batch.feeds.size(); i += FEEDS_AN_RPC) {
+    for (int i = 0; i < batch.feeds.size(); i += FEEDS_PER_RPC) {
       send(
           to,
           Rpc.ofExtensions(
               Rpc.Priority.CONTROL,
-              batch.feeds.subList(i, Math.min(batch.feeds.size(), i + FEEDS_AN_RPC))));
+              batch.feeds.subList(i, Math.min(batch.feeds.size(), i + FEEDS_PER_RPC))));
     }
     sendSplit(to, Rpc.gossip(batch.ihave, batch.iwant));
   }

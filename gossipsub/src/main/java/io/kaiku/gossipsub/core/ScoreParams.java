@@ -6,16 +6,16 @@ import io.kaiku.kernel.addr.IpPrefix;
 import java.util.List;
 
 /**
- * How peers are scored (gossipsub v1.1, "Peer Scoring"); {@code reference.conf} explains each
- * value.
+ * The parameters of peer scoring (gossipsub v1.1, "Peer Scoring"); {@code reference.conf} explains
+ * each value.
  *
- * @param topic for topics without weights of their own
- * @param topicCap the most that all topics together add
- * @param colocation P6, of the peers at one IP address
- * @param allowed addresses that P6 leaves alone
+ * @param topic the parameters of topics that have none of their own
+ * @param topicCap the cap on the rewards of all topics together
+ * @param colocation P6, for peers that share an IP address
+ * @param allowed the addresses that are exempt from P6
  * @param behaviour P7
- * @param retainMs how long the faults of a peer outlive its connection
- * @param opportunisticMs between two looks for better peers than those of a mesh
+ * @param retainMs how long the penalties of a disconnected peer are retained
+ * @param opportunisticMs the interval of opportunistic grafting
  */
 public record ScoreParams(
     Thresholds thresholds,
@@ -35,7 +35,7 @@ public record ScoreParams(
         behaviour.weight);
   }
 
-  /** Scores below which a peer is not trusted with something ("Score Thresholds"). */
+  /** The scores below which a peer loses a privilege (gossipsub v1.1, "Score Thresholds"). */
   public record Thresholds(
       double gossip, double publish, double graylist, double acceptPx, double opportunisticGraft) {
     public Thresholds {
@@ -53,10 +53,10 @@ public record ScoreParams(
    * One term of the score.
    *
    * @param bound the cap of a reward, or the threshold of a penalty
-   * @param decay what its counter is multiplied by each second
+   * @param decay the factor by which the term's counter is multiplied each second
    */
   public record Term(double weight, double bound, double decay) {
-    private static final double NOTHING = 0.01;
+    private static final double DECAY_TO_ZERO = 0.01;
 
     public Term {
       require(
@@ -76,17 +76,17 @@ public record ScoreParams(
     }
 
     double decayed(double counter, long seconds) {
-      double left = counter * (seconds == 1 ? decay : StrictMath.pow(decay, (double) seconds));
-      return left < NOTHING ? 0 : left;
+      double remaining = counter * (seconds == 1 ? decay : StrictMath.pow(decay, (double) seconds));
+      return remaining < DECAY_TO_ZERO ? 0 : remaining;
     }
   }
 
   /**
-   * P1 to P4 of a topic.
+   * The parameters of P1 to P4 for a topic.
    *
-   * @param meshDeliveriesCap the most that the counter of P3 holds
-   * @param activationMs how long a peer is in the mesh before P3 counts
-   * @param windowMs how long after the first copy another still counts for P3
+   * @param meshDeliveriesCap the cap of the P3 counter
+   * @param activationMs how long a peer is in the mesh before P3 applies
+   * @param windowMs how long after the first delivery a copy still counts towards P3
    */
   public record TopicScoreParams(
       double weight,
@@ -118,7 +118,7 @@ public record ScoreParams(
           meshDeliveriesCap);
     }
 
-    /** Whether P3 is in force, for which copies count, too. */
+    /** Returns whether P3 is enabled, in which case duplicates count as deliveries. */
     public boolean expectsDeliveries() {
       return meshDeliveries.bound > 0;
     }

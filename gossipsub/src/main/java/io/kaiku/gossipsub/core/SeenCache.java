@@ -5,11 +5,11 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 
 /**
- * The ids of messages that were seen in the last while (gossipsub v1.0, "Message Cache"), in less
- * than 40 bytes each: one set of their hashes, and slices of time that are forgotten as a whole.
+ * A time-limited set of message ids (the seen cache of gossipsub v1.0), using less than 40 bytes
+ * per id. It keeps one set of hashes, and time slices that expire as a whole.
  *
- * <p>An id is remembered for at least the time to live and for at most a tenth longer, unless the
- * bound is reached: then the oldest slice goes early.
+ * <p>An id is retained for at least the time to live and at most a tenth longer. If the size limit
+ * is reached, the oldest slice is dropped early.
  */
 final class SeenCache {
   private static final int SLICES = 10;
@@ -27,12 +27,12 @@ final class SeenCache {
     /** When the last of its ids has outlived the time to live. */
     final long expiresMs;
 
-    private final long beganMs;
+    private final long startMs;
     private long[] hashes = new long[4];
     private int size;
 
-    private Slice(long beganMs, long expiresMs) {
-      this.beganMs = beganMs;
+    private Slice(long startMs, long expiresMs) {
+      this.startMs = startMs;
       this.expiresMs = expiresMs;
     }
 
@@ -51,18 +51,18 @@ final class SeenCache {
     return all.contains(FingerprintSet.fingerprint(id, salt));
   }
 
-  /** Remembers an id; false if it was known. */
+  /** Adds an id. Returns false if it was already present. */
   boolean add(Bytes id, long nowMs) {
     long hash = FingerprintSet.fingerprint(id, salt);
     if (all.contains(hash)) {
       return false;
     }
     if (all.size() >= maxIds) {
-      forgetOldest();
+      dropOldestSlice();
     }
     Slice newest = slices.peekFirst();
-    // A flood fills several slices, so that the bound never takes all that is remembered.
-    if (newest == null || nowMs - newest.beganMs >= sliceMs || newest.size >= maxIds / SLICES) {
+    // A flood fills several slices, so that reaching the limit never empties the whole cache.
+    if (newest == null || nowMs - newest.startMs >= sliceMs || newest.size >= maxIds / SLICES) {
       expire(nowMs);
       newest = new Slice(nowMs, nowMs + sliceMs * (SLICES + 1));
       slices.addFirst(newest);
@@ -80,10 +80,10 @@ final class SeenCache {
     return slices.getFirst();
   }
 
-  /** Forgets what is too old. */
+  /** Drops the expired slices. */
   void expire(long nowMs) {
     while (!slices.isEmpty() && nowMs - slices.getLast().expiresMs > 0) {
-      forgetOldest();
+      dropOldestSlice();
     }
   }
 
@@ -91,7 +91,7 @@ final class SeenCache {
     return all.size();
   }
 
-  private void forgetOldest() {
+  private void dropOldestSlice() {
     Slice oldest = slices.removeLast();
     for (int i = 0; i < oldest.size; i++) {
       all.remove(oldest.hashes[i]);

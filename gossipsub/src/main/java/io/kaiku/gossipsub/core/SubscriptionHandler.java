@@ -12,26 +12,26 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Who takes part in which topic: tells peers of ours, and hears theirs (pubsub README, "The RPC").
- */
+/** Sends the local subscriptions to remote peers, and records theirs (pubsub spec, "The RPC"). */
 final class SubscriptionHandler {
-  /** How often a peer may change its mind between two heartbeats, for each of our topics. */
-  private static final int CHURN = 16;
+  /**
+   * The subscription changes and GRAFTs that a peer may send per heartbeat, for each local topic.
+   */
+  private static final int MAX_CHANGES_PER_TOPIC = 16;
 
   private static final int MIN_TOPICS = 25;
 
-  /** How long a new peer may take to name its topics before we name ours, if they are many. */
-  private static final long LISTEN_MS = 300;
+  /** How long to wait for a new peer's subscriptions before sending many local ones. */
+  private static final long SUBSCRIPTIONS_DELAY_MS = 300;
 
-  private static final int MAX_SHARED = 1_000;
+  private static final int MAX_SHARED_TOPICS = 1_000;
 
   private final RouterContext context;
   private final Mesh mesh;
   private final PartialMessages partials;
 
-  /** What a new peer is told; null when we have joined or left a topic since. */
-  private @Nullable List<Rpc> greeting;
+  /** The cached RPCs with the public subscriptions; null after a topic was joined or left. */
+  private @Nullable List<Rpc> initialRpcs;
 
   SubscriptionHandler(RouterContext context, Mesh mesh, PartialMessages partials) {
     this.context = context;
@@ -39,27 +39,30 @@ final class SubscriptionHandler {
     this.partials = partials;
   }
 
-  /** Rules that come late close the door behind those who should never have come in. */
+  /** Applies a topic configuration. A new allow-list evicts the peers that are not on it. */
   void configure(String name, TopicConfig config) {
     LocalTopic topic = context.topics.get(name);
     TopicAccess before = topic == null ? config.access() : topic.config.access();
-    TopicAccess now = config.access();
-    boolean partsChange = topic != null && topic.config.partial() != config.partial();
+    TopicAccess after = config.access();
+    boolean partialChanged = topic != null && topic.config.partial() != config.partial();
     context.topics.configure(name, config);
     if (topic != null) {
       context.scorer.updateParams(topic);
-      if (partsChange && topic.joined) {
+      if (partialChanged && topic.joined) {
         announce(List.of(topic));
       }
     }
-    if (topic == null || before.equals(now)) {
+    if (topic == null || before.equals(after)) {
       return;
     }
-    greeting = null;
-    context.peers.all(peer -> !now.maySubscribe(peer)).forEach(peer -> changed(topic, peer, false));
+    initialRpcs = null;
+    context
+        .peers
+        .all(peer -> !after.maySubscribe(peer))
+        .forEach(peer -> changed(topic, peer, false));
     if (topic.joined) {
       context.out.announce(
-          context.peers.all(peer -> before.isMember(peer) && !now.isMember(peer)),
+          context.peers.all(peer -> before.isMember(peer) && !after.isMember(peer)),
           List.of(new SubOpts(name, false)));
     }
   }
@@ -101,26 +104,29 @@ final class SubscriptionHandler {
     announce(joined);
   }
 
-  /** Tells all peers at once of topics that all may know of, and each of the others it may. */
+  /**
+   * Announces subscription changes: public topics to all peers, and restricted topics to their
+   * members.
+   */
   private void announce(List<LocalTopic> changed) {
     if (changed.isEmpty()) {
       return;
     }
-    greeting = null;
+    initialRpcs = null;
     context.out.announce(
-        context.peers.all(), subscriptions(changed.stream().filter(SubscriptionHandler::isOpen)));
-    List<LocalTopic> others = changed.stream().filter(topic -> !isOpen(topic)).toList();
-    if (!others.isEmpty()) {
+        context.peers.all(), subscriptions(changed.stream().filter(SubscriptionHandler::isPublic)));
+    List<LocalTopic> restricted = changed.stream().filter(topic -> !isPublic(topic)).toList();
+    if (!restricted.isEmpty()) {
       for (Neighbour peer : context.peers.all()) {
         context.out.announce(
             List.of(peer),
             subscriptions(
-                others.stream().filter(topic -> topic.config.access().isMember(peer.id))));
+                restricted.stream().filter(topic -> topic.config.access().isMember(peer.id))));
       }
     }
   }
 
-  private static boolean isOpen(LocalTopic topic) {
+  private static boolean isPublic(LocalTopic topic) {
     return topic.config.access().subscribers() == null;
   }
 
@@ -134,21 +140,21 @@ final class SubscriptionHandler {
   }
 
   /**
-   * Subscriptions and GRAFTs. Those of topics that we use are work, of which a peer may make so
-   * much between two heartbeats: more than one of ours does that joins and leaves as many all the
-   * time.
+   * Handles the subscriptions and GRAFTs of an RPC. Those for local topics cause work, so they are
+   * limited per heartbeat. The limit exceeds what a Kaiku peer sends that constantly joins and
+   * leaves as many topics.
    */
   void handleSubscriptions(Neighbour from, Rpc rpc) {
-    int most = CHURN * Math.max(MIN_TOPICS, context.topics.all().size());
+    int maxChanges = MAX_CHANGES_PER_TOPIC * Math.max(MIN_TOPICS, context.topics.all().size());
     int churn = 0;
-    int unnamed = 0;
-    int forgotten = 0;
+    int invalidNames = 0;
+    int overLimit = 0;
     for (SubOpts subscription : rpc.subscriptions()) {
       partials.handleSubscription(from, subscription);
       String name = subscription.topic();
       LocalTopic topic = context.topics.get(name);
       if (topic != null) {
-        if (++from.subscriptionChanges <= most) {
+        if (++from.subscriptionChanges <= maxChanges) {
           boolean subscribes =
               subscription.subscribe() && topic.config.access().maySubscribe(from.id);
           changed(topic, from, subscribes);
@@ -158,9 +164,9 @@ final class SubscriptionHandler {
       } else if (!subscription.subscribe()) {
         context.remoteTopics.remove(from, name);
       } else if (!context.config.limits().peer().isTopicName(name)) {
-        unnamed++;
+        invalidNames++;
       } else if (!context.remoteTopics.add(from, name)) {
-        forgotten++;
+        overLimit++;
       }
     }
     if (!rpc.subscriptions().isEmpty()) {
@@ -171,7 +177,7 @@ final class SubscriptionHandler {
       if (topic != null
           && from.meetsThreshold(context.thresholds.graylist())
           && topic.config.access().maySubscribe(from.id)) {
-        if (++from.subscriptionChanges <= most) {
+        if (++from.subscriptionChanges <= maxChanges) {
           mesh.handleGraft(from, topic);
         } else {
           churn++;
@@ -179,8 +185,8 @@ final class SubscriptionHandler {
       }
     }
     context.reportDrop(from.id, DropReason.CHURN, churn, "");
-    context.reportDrop(from.id, DropReason.TOPIC_NAME, unnamed, "");
-    context.reportDrop(from.id, DropReason.TOPIC_LIMIT, forgotten, "");
+    context.reportDrop(from.id, DropReason.TOPIC_NAME, invalidNames, "");
+    context.reportDrop(from.id, DropReason.TOPIC_LIMIT, overLimit, "");
   }
 
   private void changed(LocalTopic topic, Neighbour from, boolean subscribes) {
@@ -194,17 +200,17 @@ final class SubscriptionHandler {
   }
 
   void addPeer(Neighbour neighbour, String protocol) {
-    if (greeting().size() <= 1 || protocol.startsWith("/kaiku/")) {
+    if (initialRpcs().size() <= 1 || protocol.startsWith("/kaiku/")) {
       sendSubscriptions(neighbour);
     } else {
-      context.out.after(LISTEN_MS, GossipsubTimer.SEND_SUBSCRIPTIONS);
+      context.out.after(SUBSCRIPTIONS_DELAY_MS, GossipsubTimer.SEND_SUBSCRIPTIONS);
     }
   }
 
   /**
-   * Tells a new peer which topics we have joined. If they are many, those that it has named itself
-   * come first: of one peer js-libp2p remembers about 1,000 topics, and rust-libp2p 100. For Kaiku
-   * peers, which remember all, we need not wait until they have named theirs.
+   * Sends the local subscriptions to a new peer, once. If there are many, the shared topics come
+   * first, because js-libp2p records only about 1,000 topics per peer and rust-libp2p 100. Kaiku
+   * peers record all, so {@link #addPeer} does not wait for their subscriptions.
    */
   void sendSubscriptions(Neighbour neighbour) {
     if (neighbour.subscriptionsSent) {
@@ -212,18 +218,20 @@ final class SubscriptionHandler {
     }
     neighbour.subscriptionsSent = true;
     PeerId peer = neighbour.id;
-    if (greeting().size() > 1) {
+    if (initialRpcs().size() > 1) {
       context
           .out
           .subscriptionRpcs(
-              subscriptions(joined(topic -> topic.peers.get(neighbour.index)).limit(MAX_SHARED)))
+              subscriptions(
+                  joined(topic -> topic.peers.get(neighbour.index)).limit(MAX_SHARED_TOPICS)))
           .forEach(rpc -> context.out.send(peer, rpc));
     }
-    greeting().forEach(rpc -> context.out.send(peer, rpc));
+    initialRpcs().forEach(rpc -> context.out.send(peer, rpc));
     context
         .out
         .subscriptionRpcs(
-            subscriptions(joined(topic -> !isOpen(topic) && topic.config.access().isMember(peer))))
+            subscriptions(
+                joined(topic -> !isPublic(topic) && topic.config.access().isMember(peer))))
         .forEach(rpc -> context.out.send(peer, rpc));
   }
 
@@ -235,23 +243,24 @@ final class SubscriptionHandler {
     }
   }
 
-  private List<Rpc> greeting() {
-    if (greeting == null) {
-      greeting = context.out.subscriptionRpcs(subscriptions(joined(SubscriptionHandler::isOpen)));
+  private List<Rpc> initialRpcs() {
+    if (initialRpcs == null) {
+      initialRpcs =
+          context.out.subscriptionRpcs(subscriptions(joined(SubscriptionHandler::isPublic)));
     }
-    return greeting;
+    return initialRpcs;
   }
 
-  private Stream<LocalTopic> joined(Predicate<LocalTopic> which) {
-    return context.topics.all().stream().filter(topic -> topic.joined && which.test(topic));
+  private Stream<LocalTopic> joined(Predicate<LocalTopic> filter) {
+    return context.topics.all().stream().filter(topic -> topic.joined && filter.test(topic));
   }
 
-  void removePeer(Neighbour gone) {
-    context.remoteTopics.removePeer(gone);
+  void removePeer(Neighbour peer) {
+    context.remoteTopics.removePeer(peer);
     for (LocalTopic topic : context.topics.all()) {
-      if (topic.peers.get(gone.index)) {
-        topic.peers.clear(gone.index);
-        mesh.removePeer(topic, gone);
+      if (topic.peers.get(peer.index)) {
+        topic.peers.clear(peer.index);
+        mesh.removePeer(topic, peer);
         context.topics.markChanged(topic);
       }
     }

@@ -9,30 +9,30 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who takes part in a topic, as one peer sees it: each keeps its own doors, and all of a topic
- * should have the same lists.
+ * The allow-lists of a topic. Each peer enforces its own, so all peers of a topic should have the
+ * same lists.
  *
- * @param publishers whose messages are taken; null: everybody's
- * @param subscribers who is sent messages, and is told that we subscribe; null: everybody
+ * @param publishers the authors whose messages are accepted; null for all
+ * @param subscribers the peers that are sent messages and the local subscription; null for all
  */
 public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId> subscribers) {
-  /** Everybody takes part. */
+  /** No restrictions. */
   public static final TopicAccess OPEN = new TopicAccess(null, null);
 
-  /** Refuses lists that name nobody. */
+  /** Copies the lists, and rejects empty ones. */
   public TopicAccess {
     publishers = copy("publishers", publishers);
     subscribers = copy("subscribers", subscribers);
   }
 
-  /** The same with other publishers. */
-  public TopicAccess withPublishers(Set<PeerId> all) {
-    return new TopicAccess(all, subscribers);
+  /** Returns a copy with this publisher allow-list. */
+  public TopicAccess withPublishers(Set<PeerId> peers) {
+    return new TopicAccess(peers, subscribers);
   }
 
-  /** The same with other subscribers. */
-  public TopicAccess withSubscribers(Set<PeerId> all) {
-    return new TopicAccess(publishers, all);
+  /** Returns a copy with this subscriber allow-list. */
+  public TopicAccess withSubscribers(Set<PeerId> peers) {
+    return new TopicAccess(publishers, peers);
   }
 
   boolean mayPublish(@Nullable Bytes author) {
@@ -41,7 +41,7 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
     }
     try {
       return author != null && publishers.contains(PeerId.fromBytes(author));
-    } catch (MalformedException nobody) {
+    } catch (MalformedException e) {
       return false;
     }
   }
@@ -50,17 +50,18 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
     return subscribers == null || subscribers.contains(peer);
   }
 
-  /** Whether a peer is told that we subscribe: who publishes must know it, too. */
+  /** Returns whether a peer may learn of the local subscription, which publishers also need. */
   boolean isMember(PeerId peer) {
     return maySubscribe(peer) || (publishers != null && publishers.contains(peer));
   }
 
-  private static @Nullable Set<PeerId> copy(String which, @Nullable Set<PeerId> peers) {
+  private static @Nullable Set<PeerId> copy(String role, @Nullable Set<PeerId> peers) {
     if (peers == null) {
       return null;
     }
     if (peers.isEmpty()) {
-      throw new IllegalArgumentException("the " + which + " of a topic name nobody: name one");
+      throw new IllegalArgumentException(
+          "the " + role + " of a topic must not be empty: list at least one peer");
     }
     return Collections.unmodifiableSet(new LinkedHashSet<>(peers));
   }

@@ -7,16 +7,17 @@ import io.kaiku.kernel.bytes.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all peers of a topic must agree on, and how we take its messages in.
+ * The configuration of a topic. All its peers must agree on the signature policy and the message id
+ * function.
  *
- * @param policy whether messages are signed, and by whom they are said to be
- * @param messageId what identifies a message
- * @param validated whether the application judges messages before they are delivered and forwarded
- * @param maxDataBytes most bytes of payload, in messages we publish and in those we take in
- * @param access who takes part
- * @param maxPending how many of its messages may wait for a verdict
- * @param score its weights; null: those of all topics
- * @param partial whether the application exchanges partial messages with the peers that do
+ * @param policy whether messages name their author and are signed
+ * @param messageId computes the id of a message
+ * @param validated whether the application validates messages before delivery and forwarding
+ * @param maxDataBytes the largest payload, for published and received messages
+ * @param access the allow-lists
+ * @param maxPending the most messages of the topic that may await validation
+ * @param score the score parameters; null for the defaults
+ * @param partial whether partial messages are enabled
  */
 public record TopicConfig(
     SignaturePolicy policy,
@@ -27,7 +28,7 @@ public record TopicConfig(
     int maxPending,
     ScoreParams.@Nullable TopicScoreParams score,
     boolean partial) {
-  /** What leaves room for the other fields in an RPC of 1 MiB, which go and jvm-libp2p read. */
+  /** Leaves room for the other fields in an RPC of 1 MiB, the limit of go-libp2p and jvm-libp2p. */
   public static final int DEFAULT_MAX_DATA_BYTES = 1024 * 1024 - 4096;
 
   public TopicConfig {
@@ -38,11 +39,14 @@ public record TopicConfig(
         maxDataBytes);
     GossipsubConfig.require(
         policy == SignaturePolicy.STRICT_SIGN || access.publishers() == null,
-        "publishers can be told only where messages are signed",
+        "signed messages for a publisher allow-list",
         policy);
   }
 
-  /** Signed messages, identified by author and number, as all implementations have by default. */
+  /**
+   * Returns the default of all implementations: signed messages, identified by author and sequence
+   * number.
+   */
   public static TopicConfig signed() {
     return new TopicConfig(
         SignaturePolicy.STRICT_SIGN,
@@ -55,7 +59,7 @@ public record TopicConfig(
         false);
   }
 
-  /** Unsigned messages, identified by the SHA-256 of their payload. */
+  /** Returns a configuration for unsigned messages, identified by the SHA-256 of their payload. */
   public static TopicConfig unsigned() {
     return new TopicConfig(
         SignaturePolicy.STRICT_NO_SIGN,
@@ -108,7 +112,7 @@ public record TopicConfig(
         policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
   }
 
-  /** The message's id in an array of its own; null if there is none, or none that is usable. */
+  /** Returns the id of a message, or null if the id function fails or returns an invalid id. */
   @Nullable Bytes idOf(GossipMessage message) {
     try {
       Bytes id = message.id(messageId);
@@ -118,7 +122,7 @@ public record TopicConfig(
     }
   }
 
-  /** Whether a message has to leave the router before it may be delivered and forwarded. */
+  /** Returns whether messages need asynchronous validation before delivery and forwarding. */
   boolean needsValidation() {
     return validated || policy == SignaturePolicy.STRICT_SIGN;
   }

@@ -12,12 +12,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Messages that wait for their verdict, bounded in number and bytes, of which one peer takes at
- * most a quarter, and one topic half, or one message.
+ * The messages that await validation, limited in number and bytes. One peer may use a quarter of
+ * each limit and one topic half, but each may always have one message.
  *
- * <p>A second message with the id of a waiting one but other content waits beside it: before
- * signatures are checked nobody knows which of them is forged, and a forgery must not keep the
- * message out whose id it took. A peer that is honest sends one of them only.
+ * <p>Messages with the same id but different content are queued side by side. Until their
+ * signatures are verified, any of them may be a forgery, which must not suppress the genuine
+ * message. An honest peer sends only one variant.
  */
 final class ValidationQueue {
   private static final int MAX_VARIANTS = 4;
@@ -27,19 +27,19 @@ final class ValidationQueue {
   private final Map<Long, Pending> byTicket = new LinkedHashMap<>();
   private final Map<Bytes, List<Pending>> byId = new HashMap<>();
 
-  /** By PeerId, and by the name of the topic. */
-  private final Map<Object, Share> shares = new HashMap<>();
+  /** Keyed by the PeerId of the first sender, and by topic name. */
+  private final Map<Object, Usage> usages = new HashMap<>();
 
   private long bytes;
   private long lastTicket;
 
-  /** What waits of a peer that sent it first, or of a topic. */
-  private static final class Share {
+  /** The pending messages of one peer or topic. */
+  private static final class Usage {
     private int messages;
     private long bytes;
   }
 
-  /** A message that waits, and every peer that sent it meanwhile, the first of them first. */
+  /** A pending message, with all peers that have sent it in order of arrival. */
   record Pending(
       long ticket,
       long receivedMs,
@@ -58,7 +58,10 @@ final class ValidationQueue {
     this.maxBytes = maxBytes;
   }
 
-  /** Whether a message waits already, or another that the peer sent with its id. */
+  /**
+   * Returns whether a message is a duplicate: either it is pending, in which case the peer is added
+   * to its sources, or the peer has already sent a variant with this id.
+   */
   boolean addSourceIfPending(PeerId from, Bytes id, GossipMessage message) {
     for (Pending variant : byId.getOrDefault(id, List.of())) {
       if (variant.sources.contains(from) && variant.message.topic().equals(message.topic())) {
@@ -72,52 +75,54 @@ final class ValidationQueue {
     return false;
   }
 
-  /** Lets a message wait; null if there is no place for it. */
-  @Nullable Pending add(MessageCache.Entry came, boolean pulled, int maxOfTopic) {
-    PeerId from = came.from;
-    Bytes id = came.id;
-    GossipMessage message = came.message;
+  /** Adds a message. Returns null if a limit is reached. */
+  @Nullable Pending add(MessageCache.Entry entry, boolean pulled, int topicLimit) {
+    PeerId from = entry.from;
+    Bytes id = entry.id;
+    GossipMessage message = entry.message;
     List<Pending> variants = byId.getOrDefault(id, List.of());
     int size = message.encodedSize();
     if (byTicket.size() >= maxMessages
         || bytes + size > maxBytes
         || variants.size() >= MAX_VARIANTS
         || exceeds(from, maxMessages / 4, maxBytes / 4 - size)
-        || exceeds(message.topic(), Math.min(maxOfTopic, maxMessages / 2), maxBytes / 2 - size)) {
+        || exceeds(message.topic(), Math.min(topicLimit, maxMessages / 2), maxBytes / 2 - size)) {
       return null;
     }
     List<PeerId> sources = new ArrayList<>(2);
     sources.add(from);
     var pending =
-        new Pending(++lastTicket, came.receivedMs, id, message, came.served, pulled, sources);
+        new Pending(++lastTicket, entry.receivedMs, id, message, entry.served, pulled, sources);
     byTicket.put(pending.ticket, pending);
     byId.computeIfAbsent(id, unused -> new ArrayList<>(1)).add(pending);
     account(pending, 1);
     return pending;
   }
 
-  /** Returns whether this many messages or bytes take at least half of the smallest share. */
-  boolean fillsHalfOfQuota(int messages, long size, int maxOfTopic) {
-    return 2L * messages >= Math.min(maxOfTopic, maxMessages / 4) || 2 * size >= maxBytes / 4;
+  /** Returns whether this many messages or bytes take at least half of the smallest quota. */
+  boolean fillsHalfOfQuota(int messages, long size, int topicLimit) {
+    return 2L * messages >= Math.min(topicLimit, maxMessages / 4) || 2 * size >= maxBytes / 4;
   }
 
-  /** Whether a message with this id waits. */
+  /** Returns whether a message with this id is pending. */
   boolean contains(Bytes id) {
     return !byId.isEmpty() && byId.containsKey(id);
   }
 
-  /** Ends the waiting of one message; null if it waits no longer. */
+  /** Removes and returns a message; null if it is no longer pending. */
   @Nullable Pending remove(long ticket) {
     Pending pending = byTicket.remove(ticket);
     if (pending != null) {
-      forget(pending);
+      release(pending);
     }
     return pending;
   }
 
   /** Returns the messages that have waited since {@code sinceMs} or longer, oldest first. */
   List<Pending> overdue(long sinceMs) {
-    return byTicket.values().stream().takeWhile(one -> one.receivedMs - sinceMs <= 0).toList();
+    return byTicket.values().stream()
+        .takeWhile(pending -> pending.receivedMs - sinceMs <= 0)
+        .toList();
   }
 
   /** Returns the message of a ticket, or null if it is no longer pending. */
@@ -129,30 +134,30 @@ final class ValidationQueue {
     return byTicket.size();
   }
 
-  /** What waits, in bytes. */
+  /** Returns the encoded size of all pending messages. */
   long bytes() {
     return bytes;
   }
 
-  private boolean exceeds(Object whose, int messages, long bytesBefore) {
-    Share share = shares.get(whose);
-    return share != null && (share.messages >= messages || share.bytes > bytesBefore);
+  private boolean exceeds(Object owner, int messages, long bytesBefore) {
+    Usage usage = usages.get(owner);
+    return usage != null && (usage.messages >= messages || usage.bytes > bytesBefore);
   }
 
   private void account(Pending pending, int sign) {
     int size = sign * pending.message.encodedSize();
     bytes += size;
-    for (Object whose : List.of(pending.firstSource(), pending.message.topic())) {
-      Share share = shares.computeIfAbsent(whose, unused -> new Share());
-      share.messages += sign;
-      share.bytes += size;
-      if (share.messages == 0) {
-        shares.remove(whose);
+    for (Object owner : List.of(pending.firstSource(), pending.message.topic())) {
+      Usage usage = usages.computeIfAbsent(owner, unused -> new Usage());
+      usage.messages += sign;
+      usage.bytes += size;
+      if (usage.messages == 0) {
+        usages.remove(owner);
       }
     }
   }
 
-  private void forget(Pending pending) {
+  private void release(Pending pending) {
     account(pending, -1);
     byId.computeIfPresent(
         pending.id,

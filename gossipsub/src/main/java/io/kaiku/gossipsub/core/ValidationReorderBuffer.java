@@ -59,7 +59,7 @@ final class ValidationReorderBuffer {
     final long ticket;
     final int bytes;
     boolean done;
-    @Nullable ValidationResult verdict;
+    @Nullable ValidationResult result;
     int missedAfter;
 
     Slot(Pending pending) {
@@ -75,7 +75,7 @@ final class ValidationReorderBuffer {
     long acceptedBytes;
 
     void account(Slot slot, int sign) {
-      if (slot.verdict == ValidationResult.ACCEPT) {
+      if (slot.result == ValidationResult.ACCEPT) {
         accepted += sign;
         acceptedBytes += (long) sign * slot.bytes;
       }
@@ -105,28 +105,28 @@ final class ValidationReorderBuffer {
   }
 
   /** Passes a result on; an acceptance waits for the earlier messages of its source. */
-  void complete(Pending pending, ValidationResult verdict) {
+  void complete(Pending pending, ValidationResult result) {
     Slot slot = byTicket.isEmpty() ? null : byTicket.get(pending.ticket());
     if (slot == null) {
-      results.accept(verdict, pending.ticket());
+      results.accept(result, pending.ticket());
     } else if (!slot.done) {
       Key source = sourceOf(pending);
       Backlog queue = Objects.requireNonNull(queues.get(source));
-      if (verdict == ValidationResult.ACCEPT
+      if (result == ValidationResult.ACCEPT
           || slot.missedAfter > 0) { // a gap keeps its position, too
         slot.done = true;
-        slot.verdict = verdict;
+        slot.result = result;
         queue.account(slot, 1);
       } else {
         queue.slots.remove(slot);
         byTicket.remove(slot.ticket);
-        results.accept(verdict, slot.ticket);
+        results.accept(result, slot.ticket);
       }
       drain(source);
     }
   }
 
-  /** Returns what holds up the source of a message; null if no accepted message of it waits. */
+  /** Returns the message that blocks a source, or null if no accepted message waits behind it. */
   @Nullable Stall stallOf(GossipMessage message, PeerId forwarder) {
     Backlog queue = queues.get(Key.ofSource(message, forwarder));
     return queue == null || queue.accepted == 0
@@ -150,7 +150,9 @@ final class ValidationReorderBuffer {
     count(new Key(message.topic(), id), queue == null ? null : queue.slots.getLast(), nowMs);
   }
 
-  /** Withdraws the report of a dropped message, unless it is out: a copy has been admitted. */
+  /**
+   * Cancels the report of a dropped message because a copy was admitted, if it is still pending.
+   */
   void onAdmitted(String topic, Bytes id) {
     Slot slot = dropped.isEmpty() ? null : dropped.remove(new Key(topic, id));
     if (slot != null) {
@@ -186,8 +188,8 @@ final class ValidationReorderBuffer {
       Slot slot = queue.slots.removeFirst();
       queue.account(slot, -1);
       byTicket.remove(slot.ticket);
-      if (slot.verdict != null) {
-        results.accept(slot.verdict, slot.ticket);
+      if (slot.result != null) {
+        results.accept(slot.result, slot.ticket);
       }
       if (slot.missedAfter > 0) {
         gaps.accept(new GossipsubEvent.Missed(source.topic, slot.missedAfter));

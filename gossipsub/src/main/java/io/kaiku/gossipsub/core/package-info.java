@@ -1,5 +1,5 @@
 /**
- * gossipsub.
+ * The gossipsub router and its publish protocol, as a pure state machine.
  *
  * <p><b>Partly API:</b> {@code Score}. All other types are internal.
  */

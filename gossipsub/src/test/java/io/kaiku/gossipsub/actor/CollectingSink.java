@@ -4,22 +4,22 @@ import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Keeps what it is given of a topic. */
+/** A sink that records the messages of a topic. */
 final class CollectingSink implements PubSub.Sink {
   private final List<Delivered> messages = new CopyOnWriteArrayList<>();
-  private final boolean wantsOwn;
+  private final boolean includeLocal;
   private volatile boolean complete;
 
-  private CollectingSink(boolean wantsOwn) {
-    this.wantsOwn = wantsOwn;
+  private CollectingSink(boolean includeLocal) {
+    this.includeLocal = includeLocal;
   }
 
-  /** Takes what others publish. */
+  /** Returns a sink that ignores locally published messages. */
   static CollectingSink ofOthers() {
     return new CollectingSink(false);
   }
 
-  /** Takes everything. */
+  /** Returns a sink that records all messages. */
   static CollectingSink ofAll() {
     return new CollectingSink(true);
   }
@@ -28,9 +28,9 @@ final class CollectingSink implements PubSub.Sink {
     return List.copyOf(messages);
   }
 
-  /** The payloads as text. */
+  /** Returns the payloads as text. */
   List<String> texts() {
-    return messages.stream().map(one -> one.message().data().utf8()).toList();
+    return messages.stream().map(delivered -> delivered.message().data().utf8()).toList();
   }
 
   boolean isComplete() {
@@ -38,8 +38,8 @@ final class CollectingSink implements PubSub.Sink {
   }
 
   @Override
-  public long deliver(Delivered message, boolean own, long nowMs) {
-    if (wantsOwn || !own) {
+  public long deliver(Delivered message, boolean local, long nowMs) {
+    if (includeLocal || !local) {
       messages.add(message);
     }
     return 0;

@@ -24,11 +24,11 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** Whole peers on TCP over loopback that speak gossipsub, in one actor system. */
+/** Complete gossipsub peers in one actor system, connected by loopback TCP. */
 final class GossipsubCluster implements AutoCloseable {
-  private static final long PATIENCE_S = 30;
+  private static final long TIMEOUT_SECONDS = 30;
 
-  /** Peers without identify are asked what they speak after the deadline. */
+  /** These peers lack identify, so their protocols are probed after this deadline. */
   private static final Config NODE =
       ConfigFactory.parseString("kaiku.node.identify-deadline = 20ms");
 
@@ -40,10 +40,10 @@ final class GossipsubCluster implements AutoCloseable {
   private final NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
   private final List<PeerHandle> peers = new ArrayList<>();
 
-  /** A peer and its topics. */
+  /** A peer with its publish-subscribe API. */
   record Node(PeerHandle handle, PubSub pubSub) {}
 
-  /** Starts a peer with quick heartbeats; equal numbers are equal peers. */
+  /** Starts a gossipsub peer whose identity is derived from its number. */
   Node start(int number, String... settings) {
     Config config =
         ConfigFactory.parseString(String.join("\n", settings))
@@ -54,7 +54,7 @@ final class GossipsubCluster implements AutoCloseable {
     return new Node(handle, module.pubSub(handle));
   }
 
-  /** Starts a peer that speaks what it is given. */
+  /** Starts a peer with only the given protocol modules. */
   PeerHandle startPlain(int number, ProtocolModule<?>... modules) {
     Bytes seed = Bytes.wrap(ByteBuffer.allocate(32).putInt(number).array());
     PeerConfig config =
@@ -70,7 +70,7 @@ final class GossipsubCluster implements AutoCloseable {
     await(from.swarm().dial(to.self().listenAddresses().getFirst().withPeerId(to.id())));
   }
 
-  /** Tells the router of a peer, as an actor of any kind, something. */
+  /** Sends a raw message, such as {@code Kill}, to the router's actor. */
   void sendToRouter(PeerHandle peer, Object message) {
     Adapter.toClassic(system)
         .actorSelection("/system/kaiku-" + peer.id() + "-*/gossipsub")
@@ -78,14 +78,14 @@ final class GossipsubCluster implements AutoCloseable {
   }
 
   static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(PATIENCE_S, TimeUnit.SECONDS).join();
+    return stage.toCompletableFuture().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
   }
 
   /** Returns as soon as the assertion holds. */
   void eventually(Runnable assertion) {
     TestProbe.create(system)
         .awaitAssert(
-            Duration.ofSeconds(PATIENCE_S),
+            Duration.ofSeconds(TIMEOUT_SECONDS),
             Duration.ofMillis(10),
             () -> {
               assertion.run();

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class GossipsubModuleTest {
-  private static final long PATIENT = 20_000;
+  private static final long MAX_BLOCK_MS = 20_000;
 
   private final GossipsubCluster peers = new GossipsubCluster();
 
@@ -42,14 +42,14 @@ class GossipsubModuleTest {
   }
 
   private static PublishResult publish(Node peer, String topic, String text) {
-    return await(peer.pubSub().publish(topic, Bytes.utf8(text), PATIENT));
+    return await(peer.pubSub().publish(topic, Bytes.utf8(text), MAX_BLOCK_MS));
   }
 
   private static TopicState awaitMesh(Node peer, String topic, int size) {
     return await(peer.pubSub().ready(topic, size, 20_000));
   }
 
-  /** Of one author these are its PeerId and its numbers. */
+  /** Returns the message ids, which for one author sort by sequence number. */
   private static List<Bytes> ids(CollectingSink collector) {
     return collector.messages().stream().map(Delivered::id).toList();
   }
@@ -94,47 +94,50 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void whatIsPublishedBeforeAnybodyIsThereWaitsForThem() {
+  void earlyPublishesWaitForTheFirstSubscriber() {
     Node alice = peers.start(1);
     alice.pubSub().expectPeers(true);
     Node bob = peers.start(2);
     List<CompletableFuture<PublishResult>> early = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       early.add(
-          alice.pubSub().publish("t", Bytes.utf8("early " + i), PATIENT).toCompletableFuture());
+          alice
+              .pubSub()
+              .publish("t", Bytes.utf8("early " + i), MAX_BLOCK_MS)
+              .toCompletableFuture());
     }
     CollectingSink collector = subscribe(bob, "t");
     assertThat(early).noneMatch(CompletableFuture::isDone);
 
     GossipsubCluster.connect(bob.handle(), alice.handle());
 
-    for (var answer : early) {
-      assertThat(await(answer).acknowledged()).containsExactly(bob.handle().id());
+    for (var result : early) {
+      assertThat(await(result).acknowledged()).containsExactly(bob.handle().id());
     }
     peers.eventually(() -> assertThat(collector.texts()).hasSize(20));
     assertThat(collector.texts()).first().isEqualTo("early 0");
     assertThat(collector.texts()).last().isEqualTo("early 19");
   }
 
-  /** Until all is heard that a peer has said, the router counts on it. */
+  /** The router still counts on a departing peer until its remaining RPCs have been read. */
   @Test
-  void whatIsPublishedWhileTheOnlyPeerIsGoingWaitsForTheNext() {
+  void aPublishDuringTheLastDisconnectWaitsForTheNextSubscriber() {
     Node[] pair = connectedPair();
     subscribe(pair[1], "t");
     publish(pair[0], "t", "before");
     pair[0].handle().swarm().protocolsKnown(pair[1].handle().id(), Gossipsub.PROTOCOLS);
     pair[0].handle().swarm().protocolsKnown(pair[1].handle().id(), List.of());
 
-    var answer = pair[0].pubSub().publish("t", Bytes.utf8("x"), PATIENT);
+    var result = pair[0].pubSub().publish("t", Bytes.utf8("x"), MAX_BLOCK_MS);
 
     Node carol = peers.start(3);
     subscribe(carol, "t");
     GossipsubCluster.connect(carol.handle(), pair[0].handle());
-    assertThat(await(answer).acknowledged()).containsExactly(carol.handle().id());
+    assertThat(await(result).acknowledged()).containsExactly(carol.handle().id());
   }
 
   @Test
-  void whoIsAloneHearsItselfAndPublishesWithoutWaiting() {
+  void anIsolatedPeerDeliversLocallyAndDoesNotWait() {
     Node alone = peers.start(1);
     CollectingSink own = CollectingSink.ofAll();
     alone.pubSub().join("t", own);
@@ -148,14 +151,14 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void whoEndsInOrderSendsWhatWaits() {
+  void drainSendsQueuedPublishes() {
     Node[] pair = connectedPair();
     CollectingSink atAlice = CollectingSink.ofAll();
     pair[0].pubSub().join("t", atAlice);
     CollectingSink atBob = subscribe(pair[1], "t");
     awaitMesh(pair[0], "t", 1);
     for (int i = 0; i < 100; i++) {
-      var unused = pair[0].pubSub().publish("t", Bytes.utf8("m" + i), PATIENT);
+      var unused = pair[0].pubSub().publish("t", Bytes.utf8("m" + i), MAX_BLOCK_MS);
     }
 
     await(pair[0].pubSub().drain());
@@ -167,7 +170,7 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void aRouterThatIsKilledGoesOnWhereItEnded() {
+  void aKilledRouterResumesWithoutDuplicates() {
     Node[] pair = connectedPair();
     CollectingSink atAlice = subscribe(pair[0], "t");
     CollectingSink atBob = subscribe(pair[1], "t");
@@ -187,11 +190,11 @@ class GossipsubModuleTest {
         during.add(
             pair[0]
                 .pubSub()
-                .publish("elsewhere", Bytes.utf8("x" + i), PATIENT)
+                .publish("elsewhere", Bytes.utf8("x" + i), MAX_BLOCK_MS)
                 .toCompletableFuture());
       }
-      for (var answer : during) {
-        assertThat(await(answer).acknowledged()).isEmpty();
+      for (var result : during) {
+        assertThat(await(result).acknowledged()).isEmpty();
       }
     }
     awaitMesh(pair[0], "t", 1);
@@ -205,16 +208,16 @@ class GossipsubModuleTest {
     assertThat(ids(atBob)).isSorted().doesNotHaveDuplicates();
   }
 
-  /** Whoever comes first, and whatever ends: a router, a connection, a peer. */
+  /** Covers both orders of joining and connecting, a router crash and a peer restart. */
   @Test
-  void peersHearOneAnotherOnTenThousandTopics() {
+  void peersExchangeTenThousandSubscriptions() {
     List<String> topics = IntStream.range(0, 10_000).mapToObj(i -> "many/" + i).toList();
     Node alice = peers.start(1, "timing.heartbeat = 1s");
     Node bob = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> alice.pubSub().join(topic, null));
     GossipsubCluster.connect(bob.handle(), alice.handle());
     topics.forEach(topic -> bob.pubSub().join(topic, null));
-    knowOneAnother(alice, bob, topics);
+    awaitMutualSubscriptions(alice, bob, topics);
 
     CompletableFuture<TopicState> lost = new CompletableFuture<>();
     Registration watching =
@@ -230,33 +233,33 @@ class GossipsubModuleTest {
     peers.sendToRouter(alice.handle(), Kill.getInstance());
     await(lost);
     watching.close();
-    knowOneAnother(alice, bob, topics);
+    awaitMutualSubscriptions(alice, bob, topics);
 
     await(bob.handle().stop());
     peers.eventually(() -> assertThat(alice.pubSub().state("many/9999").peers()).isEmpty());
     Node again = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> again.pubSub().join(topic, null));
     GossipsubCluster.connect(alice.handle(), again.handle());
-    knowOneAnother(alice, again, topics);
+    awaitMutualSubscriptions(alice, again, topics);
     CollectingSink last = subscribe(again, "many/9999");
     publish(alice, "many/9999", "still here");
     peers.eventually(() -> assertThat(last.texts()).containsExactly("still here"));
   }
 
-  private void knowOneAnother(Node one, Node two, List<String> topics) {
+  private void awaitMutualSubscriptions(Node one, Node two, List<String> topics) {
     peers.eventually(
         () -> {
-          assertThat(topics).filteredOn(topic -> !knows(one, two, topic)).isEmpty();
-          assertThat(topics).filteredOn(topic -> !knows(two, one, topic)).isEmpty();
+          assertThat(topics).filteredOn(topic -> !seesSubscription(one, two, topic)).isEmpty();
+          assertThat(topics).filteredOn(topic -> !seesSubscription(two, one, topic)).isEmpty();
         });
   }
 
-  private static boolean knows(Node one, Node other, String topic) {
+  private static boolean seesSubscription(Node one, Node other, String topic) {
     return one.pubSub().state(topic).peers().contains(other.handle().id());
   }
 
   @Test
-  void topicsBeyondTheLimitAreRefusedInWords() {
+  void rejectsTopicsBeyondTheLimitWithARemedy() {
     PubSub few = peers.start(1, "limits.peer.max-topics = 3").pubSub();
     Registration first = few.join("a", null);
     few.join("b", null);
@@ -272,9 +275,9 @@ class GossipsubModuleTest {
     assertThatThrownBy(() -> few.join("d", collector)).hasMessageContaining("3 topics");
     first.close();
 
-    PubSub wordy = peers.start(2).pubSub();
+    PubSub longNames = peers.start(2).pubSub();
     assertThatThrownBy(
-            () -> IntStream.range(0, 9_999).forEach(i -> wordy.join("x".repeat(500) + i, null)))
+            () -> IntStream.range(0, 9_999).forEach(i -> longNames.join("x".repeat(500) + i, null)))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("choose shorter names");
   }
@@ -295,7 +298,7 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void peersThatDisagreeOnSignaturesDoNotHearOneAnother() {
+  void dropsMessagesWithADifferentSignaturePolicy() {
     Node[] pair = connectedPair();
     pair[0].pubSub().configure("t", TopicConfig.unsigned());
     CollectingSink atBob = subscribe(pair[1], "t");
@@ -309,16 +312,16 @@ class GossipsubModuleTest {
   @Test
   void validatorsDecideWhatIsDelivered() {
     Node[] pair = connectedPair();
-    Set<String> judged = ConcurrentHashMap.newKeySet();
+    Set<String> validated = ConcurrentHashMap.newKeySet();
     CompletableFuture<ValidationResult> late = new CompletableFuture<>();
     var registration =
         pair[1]
             .pubSub()
             .registerValidator(
                 "t",
-                asked -> {
-                  String text = asked.message().data().utf8();
-                  judged.add(text);
+                request -> {
+                  String text = request.message().data().utf8();
+                  validated.add(text);
                   return switch (text) {
                     case "late" -> late;
                     case "throw" -> throw new IllegalStateException("on purpose");
@@ -329,7 +332,7 @@ class GossipsubModuleTest {
     for (String text : List.of("late", "REJECT", "IGNORE", "throw", "ACCEPT")) {
       publish(pair[0], "t", text);
     }
-    peers.eventually(() -> assertThat(judged).hasSize(5));
+    peers.eventually(() -> assertThat(validated).hasSize(5));
     assertThat(atBob.texts()).isEmpty();
     late.complete(ValidationResult.ACCEPT);
     peers.eventually(() -> assertThat(atBob.texts()).containsExactly("late", "ACCEPT"));
@@ -345,7 +348,7 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void whoLeavesIsNotSentToAnyMore() {
+  void stopsSendingToAPeerThatUnsubscribes() {
     Node[] pair = connectedPair();
     CollectingSink collector = CollectingSink.ofOthers();
     Registration subscription = pair[1].pubSub().join("t", collector);
@@ -357,13 +360,14 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void aPeerThatStopsSaysGoodbyeAndCompletesItsSubscribers() {
+  void stoppingFlushesPublishesAndCompletesSubscribers() {
     Node[] pair = connectedPair();
     CollectingSink atAlice = subscribe(pair[0], "t");
     CollectingSink atBob = subscribe(pair[1], "t");
     awaitMesh(pair[0], "t", 1);
-    var last = pair[0].pubSub().publish("t", Bytes.utf8("goodbye"), PATIENT).toCompletableFuture();
-    var crowd = pair[0].pubSub().ready("t", 7, 20_000);
+    var last =
+        pair[0].pubSub().publish("t", Bytes.utf8("goodbye"), MAX_BLOCK_MS).toCompletableFuture();
+    var neverReady = pair[0].pubSub().ready("t", 7, 20_000);
     await(pair[0].handle().stop());
     assertThat(await(last).acknowledged()).containsExactly(pair[1].handle().id());
     peers.eventually(() -> assertThat(atBob.texts()).containsExactly("goodbye"));
@@ -371,16 +375,16 @@ class GossipsubModuleTest {
     peers.eventually(() -> assertThat(pair[1].pubSub().state("t").peers()).isEmpty());
     assertThatThrownBy(() -> publish(pair[0], "t", "too late"))
         .hasCauseInstanceOf(PublishException.Stopping.class);
-    assertThatThrownBy(() -> await(crowd)).hasCauseInstanceOf(CancellationException.class);
+    assertThatThrownBy(() -> await(neverReady)).hasCauseInstanceOf(CancellationException.class);
     assertThatThrownBy(() -> awaitMesh(pair[0], "t", 1))
         .hasCauseInstanceOf(CancellationException.class);
     CollectingSink tooLate = subscribe(pair[0], "t");
     peers.eventually(() -> assertThat(tooLate.isComplete()).isTrue());
   }
 
-  /** Neither side keeps the other out of its mesh for having left it. */
+  /** Stopping must not leave a back-off on either side. */
   @Test
-  void aPeerThatIsStartedAgainAtOnceIsInTheMesh() {
+  void aQuicklyRestartedPeerRejoinsTheMesh() {
     Node[] pair = connectedPair();
     pair[0].pubSub().join("t", null);
     pair[1].pubSub().join("t", null);
@@ -390,7 +394,7 @@ class GossipsubModuleTest {
     CollectingSink atAgain = subscribe(again, "t");
     GossipsubCluster.connect(again.handle(), pair[0].handle());
     awaitMesh(again, "t", 1);
-    publish(pair[0], "t", "after whatever was said of the mesh");
+    publish(pair[0], "t", "after the restart");
     peers.eventually(() -> assertThat(atAgain.texts()).hasSize(1));
     assertThat(again.pubSub().state("t").meshPeers()).hasSize(1);
   }
@@ -405,7 +409,7 @@ class GossipsubModuleTest {
   }
 
   @Test
-  void whatCannotWorkIsRefusedAtOnce() {
+  void rejectsInvalidNamesAndSizes() {
     PubSub pubSub = peers.start(1, "limits.max-rpc-bytes = 2MiB").pubSub();
     assertThatThrownBy(() -> pubSub.join("", null)).isInstanceOf(IllegalArgumentException.class);
     for (String name : List.of("é".repeat(257), "x".repeat(513))) {
@@ -416,7 +420,8 @@ class GossipsubModuleTest {
     pubSub.join("é".repeat(256), null);
     assertThatThrownBy(() -> pubSub.configure("t", TopicConfig.signed().withMaxDataBytes(2 << 20)))
         .hasMessageContaining("max-rpc-bytes");
-    assertThatThrownBy(() -> await(pubSub.publish("t", Bytes.wrap(new byte[1_050_000]), PATIENT)))
+    assertThatThrownBy(
+            () -> await(pubSub.publish("t", Bytes.wrap(new byte[1_050_000]), MAX_BLOCK_MS)))
         .hasCauseInstanceOf(PublishException.Rejected.class)
         .hasMessageContaining("max-data-bytes");
   }

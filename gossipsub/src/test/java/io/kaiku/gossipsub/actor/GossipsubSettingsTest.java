@@ -22,7 +22,7 @@ class GossipsubSettingsTest {
   }
 
   @Test
-  void theReferenceIsWhatTheSpecsPropose() {
+  void defaultsMatchTheSpecs() {
     assertThat(with().router()).isEqualTo(SpecDefaults.CONFIG);
     assertThat(with().maxRpcBytes()).isEqualTo(1024 * 1024);
     assertThat(GossipsubSettings.load()).isEqualTo(with());
@@ -63,7 +63,7 @@ class GossipsubSettingsTest {
   }
 
   @Test
-  void whatLocalUsersMayDoIsRead() {
+  void readsValidationAndPublishSettings() {
     GossipsubSettings settings =
         with(
             "validation { verifiers = 3, max-concurrent = 9 }",
@@ -102,9 +102,9 @@ class GossipsubSettingsTest {
     "validation.max-concurrent = 0, validation.max-concurrent",
     "publish.max-waiting = 0, max-waiting"
   })
-  void whatCannotWorkIsRefused(String setting, String why) {
+  void rejectsInvalidValues(String setting, String expectedMessage) {
     assertThatThrownBy(() -> with(setting))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 }

@@ -15,41 +15,41 @@ import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Test;
 
 class HighWaterMarkStoreTest implements Notes {
-  private final Map<Bytes, Bytes> notes = new ConcurrentHashMap<>();
+  private final Map<Bytes, Bytes> stored = new ConcurrentHashMap<>();
 
-  private static SeenMessages none() {
+  private static SeenMessages emptyState() {
     return new Gossipsub(SimPeer.numbered(0), SpecDefaults.CONFIG, null, new SplittableRandom(1))
         .retained()
         .seen();
   }
 
   @Test
-  void theNextLifeFindsTheHighestMarks() {
-    SeenMessages before = none();
-    SeenMessages after = none();
+  void restoresOnlyTheLatestMark() {
+    SeenMessages before = emptyState();
+    SeenMessages after = emptyState();
     for (long seqno : new long[] {-7, -5}) {
       before.restore(new SeenMessages.Mark("größe", SimPeer.numbered(1).bytes(), seqno));
       HighWaterMarkStore.write(this, before);
     }
     HighWaterMarkStore.read(this, after);
 
-    assertThat(notes).hasSize(1);
+    assertThat(stored).hasSize(1);
     assertThat(after.marks())
         .containsExactly(new SeenMessages.Mark("größe", SimPeer.numbered(1).bytes(), -5));
   }
 
   @Override
-  public void put(Bytes key, Bytes note) {
-    notes.put(key, note);
+  public void put(Bytes key, Bytes value) {
+    stored.put(key, value);
   }
 
   @Override
   public void remove(Bytes key) {
-    notes.remove(key);
+    stored.remove(key);
   }
 
   @Override
   public void forEach(BiConsumer<Bytes, Bytes> each) {
-    notes.forEach(each);
+    stored.forEach(each);
   }
 }

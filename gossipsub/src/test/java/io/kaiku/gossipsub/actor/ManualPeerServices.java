@@ -12,22 +12,22 @@ import java.util.List;
 import java.util.Map;
 import org.slf4j.helpers.NOPLogger;
 
-/** The tools of a peer whose clock stands still until the test moves it. */
+/** Peer services with a clock that only the test advances. */
 public final class ManualPeerServices {
-  private final List<Alarm> pendingTimers = new ArrayList<>();
+  private final List<ScheduledTask> pendingTimers = new ArrayList<>();
   private final Map<String, Long> counts = new HashMap<>();
   private long nowMs;
 
-  private record Alarm(long atMs, Runnable task) {}
+  private record ScheduledTask(long atMs, Runnable task) {}
 
-  /** What the code under test is given. */
+  /** Returns the services for the code under test. */
   public Tools tools() {
     AnchoredClock clock = new AnchoredClock(0, () -> nowMs * 1_000_000);
     return new Tools(
         clock,
         new SecureRandom(),
         (name, times) -> counts.merge(name, times, Long::sum),
-        this::alarm,
+        this::schedule,
         new RateLimitedLog(NOPLogger.NOP_LOGGER, clock),
         Notes.NONE);
   }
@@ -36,27 +36,23 @@ public final class ManualPeerServices {
     return nowMs;
   }
 
-  /** Moves the clock and runs the alarms that are due then. */
+  /** Advances the clock and runs the timers that are due. */
   public void advanceTo(long atMs) {
     nowMs = atMs;
-    List<Alarm> due = pendingTimers.stream().filter(alarm -> alarm.atMs() <= nowMs).toList();
+    List<ScheduledTask> due =
+        pendingTimers.stream().filter(scheduled -> scheduled.atMs() <= nowMs).toList();
     pendingTimers.removeAll(due);
-    due.forEach(alarm -> alarm.task().run());
+    due.forEach(scheduled -> scheduled.task().run());
   }
 
-  /** How often what was counted. */
+  /** Returns the counter values by name. */
   public Map<String, Long> counts() {
     return Map.copyOf(counts);
   }
 
-  /** How many alarms are set. */
-  public int pendingTimers() {
-    return pendingTimers.size();
-  }
-
-  private Registration alarm(long delayMs, Runnable task) {
-    Alarm alarm = new Alarm(nowMs + delayMs, task);
-    pendingTimers.add(alarm);
-    return () -> pendingTimers.remove(alarm);
+  private Registration schedule(long delayMs, Runnable task) {
+    ScheduledTask scheduled = new ScheduledTask(nowMs + delayMs, task);
+    pendingTimers.add(scheduled);
+    return () -> pendingTimers.remove(scheduled);
   }
 }

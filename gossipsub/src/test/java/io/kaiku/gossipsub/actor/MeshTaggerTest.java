@@ -14,40 +14,40 @@ class MeshTaggerTest {
   private static final PeerId ALICE = Identity.ed25519(Bytes.wrap(new byte[32])).peerId();
   private static final PeerId BOB = Identity.ed25519(Bytes.utf8("b".repeat(32))).peerId();
 
-  private final Map<PeerId, Integer> said = new HashMap<>();
-  private final MeshTagger worth = new MeshTagger(said::put);
+  private final Map<PeerId, Integer> values = new HashMap<>();
+  private final MeshTagger tagger = new MeshTagger(values::put);
 
   @Test
-  void aPeerIsWorthAsMuchAsItHasMeshes() {
-    worth.update("a", List.of(ALICE, BOB));
-    worth.update("b", List.of(ALICE));
-    assertThat(said).containsOnly(Map.entry(ALICE, 2), Map.entry(BOB, 1));
+  void valuesAPeerByItsNumberOfMeshes() {
+    tagger.update("a", List.of(ALICE, BOB));
+    tagger.update("b", List.of(ALICE));
+    assertThat(values).containsOnly(Map.entry(ALICE, 2), Map.entry(BOB, 1));
 
-    worth.update("a", List.of(ALICE));
-    assertThat(said).containsOnly(Map.entry(ALICE, 2), Map.entry(BOB, 0));
+    tagger.update("a", List.of(ALICE));
+    assertThat(values).containsOnly(Map.entry(ALICE, 2), Map.entry(BOB, 0));
 
-    worth.update("a", List.of());
-    worth.update("b", List.of());
-    assertThat(said.values()).containsOnly(0);
+    tagger.update("a", List.of());
+    tagger.update("b", List.of());
+    assertThat(values.values()).containsOnly(0);
   }
 
   @Test
   void theSameMeshChangesNothing() {
-    worth.update("a", List.of(ALICE));
-    said.clear();
+    tagger.update("a", List.of(ALICE));
+    values.clear();
 
-    worth.update("a", List.of(ALICE));
+    tagger.update("a", List.of(ALICE));
 
-    assertThat(said).isEmpty();
+    assertThat(values).isEmpty();
   }
 
   @Test
-  void whatEndsIsWorthNothing() {
-    worth.update("a", List.of(ALICE));
-    worth.update("b", List.of(ALICE, BOB));
+  void closeResetsAllValues() {
+    tagger.update("a", List.of(ALICE));
+    tagger.update("b", List.of(ALICE, BOB));
 
-    worth.close();
+    tagger.close();
 
-    assertThat(said).containsOnly(Map.entry(ALICE, 0), Map.entry(BOB, 0));
+    assertThat(values).containsOnly(Map.entry(ALICE, 0), Map.entry(BOB, 0));
   }
 }

@@ -33,7 +33,7 @@ class SlowPeerTest {
   }
 
   @Test
-  void whoDoesNotReadCostsABoundedQueueAndNobodyElse() {
+  void aStalledPeerDoesNotDelayOtherSubscribers() {
     Node alice = peers.start(1);
     Node bob = peers.start(2);
     PeerHandle mallory = peers.startPlain(3);
@@ -50,17 +50,17 @@ class SlowPeerTest {
             assertThat(alice.pubSub().state("t").peers())
                 .containsExactlyInAnyOrder(bob.handle().id(), mallory.id()));
 
-    List<PublishResult> answers = new ArrayList<>();
+    List<PublishResult> results = new ArrayList<>();
     for (int i = 0; i < MESSAGES; i++) {
       int expected = i + 1;
-      answers.add(await(alice.pubSub().publish("t", Bytes.wrap(new byte[PAYLOAD]), 0)));
+      results.add(await(alice.pubSub().publish("t", Bytes.wrap(new byte[PAYLOAD]), 0)));
       peers.eventually(() -> assertThat(atBob.messages()).hasSize(expected));
     }
 
-    assertThat(answers)
+    assertThat(results)
         .allSatisfy(
             published -> assertThat(published.acknowledged()).containsExactly(bob.handle().id()));
-    assertThat(answers.getLast().sent()).containsExactly(mallory.id());
+    assertThat(results.getLast().sent()).containsExactly(mallory.id());
     assertThat(alice.handle().swarm().peer(mallory.id())).isPresent();
   }
 

@@ -26,11 +26,11 @@ class ValidatorActorTest {
   private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
   private final ManualTime time = ManualTime.get(kit.system());
   private final ManualPeerServices manual = new ManualPeerServices();
-  private final Map<String, CompletableFuture<ValidationResult>> judging =
+  private final Map<String, CompletableFuture<ValidationResult>> running =
       new ConcurrentHashMap<>();
-  private final TestProbe<String> verdicts = kit.createTestProbe();
-  private final TestProbe<String> begun = kit.createTestProbe();
-  private final ActorRef<ValidatorActor.Request> judge =
+  private final TestProbe<String> results = kit.createTestProbe();
+  private final TestProbe<String> started = kit.createTestProbe();
+  private final ActorRef<ValidatorActor.Request> actor =
       kit.spawn(ValidatorActor.create(2, manual.tools(), Runnable::run));
 
   @AfterEach
@@ -38,84 +38,84 @@ class ValidatorActorTest {
     kit.shutdownTestKit();
   }
 
-  private void judge(String text) {
-    judge(
+  private void validate(String text) {
+    validate(
         text,
         message -> {
-          judging.put(text, new CompletableFuture<>());
-          begun.ref().tell(text);
-          return judging.get(text);
+          running.put(text, new CompletableFuture<>());
+          started.ref().tell(text);
+          return running.get(text);
         });
   }
 
-  private void judge(String text, PubSub.TopicValidator validator) {
+  private void validate(String text, PubSub.TopicValidator validator) {
     GossipMessage written = GossipMessage.unsigned("t", Bytes.utf8(text));
     Validate message = new Validate(1, Bytes.utf8(text), written, PEER, false, true);
-    judge.tell(
+    actor.tell(
         new ValidatorActor.ValidateMessage(
-            message, validator, verdict -> verdicts.ref().tell(text + " " + verdict)));
+            message, validator, result -> results.ref().tell(text + " " + result)));
   }
 
-  private void expectBegun(String... texts) {
+  private void expectStarted(String... texts) {
     for (String text : texts) {
-      begun.expectMessage(text);
+      started.expectMessage(text);
     }
   }
 
   @Test
-  void soManyAreJudgedAtATimeAndTheOthersInOrder() {
-    List.of("a", "b", "c", "d").forEach(this::judge);
-    expectBegun("a", "b");
-    judging.get("b").complete(ValidationResult.REJECT);
-    expectBegun("c");
-    judging.get("a").complete(ValidationResult.ACCEPT);
-    expectBegun("d");
-    judging.get("d").complete(ValidationResult.IGNORE);
+  void limitsConcurrencyAndStartsWaitingCallsInOrder() {
+    List.of("a", "b", "c", "d").forEach(this::validate);
+    expectStarted("a", "b");
+    running.get("b").complete(ValidationResult.REJECT);
+    expectStarted("c");
+    running.get("a").complete(ValidationResult.ACCEPT);
+    expectStarted("d");
+    running.get("d").complete(ValidationResult.IGNORE);
 
-    verdicts.expectMessage("b REJECT");
-    verdicts.expectMessage("a ACCEPT");
-    verdicts.expectMessage("d IGNORE");
+    results.expectMessage("b REJECT");
+    results.expectMessage("a ACCEPT");
+    results.expectMessage("d IGNORE");
   }
 
   @Test
-  void aValidatorThatFailsIgnores() {
-    judge(
+  void treatsAFailureAsIgnore() {
+    validate(
         "thrown",
         message -> {
           throw new IllegalStateException("on purpose");
         });
-    verdicts.expectMessage("thrown IGNORE");
-    judge(
+    results.expectMessage("thrown IGNORE");
+    validate(
         "error",
         message -> {
           throw new AssertionError("on purpose");
         });
-    verdicts.expectMessage("error IGNORE");
-    judge("failed", message -> CompletableFuture.failedStage(new IllegalStateException("too")));
-    verdicts.expectMessage("failed IGNORE");
-    judge("null", message -> CompletableFuture.completedStage(null));
-    verdicts.expectMessage("null IGNORE");
+    results.expectMessage("error IGNORE");
+    validate("failed", message -> CompletableFuture.failedStage(new IllegalStateException("too")));
+    results.expectMessage("failed IGNORE");
+    validate("null", message -> CompletableFuture.completedStage(null));
+    results.expectMessage("null IGNORE");
     assertThat(manual.counts()).containsEntry("validator.failed", 4L);
   }
 
   @Test
-  void whatHangsLosesItsPlaceAndWhatWaitedTooLongIsDropped() {
-    List.of("a", "b", "c", "waiting").forEach(this::judge);
-    expectBegun("a", "b");
-    judging.get("b").complete(ValidationResult.REJECT);
-    verdicts.expectMessage("b REJECT");
-    expectBegun("c"); // so all have been taken before the clock moves
+  void timeoutFreesSlotsAndDropsWaitingMessages() {
+    List.of("a", "b", "c", "waiting").forEach(this::validate);
+    expectStarted("a", "b");
+    running.get("b").complete(ValidationResult.REJECT);
+    results.expectMessage("b REJECT");
+    expectStarted("c"); // all messages are queued before the clock advances
     manual.advanceTo(20_000);
-    judge("d");
-    judge("settled", message -> CompletableFuture.completedStage(ValidationResult.ACCEPT));
+    validate("d");
+    validate("settled", message -> CompletableFuture.completedStage(ValidationResult.ACCEPT));
     manual.advanceTo(ValidatorActor.TIMEOUT_MS);
     time.timePasses(Duration.ofMillis(ValidatorActor.TIMEOUT_MS));
-    expectBegun("d");
-    verdicts.expectMessage("settled ACCEPT");
+    expectStarted("d");
+    results.expectMessage("settled ACCEPT");
     assertThat(manual.counts()).containsEntry("validator.late", 3L);
 
-    judging.get("a").complete(ValidationResult.ACCEPT);
-    judging.get("d").complete(ValidationResult.ACCEPT);
-    verdicts.expectMessage("d ACCEPT");
+    running.get("a").complete(ValidationResult.ACCEPT);
+    running.get("d").complete(ValidationResult.ACCEPT);
+    results.expectMessage("d ACCEPT");
   }
 }

@@ -12,7 +12,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class BackoffsTest {
   private static final PeerId PEER = SimPeer.numbered(1);
 
-  /** GS7: whatever a peer asks for. */
   @ParameterizedTest
   @CsvSource({
     "0, 0",
@@ -30,7 +29,7 @@ class BackoffsTest {
 
   @ParameterizedTest
   @ValueSource(longs = {0, 1_700_000_000_000L, Long.MAX_VALUE - 1_000, -5})
-  void endsAtItsEndWhateverTheOriginOfTime(long nowMs) {
+  void expiresOnTimeForAnyClockOrigin(long nowMs) {
     var backoffs = new Backoffs(1_000);
     backoffs.add("t", PEER, 60_000, nowMs);
     assertThat(backoffs.active("t", PEER, nowMs + 59_999)).isNotNull();
@@ -53,7 +52,7 @@ class BackoffsTest {
   }
 
   @Test
-  void noneIsLongerThanAnHourAndAllAreForgottenAfterwards() {
+  void lastsAtMostAnHourAndIsThenRemoved() {
     var backoffs = new Backoffs(1_000);
     for (int i = 0; i < 500; i++) {
       backoffs.add("t", SimPeer.numbered(i), Long.MAX_VALUE, 0);
@@ -65,7 +64,7 @@ class BackoffsTest {
   }
 
   @Test
-  void aFloodOfPeersTakesTheOldest() {
+  void aFloodOfPeersEvictsTheOldest() {
     var backoffs = new Backoffs(0);
     for (int i = 0; i < 2 * Backoffs.MAX_ENTRIES; i++) {
       backoffs.add("t", SimPeer.numbered(i), 60_000, i);

@@ -29,24 +29,25 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Three data centres of a few nodes, each with a service that knows only those. The service in eu
- * publishes while paths swallow everything, and nobody's connection says so.
+ * Three data centres of a few nodes, each with a service that connects only to those nodes. The
+ * service in eu publishes while some paths silently drop all traffic and their connections stay
+ * open.
  */
 class BrokenPathsSimTest {
   private static final int LAYOUTS = 40;
-  private static final List<String> PLACES = List.of("eu", "us", "ap");
+  private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   private static final String PROTOCOL = Gossipsub.PROTOCOLS.getFirst();
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 6})
-  void eventsGoRoundAPathThatIsCut(int nodes) {
+  void eventsBypassACutPath(int nodes) {
     cutOnePath(nodes, 8);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 6})
   @Tag("long")
-  void eventsGoRoundAPathThatIsCutInEveryLayout(int nodes) {
+  void eventsBypassACutPathInEveryLayout(int nodes) {
     cutOnePath(nodes, LAYOUTS);
   }
 
@@ -54,46 +55,47 @@ class BrokenPathsSimTest {
     SeedRunner.each(
         layouts,
         seed -> {
-          var world = new Places(seed, nodes);
-          world.cut = (one, other) -> placeOf(one).equals("eu") && placeOf(other).equals("us");
-          assertThat(world.slowestMsOf(6_000)).isLessThan(4_000);
+          var world = new World(seed, nodes);
+          world.cut =
+              (one, other) -> dataCentreOf(one).equals("eu") && dataCentreOf(other).equals("us");
+          assertThat(world.maxLatencyMsOver(6_000)).isLessThan(4_000);
 
           world.cut = (one, other) -> false;
-          assertThat(world.slowestMsOf(1_000)).isLessThan(200);
+          assertThat(world.maxLatencyMsOver(1_000)).isLessThan(200);
         });
   }
 
   @ParameterizedTest
   @ValueSource(ints = {2, 3, 6})
-  void eventsGoRoundANodeThatStandsStill(int nodes) {
+  void eventsBypassAFrozenNode(int nodes) {
     SeedRunner.each(
-        PLACES.size() * nodes,
+        DATA_CENTRES.size() * nodes,
         seed -> {
-          var world = new Places(seed, nodes);
-          world.frozen = PLACES.size() + (int) seed - 1;
+          var world = new World(seed, nodes);
+          world.frozen = DATA_CENTRES.size() + (int) seed - 1;
           world.cut = (one, other) -> one == world.frozen;
-          assertThat(world.slowestMsOf(6_000)).isLessThan(4_000);
+          assertThat(world.maxLatencyMsOver(6_000)).isLessThan(4_000);
         });
   }
 
   @ParameterizedTest
   @ValueSource(ints = {2, 3, 6})
-  void eventsEnterEachDataCentreOnceThoughThePublisherKnowsNobodyThere(int nodes) {
+  void eventsEnterEachDataCentreOnceWithoutADirectConnection(int nodes) {
     SeedRunner.each(
         LAYOUTS,
         seed -> {
-          var world = new Places(seed, nodes);
-          assertThat(world.slowestMsOf(2_000)).isLessThan(200);
+          var world = new World(seed, nodes);
+          assertThat(world.maxLatencyMsOver(2_000)).isLessThan(200);
           assertThat(world.crossings / 2.0 / world.publishedMs.size()).isBetween(1.0, 1.2);
         });
   }
 
-  private static String placeOf(int peer) {
-    return PLACES.get(peer % PLACES.size());
+  private static String dataCentreOf(int peer) {
+    return DATA_CENTRES.get(peer % DATA_CENTRES.size());
   }
 
   /** The first three peers are the services. */
-  private static final class Places {
+  private static final class World {
     BiPredicate<Integer, Integer> cut = (one, other) -> false;
     int frozen = -1;
     int crossings;
@@ -101,13 +103,13 @@ class BrokenPathsSimTest {
     private final SimNetwork<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> net;
     private final List<PeerId> ids = new ArrayList<>();
     private final Map<Bytes, Long> publishedMs = new HashMap<>();
-    private LongSummaryStatistics took = new LongSummaryStatistics();
+    private LongSummaryStatistics latencies = new LongSummaryStatistics();
     private final boolean servicesHaveLabels;
     private final int everyMs;
     private final Bytes payload;
     private final MessageAuthor author;
 
-    Places(long seed, int nodes) {
+    World(long seed, int nodes) {
       var random = new SplittableRandom(seed);
       servicesHaveLabels = random.nextBoolean();
       everyMs = random.nextBoolean() ? 5 : 200;
@@ -115,16 +117,16 @@ class BrokenPathsSimTest {
       net = SimNetwork.seeded(seed, this::spawn);
       net.protocol(PROTOCOL)
           .latency(Latency.uniform(1, 20))
-          .told(this::told)
-          .add(PLACES.size() * (1 + nodes));
+          .told(this::onEvent)
+          .add(DATA_CENTRES.size() * (1 + nodes));
       author = GossipsubNetwork.author(ids.getFirst());
       for (int one = 1; one < ids.size(); one++) {
         var peer = net.peer(one);
         net.command(peer, new GossipsubCommand.Subscribe(List.of("t")));
         for (var other : net.peers().subList(0, one)) {
-          boolean service = other.index() < PLACES.size();
+          boolean service = other.index() < DATA_CENTRES.size();
           boolean dials = !service && random.nextBoolean();
-          if (!service || placeOf(one).equals(placeOf(other.index()))) {
+          if (!service || dataCentreOf(one).equals(dataCentreOf(other.index()))) {
             net.after(
                 random.nextInt(5_000),
                 () -> net.connect(dials ? peer : other, dials ? other : peer));
@@ -132,14 +134,17 @@ class BrokenPathsSimTest {
         }
       }
       net.runForMs(10_000);
-      assertThat(slowestMsOf(1_000)).isLessThan(200);
+      assertThat(maxLatencyMsOver(1_000)).isLessThan(200);
     }
 
-    /** Publishes for a while; all must get all. */
-    long slowestMsOf(long durationMs) {
+    /**
+     * Publishes for a while, asserts that every peer gets every message, and returns the highest
+     * latency.
+     */
+    long maxLatencyMsOver(long durationMs) {
       publishedMs.clear();
       crossings = 0;
-      took = new LongSummaryStatistics();
+      latencies = new LongSummaryStatistics();
       for (long ms = 0; ms < durationMs; ms += everyMs) {
         var message = author.create("t", payload, SignaturePolicy.STRICT_SIGN, false);
         publishedMs.put(message.id(MessageIdFunction.ORIGIN), net.nowMs());
@@ -147,13 +152,13 @@ class BrokenPathsSimTest {
         net.runForMs(everyMs);
       }
       long due = (long) publishedMs.size() * (ids.size() - (frozen < 0 ? 0 : 1));
-      net.runUntil(() -> took.getCount() >= due, 10_000);
-      assertThat(took.getCount()).as("deliveries").isEqualTo(due);
-      return took.getMax();
+      net.runUntil(() -> latencies.getCount() >= due, 10_000);
+      assertThat(latencies.getCount()).as("deliveries").isEqualTo(due);
+      return latencies.getMax();
     }
 
     private String labelOf(int peer) {
-      return peer >= PLACES.size() || servicesHaveLabels ? placeOf(peer) : "";
+      return peer >= DATA_CENTRES.size() || servicesHaveLabels ? dataCentreOf(peer) : "";
     }
 
     private Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> spawn(
@@ -169,7 +174,7 @@ class BrokenPathsSimTest {
           out.send(peer, Gossipsub.hello(PROTOCOL, labelOf(self)).orElseThrow());
         }
         if (in instanceof In.Received(var from, var rpc)
-            && !placeOf(self).equals(placeOf(ids.indexOf(from)))) {
+            && !dataCentreOf(self).equals(dataCentreOf(ids.indexOf(from)))) {
           crossings += rpc.messages().size();
         }
         if (!(in instanceof In.Received(var from, var rpc) && isCut(self, ids.indexOf(from)))) {
@@ -182,7 +187,7 @@ class BrokenPathsSimTest {
       return cut.test(one, other) || cut.test(other, one);
     }
 
-    private void told(
+    private void onEvent(
         SimPeer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> peer, GossipsubEvent event) {
       if (event instanceof GossipsubEvent.Validate validate) {
         net.command(
@@ -190,7 +195,7 @@ class BrokenPathsSimTest {
             new GossipsubCommand.CompleteValidation(
                 validate.ticket(), GossipsubCommand.ValidationResult.ACCEPT));
       } else if (event instanceof GossipsubEvent.Delivered delivered) {
-        took.accept(net.nowMs() - publishedMs.get(delivered.id()));
+        latencies.accept(net.nowMs() - publishedMs.get(delivered.id()));
       }
     }
   }

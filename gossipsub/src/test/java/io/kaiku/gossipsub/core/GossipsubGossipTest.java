@@ -38,30 +38,30 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void theHeartbeatTellsPeersOutsideTheMeshForThreeHeartbeats() {
+  void gossipsToNonMeshPeersForThreeHeartbeats() {
     router.join("t").withPeers("t", 1, 30);
     Bytes id = publish("a");
     for (int beat = 1; beat <= 4; beat++) {
       router.heartbeats();
-      var told =
+      var targets =
           IntStream.rangeClosed(1, 30)
               .filter(i -> !control(router.sentTo(i)).ihave().isEmpty())
               .mapToObj(TestRouter::peer)
               .toList();
       if (beat <= 3) {
-        assertThat(told).hasSize(6).doesNotContainAnyElementsOf(router.gossipsub.meshOf("t"));
-        assertThat(router.sentTo(told.getFirst().bytes().beInt(34)))
+        assertThat(targets).hasSize(6).doesNotContainAnyElementsOf(router.gossipsub.meshOf("t"));
+        assertThat(router.sentTo(targets.getFirst().bytes().beInt(34)))
             .singleElement()
             .isEqualTo(ihave("t", List.of(id)))
             .matches(rpc -> rpc.priority() == Priority.GOSSIP);
       } else {
-        assertThat(told).isEmpty();
+        assertThat(targets).isEmpty();
       }
     }
   }
 
   @Test
-  void inALargeTopicAQuarterIsTold() {
+  void gossipsToAQuarterOfALargeTopic() {
     router.join("t").withPeers("t", 1, 84);
     publish("a");
     router.heartbeats();
@@ -69,7 +69,7 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void whoEntersTheMeshIsToldOfRecentMessagesAtOnce() {
+  void sendsIHaveToANewlyGraftedPeer() {
     router.join("t").withPeers("t", 1, 1);
     Bytes id = publish("a");
     router.up(2).receive(2, sub("t"));
@@ -79,7 +79,7 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void asksForWhatItMisses() {
+  void sendsIWantForMissingMessages() {
     router.join("t").withPeers("t", 1, 2);
     Bytes known = publish("a");
     List<Bytes> missing = ids(3);
@@ -95,7 +95,7 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void asksTwoPeersForTheSameAtATime() {
+  void requestsAMessageFromTwoPeersAtATime() {
     router.join("t").withPeers("t", 1, 4);
     for (int i = 1; i <= 3; i++) {
       router.receive(i, ihave("t", ids(1)));
@@ -108,7 +108,7 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void aPromiseThatWasKeptByAnybodyIsKept() {
+  void aDeliveryByAnyPeerFulfilsAPromise() {
     router.join("t").withPeers("t", 1, 3);
     GossipMessage message = GossipMessage.unsigned("t", Bytes.utf8("x"));
     Bytes id = MessageIdFunction.CONTENT.idOf(message);
@@ -118,7 +118,6 @@ class GossipsubGossipTest {
     assertThat(router.recipients()).isEmpty();
   }
 
-  /** GS3. */
   @Test
   void moreThanTenIhavesBetweenTwoHeartbeatsAreIgnored() {
     router.join("t").withPeers("t", 1, 1);
@@ -132,7 +131,6 @@ class GossipsubGossipTest {
     assertThat(router.sentTo(1)).hasSize(1);
   }
 
-  /** GS3. */
   @Test
   void moreThanFiveThousandIdsBetweenTwoHeartbeatsAreIgnored() {
     router.join("t").withPeers("t", 1, 1);
@@ -144,7 +142,7 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void handsOutWhatItIsAskedFor() {
+  void answersIWantFromTheCache() {
     router.join("t").withPeers("t", 1, 2);
     List<Bytes> ids = List.of(publish("a"), publish("b"));
     router.receive(2, iwant(ids));
@@ -159,9 +157,8 @@ class GossipsubGossipTest {
     assertThat(router.recipients()).isEmpty();
   }
 
-  /** GS4. */
   @Test
-  void theSameMessageIsHandedOutThreeTimes() {
+  void retransmitsAMessageAtMostThreeTimes() {
     router.join("t").withPeers("t", 1, 2);
     Bytes id = publish("a");
     int copies = 0;
@@ -172,23 +169,22 @@ class GossipsubGossipTest {
     assertThat(copies).isEqualTo(3);
   }
 
-  /** GS4: a million unknown ids. */
   @Test
-  void whatItDoesNotHaveIsNotAnswered() {
+  void ignoresIWantForUnknownIds() {
     router.join("t").withPeers("t", 1, 1);
     publish("a");
     List<Bytes> unknown = ids(10_000);
-    int refused = 0;
+    int dropped = 0;
     for (int i = 0; i < 100; i++) {
       router.receive(1, iwant(unknown));
       assertThat(router.recipients()).isEmpty();
-      refused += router.dropped(DropReason.IWANT_FLOOD);
+      dropped += router.dropped(DropReason.IWANT_FLOOD);
     }
-    assertThat(refused).isEqualTo(1_000_000 - 5_000);
+    assertThat(dropped).isEqualTo(1_000_000 - 5_000);
   }
 
   @Test
-  void answersAreSplitSoThatEverybodyReadsThem() {
+  void splitsIWantResponsesIntoPortableRpcs() {
     router.join("t").withPeers("t", 1, 1);
     List<Bytes> ids = new ArrayList<>();
     for (int i = 0; i < 30; i++) {
@@ -203,20 +199,20 @@ class GossipsubGossipTest {
   }
 
   @Test
-  void aBusyTopicIsToldInAsManyRpcsAsPeersRead() {
+  void limitsTheIHaveRpcsOfABusyTopic() {
     router.join("t").withPeers("t", 1, 40);
     for (int i = 0; i < 8_000; i++) {
       publish("message " + i);
     }
     router.heartbeats();
-    var told = router.recipients().getFirst();
-    List<Rpc> rpcs = router.sentTo(told.bytes().beInt(34));
+    var targets = router.recipients().getFirst();
+    List<Rpc> rpcs = router.sentTo(targets.bytes().beInt(34));
     assertThat(rpcs).hasSizeBetween(5, 9).allMatch(rpc -> rpc.encoded().size() <= 16 * 1024);
     assertThat(control(rpcs).ihave().stream().mapToInt(ihave -> ihave.ids().size()).sum())
         .isBetween(2_500, 5_000);
   }
 
-  private static Rpc pruneNaming(int peers, Bytes record) {
+  private static Rpc pruneOffering(int peers, Bytes record) {
     List<PeerInfo> named =
         IntStream.range(0, peers)
             .mapToObj(i -> new PeerInfo(peer(1_000 + i).bytes(), record))
@@ -224,30 +220,28 @@ class GossipsubGossipTest {
     return Rpc.control(List.of(), List.of(), List.of(new Prune("t", 60, named)));
   }
 
-  /** GS8. */
   @Test
-  void exchangedPeersAreTakenWithARecordAndUpToSixteen() {
-    router.join("t").withPeers("t", 1, 1).receive(1, pruneNaming(10_000, Bytes.utf8("record")));
+  void acceptsUpToSixteenExchangedPeersWithRecords() {
+    router.join("t").withPeers("t", 1, 1).receive(1, pruneOffering(10_000, Bytes.utf8("record")));
     PeersExchanged exchanged = router.events(PeersExchanged.class).getFirst();
     assertThat(exchanged.from()).isEqualTo(peer(1));
     assertThat(exchanged.peers()).hasSize(16);
-    router.receive(1, pruneNaming(3, Bytes.EMPTY));
+    router.receive(1, pruneOffering(3, Bytes.EMPTY));
     assertThat(router.events(PeersExchanged.class)).isEmpty();
     router.receive(1, Rpc.control(List.of(), List.of(), List.of(new Prune("u", 60, List.of()))));
     assertThat(router.effects).isEmpty();
   }
 
-  /** GS2: churn, then silence. */
   @Test
-  void subscriptionsThatComeAndGoAreBounded() {
+  void boundsSubscriptionChurn() {
     router.join("t").up(1);
-    int refused = 0;
+    int dropped = 0;
     for (int i = 0; i < 100_000; i += 100) {
       var topics = IntStream.range(i, i + 100).mapToObj(n -> "topic " + n).toArray(String[]::new);
       router.receive(1, sub(topics));
-      refused += router.dropped(DropReason.TOPIC_LIMIT);
+      dropped += router.dropped(DropReason.TOPIC_LIMIT);
     }
-    assertThat(refused).isEqualTo(90_000);
+    assertThat(dropped).isEqualTo(90_000);
     assertThat(router.gossipsub.peersOf("topic 9999")).hasSize(1);
     assertThat(router.gossipsub.peersOf("topic 10000")).isEmpty();
     router.receive(1, sub("t"));
@@ -262,6 +256,6 @@ class GossipsubGossipTest {
     assertThat(ignored).isEqualTo(601);
     router.down(1);
     assertThat(router.gossipsub.peersOf("topic 0")).isEmpty();
-    assertThat(RouterFootprint.of(router.gossipsub).otherTopicsBytes()).isZero();
+    assertThat(RouterFootprint.of(router.gossipsub).remoteTopicsBytes()).isZero();
   }
 }

@@ -37,13 +37,13 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void whoHasNoSubscriptionSaysNothing() {
+  void sendsNothingWithoutSubscriptions() {
     router.up(1);
     assertThat(router.recipients()).isEmpty();
   }
 
   @Test
-  void aPeerThatSubscribesIsGraftedAtOnceWhileTheMeshIsThin() {
+  void graftsANewSubscriberAtOnceBelowDLow() {
     router.join("t").up(1).receive(1, sub("t"));
     assertThat(control(router.sentTo(1)).graft()).containsExactly("t");
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
@@ -66,7 +66,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void joiningTwiceSaysNothing() {
+  void joiningTwiceSendsNothing() {
     router.withPeers("t", 1, 3).join("t").join("t");
     assertThat(router.effects).isEmpty();
   }
@@ -97,7 +97,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void theHeartbeatFillsAThinMesh() {
+  void theHeartbeatFillsAMeshBelowDLow() {
     router.withPeers("t", 1, 20).join("t");
     List.copyOf(router.gossipsub.meshOf("t")).stream()
         .limit(3)
@@ -109,7 +109,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void theHeartbeatThinsAMeshThatIsTooLargeAndKeepsThoseWeDialed() {
+  void theHeartbeatPrunesAboveDHighAndKeepsOutboundPeers() {
     router.join("t");
     for (int i = 1; i <= 12; i++) {
       router.up(i).receive(i, graft("t"));
@@ -120,13 +120,13 @@ class GossipsubMeshTest {
     assertThat(router.gossipsub.meshOf("t")).hasSize(15);
     router.heartbeats();
     assertThat(router.gossipsub.meshOf("t")).hasSize(6);
-    assertThat(router.gossipsub.meshOf("t").stream().filter(this::dialed)).hasSizeBetween(2, 3);
+    assertThat(router.gossipsub.meshOf("t").stream().filter(this::isOutbound)).hasSizeBetween(2, 3);
     assertThat(router.recipients()).hasSize(9);
     assertThat(control(router.sentTo(numberOf(router.recipients().getFirst()))).prune())
         .containsExactly(new Prune("t", 60, List.of()));
   }
 
-  private boolean dialed(PeerId peer) {
+  private boolean isOutbound(PeerId peer) {
     return numberOf(peer) > 100;
   }
 
@@ -135,19 +135,19 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void theHeartbeatSeesToItThatSomePeersAreDialed() {
+  void theHeartbeatMaintainsTheOutboundQuota() {
     router.withPeers("t", 1, 10).join("t");
     for (int i = 101; i <= 110; i++) {
       router.up(i, Direction.OUTBOUND, "/meshsub/1.1.0").receive(i, sub("t"));
     }
-    assertThat(router.gossipsub.meshOf("t")).noneMatch(this::dialed);
+    assertThat(router.gossipsub.meshOf("t")).noneMatch(this::isOutbound);
     router.heartbeats();
-    assertThat(router.gossipsub.meshOf("t").stream().filter(this::dialed)).hasSize(2);
+    assertThat(router.gossipsub.meshOf("t").stream().filter(this::isOutbound)).hasSize(2);
     assertThat(router.gossipsub.meshOf("t")).hasSize(8);
   }
 
   @Test
-  void aFullMeshTakesGraftsOnlyFromThoseWeDialed() {
+  void aFullMeshAcceptsGraftsOnlyFromOutboundPeers() {
     router.join("t");
     for (int i = 1; i <= 12; i++) {
       router.up(i).receive(i, graft("t"));
@@ -165,15 +165,13 @@ class GossipsubMeshTest {
     assertThat(router.recipients()).isEmpty();
   }
 
-  /** GS6. */
   @Test
-  void aGraftOfATopicWeHaveNotJoinedIsMetWithSilence() {
+  void ignoresAGraftForATopicThatIsNotJoined() {
     router.up(1).receive(1, graft("unknown"));
     assertThat(router.recipients()).isEmpty();
     assertThat(router.gossipsub.peersOf("unknown")).isEmpty();
   }
 
-  /** GS6. */
   @Test
   void aGraftDuringBackOffIsPrunedAndExtendsTheBackOff() {
     router.join("t").up(1).receive(1, graft("t")).receive(1, prune("t", 60));
@@ -187,22 +185,20 @@ class GossipsubMeshTest {
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
   }
 
-  /** GS6: a thousand GRAFTs in a second. */
   @Test
   void aFloodOfGraftsIsAnsweredUpToALimit() {
     router.join("t").up(1).receive(1, graft("t")).receive(1, prune("t", 60));
-    int answers = 0;
-    int refused = 0;
+    int responses = 0;
+    int dropped = 0;
     for (int i = 0; i < 1_000; i++) {
       router.receive(1, graft("t"));
-      answers += router.sentTo(1).size();
-      refused += router.dropped(DropReason.GRAYLISTED);
+      responses += router.sentTo(1).size();
+      dropped += router.dropped(DropReason.GRAYLISTED);
     }
-    assertThat(answers).isLessThanOrEqualTo(12);
-    assertThat(answers + refused).isGreaterThanOrEqualTo(999);
+    assertThat(responses).isLessThanOrEqualTo(12);
+    assertThat(responses + dropped).isGreaterThanOrEqualTo(999);
   }
 
-  /** GS7, and then two hours of heartbeats. */
   @ParameterizedTest
   @CsvSource({
     "0, 61",
@@ -212,7 +208,7 @@ class GossipsubMeshTest {
     "18446744073709551615, 3601",
     "2147483648, 3601"
   })
-  void aPruneKeepsUsAwayForAsLongAsItSaysButAtMostAnHour(String seconds, int beatsUntilGraft) {
+  void honoursThePruneBackoffForAtMostAnHour(String seconds, int beatsUntilGraft) {
     router.join("t").up(1).receive(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
     router.receive(1, prune("t", Long.parseUnsignedLong(seconds)));
@@ -237,7 +233,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void aPeerOfTheFirstVersionIsToldNothingItCannotRead() {
+  void omitsTheBackoffForVersion10Peers() {
     router.join("t").up(1, Direction.INBOUND, "/meshsub/1.0.0").receive(1, graft("t"));
     router.command(new Unsubscribe(List.of("t")));
     assertThat(control(router.sentTo(1)).prune()).containsExactly(new Prune("t", 0, List.of()));
@@ -245,7 +241,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void aPeerThatLeavesTheTopicOrUsIsInNoMesh() {
+  void removesUnsubscribedAndDisconnectedPeersFromTheMesh() {
     router.join("t").withPeers("t", 1, 2);
     router.receive(1, unsub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(2));
@@ -255,7 +251,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void aPeerThatComesBackIsToldEverythingAgain() {
+  void resendsSubscriptionsToAReconnectedPeer() {
     router.join("t").join("u").up(1).receive(1, sub("t"));
     assertThat(router.gossipsub.meshOf("t")).containsExactly(peer(1));
     router.down(1).up(1);
@@ -266,7 +262,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void manyTopicsAreToldInFewRpcsThatAllPeersShare() {
+  void announcesManyTopicsInFewSharedRpcs() {
     List<String> names = IntStream.range(0, 10_000).mapToObj(i -> "topic " + i).toList();
     router.up(1).up(2).up(3);
     names.forEach(name -> router.receive(2, sub(name)));
@@ -298,7 +294,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void thePeersOfATopicAreKnownWhoeverComesFirst() {
+  void findsSubscribersRegardlessOfWhichSideJoinsFirst() {
     List<String> names = IntStream.range(0, 10_000).mapToObj(i -> "topic " + i).toList();
     router.up(1).up(2);
     for (int i = 0; i < names.size(); i += 100) {
@@ -319,7 +315,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void changesOfOurTopicsAreTold() {
+  void reportsChangesOfLocalTopics() {
     router.join("t").up(1).receive(1, sub("t", "other"));
     assertThat(router.events(TopicChanged.class)).containsExactly(new TopicChanged("t", 1, 1));
     router.receive(1, sub("t"));
@@ -339,7 +335,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void thePeersOfBadScoreAreInNoMesh() {
+  void excludesPeersWithNegativeScoresFromTheMesh() {
 
     var scored = new TestRouter(SpecDefaults.CONFIG);
     scored.setAppScore(2, -0.5);
@@ -357,7 +353,7 @@ class GossipsubMeshTest {
   }
 
   @Test
-  void theBestStayWhenAMeshIsThinned() {
+  void pruningKeepsTheBestScoringPeers() {
 
     var scored = new TestRouter(SpecDefaults.CONFIG);
     scored.join("t");

@@ -38,27 +38,27 @@ class GossipsubMessageTest {
   private final TestRouter router = new TestRouter(SpecDefaults.CONFIG);
   private final TestRouter meshOnly = new TestRouter(SpecDefaults.MESH_ONLY);
 
-  private Validate offered(int from, GossipMessage message) {
+  private Validate receiveForValidation(int from, GossipMessage message) {
     router.receive(from, rpcOf(message));
     assertThat(router.events(Validate.class)).hasSize(1);
     return router.events(Validate.class).getFirst();
   }
 
-  private TestRouter judged(Validate validate, ValidationResult verdict) {
-    return router.command(new CompleteValidation(validate.ticket(), verdict));
+  private TestRouter completeValidation(Validate validate, ValidationResult result) {
+    return router.command(new CompleteValidation(validate.ticket(), result));
   }
 
   @Test
   void anAcceptedMessageIsDeliveredAndForwardedToTheMesh() {
     router.join("t").withPeers("t", 1, 4);
     GossipMessage message = signedBy(9, "t", "hi");
-    Validate validate = offered(1, message);
+    Validate validate = receiveForValidation(1, message);
     assertThat(validate.verifySignature()).isTrue();
     assertThat(validate.runValidator()).isFalse();
     assertThat(validate.id()).isEqualTo(MessageIdFunction.ORIGIN.idOf(message));
     assertThat(router.recipients()).isEmpty();
 
-    judged(validate, ValidationResult.ACCEPT);
+    completeValidation(validate, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class))
         .containsExactly(new Delivered(validate.id(), message, peer(1)));
     assertThat(router.recipients()).containsExactly(peer(2), peer(3), peer(4));
@@ -70,23 +70,27 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void whatWaitsHoldsNoFrame() throws Exception {
+  void aPendingMessageDoesNotRetainItsFrame() throws Exception {
     Bytes body = signedBy(9, "t", "a").encoded();
     Bytes frame = Bytes.wrap(new byte[100_000]).concat(body);
     router.join("t").up(1);
 
-    assertThat(offered(1, GossipMessage.decode(frame.slice(100_000))).message().data().array())
+    assertThat(
+            receiveForValidation(1, GossipMessage.decode(frame.slice(100_000)))
+                .message()
+                .data()
+                .array())
         .hasSize(body.size());
   }
 
   @Test
-  void nobodyWhoHasAMessageIsGivenIt() {
+  void doesNotForwardToSourcesOrTheAuthor() {
     router.join("t").withPeers("t", 1, 4);
     GossipMessage message = signedBy(3, "t", "hi");
-    Validate validate = offered(1, message);
+    Validate validate = receiveForValidation(1, message);
     router.receive(2, rpcOf(message));
     assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
-    judged(validate, ValidationResult.ACCEPT);
+    completeValidation(validate, ValidationResult.ACCEPT);
     assertThat(router.recipients()).containsExactly(peer(4));
   }
 
@@ -94,94 +98,95 @@ class GossipsubMessageTest {
   void aDuplicateIsRecognisedBeforeItsSignatureIsChecked() {
     router.join("t").withPeers("t", 1, 2);
     GossipMessage message = signedBy(9, "t", "hi");
-    judged(offered(1, message), ValidationResult.ACCEPT).receive(2, rpcOf(message));
+    completeValidation(receiveForValidation(1, message), ValidationResult.ACCEPT)
+        .receive(2, rpcOf(message));
     assertThat(router.events(Validate.class)).isEmpty();
     assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
     router.heartbeats(130).receive(2, rpcOf(message));
     assertThat(router.events(Validate.class)).isEmpty();
     router.heartbeats(10).receive(2, rpcOf(message));
-    assertThat(router.dropped(DropReason.REPLAYED)).as("GS11").isEqualTo(1);
+    assertThat(router.dropped(DropReason.REPLAYED)).as("replay").isEqualTo(1);
   }
 
   @ParameterizedTest
   @EnumSource(
       value = ValidationResult.class,
       names = {"REJECT", "IGNORE"})
-  void aMessageThatIsNotAcceptedIsNeitherDeliveredNorJudgedAgain(ValidationResult verdict) {
+  void anUnacceptedMessageIsNeitherDeliveredNorValidatedAgain(ValidationResult result) {
     router.join("t").withPeers("t", 1, 3);
     GossipMessage message = signedBy(9, "t", "hi");
-    judged(offered(1, message), verdict);
+    completeValidation(receiveForValidation(1, message), result);
     assertThat(router.events(Delivered.class)).isEmpty();
     assertThat(router.recipients()).isEmpty();
     assertThat(
             router.dropped(
-                verdict == ValidationResult.REJECT ? DropReason.REJECTED : DropReason.IGNORED))
+                result == ValidationResult.REJECT ? DropReason.REJECTED : DropReason.IGNORED))
         .isEqualTo(1);
     router.receive(2, rpcOf(message));
     assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
-  void aForgeryDoesNotKeepTheMessageOutWhoseIdItTook() {
+  void aForgeryDoesNotSuppressTheGenuineMessage() {
     router.join("t").withPeers("t", 1, 3);
     GossipMessage genuine = signedBy(9, "t", "genuine");
     GossipMessage forged = signedBy(9, "t", "forged");
-    Validate first = offered(1, forged);
-    Validate second = offered(2, genuine);
+    Validate first = receiveForValidation(1, forged);
+    Validate second = receiveForValidation(2, genuine);
     assertThat(second.id()).isEqualTo(first.id());
-    judged(first, ValidationResult.FORGED);
+    completeValidation(first, ValidationResult.FORGED);
     assertThat(router.dropped(DropReason.FORGED)).isEqualTo(1);
-    judged(second, ValidationResult.ACCEPT);
+    completeValidation(second, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class))
         .extracting(Delivered::message)
         .containsExactly(genuine);
 
-    Validate again = offered(1, signedBy(8, "t", "forged"));
-    judged(again, ValidationResult.FORGED);
-    Validate later = offered(2, signedBy(8, "t", "genuine"));
-    judged(later, ValidationResult.ACCEPT);
+    Validate again = receiveForValidation(1, signedBy(8, "t", "forged"));
+    completeValidation(again, ValidationResult.FORGED);
+    Validate later = receiveForValidation(2, signedBy(8, "t", "genuine"));
+    completeValidation(later, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class)).hasSize(1);
   }
 
   @Test
-  void ofTwoValidMessagesWithOneIdTheFirstIsTaken() {
+  void deliversTheFirstOfTwoValidMessagesWithOneId() {
     router.join("t").withPeers("t", 1, 2);
-    Validate first = offered(1, signedBy(9, "t", "one"));
-    Validate second = offered(2, signedBy(9, "t", "two"));
-    judged(first, ValidationResult.ACCEPT);
-    judged(second, ValidationResult.ACCEPT);
+    Validate first = receiveForValidation(1, signedBy(9, "t", "one"));
+    Validate second = receiveForValidation(2, signedBy(9, "t", "two"));
+    completeValidation(first, ValidationResult.ACCEPT);
+    completeValidation(second, ValidationResult.ACCEPT);
     assertThat(router.events(Delivered.class)).isEmpty();
     assertThat(router.dropped(DropReason.DUPLICATE)).isEqualTo(1);
   }
 
   @Test
-  void aVerdictThatNobodyWaitsForSaysNothing() {
+  void ignoresAResultForAMessageThatIsNotPending() {
     router
         .join("t")
         .withPeers("t", 1, 1)
         .command(new CompleteValidation(77, ValidationResult.ACCEPT));
     assertThat(router.effects).isEmpty();
-    Validate validate = offered(1, signedBy(9, "t", "hi"));
+    Validate validate = receiveForValidation(1, signedBy(9, "t", "hi"));
     router.command(new Unsubscribe(List.of("t")));
-    judged(validate, ValidationResult.ACCEPT);
+    completeValidation(validate, ValidationResult.ACCEPT);
     assertThat(router.effects).isEmpty();
   }
 
   @Test
-  void aVerdictThatTakesTooLongIsNotWaitedFor() {
+  void validationTimesOutAfterThirtySeconds() {
     router.join("t").withPeers("t", 1, 2);
-    Validate validate = offered(1, signedBy(9, "t", "hi"));
+    Validate validate = receiveForValidation(1, signedBy(9, "t", "hi"));
     router.heartbeats(29);
     assertThat(router.dropped(DropReason.VERDICT_LATE)).isZero();
     router.heartbeats(1);
     assertThat(router.dropped(DropReason.VERDICT_LATE)).isEqualTo(1);
-    judged(validate, ValidationResult.ACCEPT);
+    completeValidation(validate, ValidationResult.ACCEPT);
     assertThat(router.effects).isEmpty();
-    offered(2, signedBy(9, "t", "hi"));
+    receiveForValidation(2, signedBy(9, "t", "hi"));
   }
 
   @Test
-  void whatFindsNoPlaceToWaitIsCounted() {
+  void reportsAFullValidationQueue() {
     var limits =
         new GossipsubConfig.RouterLimits(
             SpecDefaults.PEER, 4, 1 << 20, 64L << 20, 200_000, 32L << 20);
@@ -193,7 +198,7 @@ class GossipsubMessageTest {
     assertThat(small.events(Validate.class)).isEmpty();
   }
 
-  static Stream<Arguments> refused() {
+  static Stream<Arguments> invalidMessages() {
     GossipMessage own =
         GossipsubNetwork.author(TestRouter.SELF)
             .create("t", DATA, io.kaiku.gossipsub.core.rpc.SignaturePolicy.STRICT_SIGN, false);
@@ -210,8 +215,8 @@ class GossipsubMessageTest {
   }
 
   @ParameterizedTest
-  @MethodSource("refused")
-  void whatATopicDoesNotCarryIsRefusedWithoutAVerdict(GossipMessage message, DropReason why) {
+  @MethodSource("invalidMessages")
+  void dropsInvalidMessagesBeforeValidation(GossipMessage message, DropReason reason) {
     router.command(new Configure("t", TopicConfig.signed().withMaxDataBytes(100)));
     router.command(new Configure("unsigned", TopicConfig.unsigned()));
     identifiedBy("no id", unused -> Bytes.EMPTY);
@@ -225,7 +230,7 @@ class GossipsubMessageTest {
       router.join(topic);
     }
     router.up(1).receive(1, rpcOf(message));
-    assertThat(router.dropped(why)).isEqualTo(1);
+    assertThat(router.dropped(reason)).isEqualTo(1);
     assertThat(router.events(Validate.class)).isEmpty();
     assertThat(router.recipients()).isEmpty();
   }
@@ -235,7 +240,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void anUnsignedMessageWithoutValidatorNeedsNoVerdict() {
+  void deliversAnUnsignedMessageWithoutValidatorAtOnce() {
     router.command(new Configure("t", TopicConfig.unsigned())).join("t").withPeers("t", 1, 3);
     router.receive(1, rpcOf(GossipMessage.unsigned("t", DATA)));
     assertThat(router.events(Validate.class)).isEmpty();
@@ -258,16 +263,16 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void aValidatedTopicAsksForTheApplicationsVerdict() {
+  void aValidatedTopicCallsTheValidator() {
     router.command(new Configure("t", TopicConfig.unsigned().withValidation(true))).join("t");
     router.withPeers("t", 1, 2);
-    Validate validate = offered(1, GossipMessage.unsigned("t", DATA));
+    Validate validate = receiveForValidation(1, GossipMessage.unsigned("t", DATA));
     assertThat(validate.verifySignature()).isFalse();
     assertThat(validate.runValidator()).isTrue();
   }
 
   @Test
-  void ourMessageGoesToEveryPeerOfTheTopic() {
+  void floodPublishesToEverySubscriber() {
     router.join("t").withPeers("t", 1, 20).up(21).publish(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
@@ -285,7 +290,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void withoutFloodPublishingItGoesToTheMesh() {
+  void publishesToTheMeshWithoutFloodPublishing() {
     meshOnly.join("t").withPeers("t", 1, 20).publish(5, "t", DATA);
     assertThat(meshOnly.events(Published.class).getFirst().result().sent())
         .hasSize(4)
@@ -293,7 +298,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void withoutFloodPublishingAndMembershipItGoesToTheSameFewForAWhile() {
+  void publishesToAStableFanoutWhenNotJoined() {
     meshOnly.withPeers("t", 1, 20).publish(1, "t", DATA);
     var first = meshOnly.events(Published.class).getFirst().result().sent();
     assertThat(first).hasSize(6);
@@ -309,7 +314,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void aFanoutThatIsNotUsedIsForgotten() {
+  void anUnusedFanoutExpires() {
     meshOnly.withPeers("t", 1, 60).publish(1, "t", DATA);
     var first = meshOnly.events(Published.class).getFirst().result().sent();
     meshOnly.heartbeats(61).publish(2, "t", DATA);
@@ -317,7 +322,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void whatNobodyElseIsThereForIsHeardHereAndAnsweredAtOnce() {
+  void withoutSubscribersDeliversLocallyAndCompletesAtOnce() {
     router.join("t").publish(5, "t", DATA);
     Published published = router.events(Published.class).getFirst();
     assertThat(published.token()).isEqualTo(5);
@@ -329,7 +334,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void theFirstPeerOfATopicIsGivenWhatNobodyHasHeardInItsOrder() {
+  void sendsHeldMessagesInOrderToTheFirstSubscriber() {
     router.publish(5, "t", DATA).publish(6, "t", Bytes.utf8("second"));
 
     router.up(1).receive(1, sub("t"));
@@ -337,20 +342,20 @@ class GossipsubMessageTest {
     assertThat(router.sentTo(1).stream().flatMap(rpc -> rpc.messages().stream()))
         .extracting(GossipMessage::data)
         .containsExactly(DATA, Bytes.utf8("second"));
-    assertThat(router.events(Published.class)).as("answered before").isEmpty();
+    assertThat(router.events(Published.class)).as("already completed").isEmpty();
     assertThat(router.events(GossipsubEvent.TopicChanged.class))
         .containsExactly(new GossipsubEvent.TopicChanged("t", 1, 0));
     assertThat(router.up(2).receive(2, sub("t")).sentTo(2)).isEmpty();
   }
 
   @Test
-  void whatNobodyHasHeardIsNotKeptForLong() {
+  void heldMessagesExpire() {
     router.publish(5, "t", DATA).heartbeats(11).up(1).receive(1, sub("t"));
     assertThat(router.sentTo(1)).isEmpty();
   }
 
   @Test
-  void theFirstPublishToATopicWaitsForWhoHasJustSubscribed() {
+  void theFirstPublishWaitsForASubscriptionInTransit() {
     router.links.hasConnections = true;
     router.publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
@@ -359,7 +364,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void whileFurtherPeersAreExpectedTheAnswerWaitsForThem() {
+  void theResultWaitsWhilePeersAreExpected() {
     router.command(new GossipsubCommand.ExpectPeers(true)).publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
     router.up(1).receive(1, sub("t"));
@@ -376,7 +381,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void aMessageWhosePeersWentBeforeTheyHadItIsSentAgain() {
+  void resendsAMessageWhosePeersDisconnected() {
     router.links.ackTimeoutMs = 60_000;
     router.join("t").withPeers("t", 1, 1).publish(5, "t", DATA);
     Bytes id = router.events(Delivered.class).getFirst().id();
@@ -384,7 +389,7 @@ class GossipsubMessageTest {
     router.down(1).command(new SendCompleted(peer(1), id, SendOutcome.DISCONNECTED));
     router.handle(new In.Fired<>(GossipsubTimer.FLUSH));
     assertThat(router.events(Published.class).getFirst().result().sent()).isEmpty();
-    assertThat(router.events(Delivered.class)).as("heard here before").isEmpty();
+    assertThat(router.events(Delivered.class)).as("already delivered locally").isEmpty();
     router.up(2).receive(2, sub("t"));
     assertThat(router.sentTo(2).stream().flatMap(rpc -> rpc.messages().stream())).hasSize(1);
   }
@@ -425,7 +430,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void refusesAPublishThatIsEvictedWhileItWaitsForASubscriber() {
+  void rejectsAPublishThatIsEvictedWhileItWaitsForASubscriber() {
     TestRouter small = TestRouter.with("limits.max-pending-bytes = 1MiB", "");
     Bytes large = Bytes.wrap(new byte[600_000]);
     small.command(new GossipsubCommand.ExpectPeers(true)).publish(5, "t", large);
@@ -439,7 +444,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void whatCannotBePublishedIsRefusedWithARemedy() {
+  void rejectsAnInvalidPublishWithARemedy() {
     router.command(new Configure("t", TopicConfig.unsigned().withMaxDataBytes(10)));
     router.join("t").withPeers("t", 1, 1);
     router.publish(1, "t", Bytes.wrap(new byte[11]));
@@ -456,7 +461,7 @@ class GossipsubMessageTest {
   }
 
   @Test
-  void anRpcOfAPeerThatIsNotConnectedIsNotRead() {
+  void ignoresAnRpcFromADisconnectedPeer() {
     router.join("t").receive(1, graft("t"));
     assertThat(router.dropped(DropReason.UNKNOWN_PEER)).isEqualTo(1);
     assertThat(router.gossipsub.meshOf("t")).isEmpty();

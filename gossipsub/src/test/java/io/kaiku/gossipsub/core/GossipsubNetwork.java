@@ -24,7 +24,7 @@ import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 
-/** Many routers in one simulated network, and what became of what they published. */
+/** A simulated network of routers that records the deliveries of their messages. */
 final class GossipsubNetwork {
   static final String TOPIC = "orders";
 
@@ -39,7 +39,7 @@ final class GossipsubNetwork {
   private final Map<PeerId, MessageAuthor> authors = new LinkedHashMap<>();
   private long published;
 
-  /** What honest peers refuse of one another when messages cross or are lost. */
+  /** The drops that occur between honest peers when messages cross or are lost. */
   private static final List<DropReason> EXPECTED =
       List.of(
           DropReason.DUPLICATE,
@@ -50,10 +50,10 @@ final class GossipsubNetwork {
   GossipsubNetwork(long seed, GossipsubConfig config) {
     this.config = config;
     this.net = SimNetwork.seeded(seed, this::spawn);
-    net.digest(rpc -> rpc.encoded().hashCode()).protocol("/meshsub/1.1.0").watch(this::saw);
+    net.digest(rpc -> rpc.encoded().hashCode()).protocol("/meshsub/1.1.0").watch(this::observe);
   }
 
-  /** So many peers of one topic, connected at random, a few heartbeats after they came up. */
+  /** Returns randomly connected subscribers of one topic, after their meshes have formed. */
   static GossipsubNetwork settled(long seed, GossipsubConfig config, int peers, int degree) {
     var world = new GossipsubNetwork(seed, config);
     world.net.latency(Latency.uniform(10, 120)).add(peers).wire(Topology.randomRegular(degree));
@@ -81,30 +81,30 @@ final class GossipsubNetwork {
     return routers.get(net.peer(peer).id());
   }
 
-  /** The share of all deliveries that were due to living peers and came. */
+  /** Returns the share of the expected deliveries to live peers that took place. */
   double deliveredShare() {
     return deliveredShareSince(0);
   }
 
-  /** The same of what was published at a time or later. */
+  /** Like {@link #deliveredShare}, for the messages published at or after a time. */
   double deliveredShareSince(long sinceMs) {
     long due = 0;
-    long came = 0;
+    long delivered = 0;
     for (var message : deliveries.entrySet()) {
       if (publishedMs.get(message.getKey()) >= sinceMs) {
         for (var peer : net.peers()) {
           if (peer.alive()) {
             due++;
-            came += message.getValue().get(peer.index()) ? 1 : 0;
+            delivered += message.getValue().get(peer.index()) ? 1 : 0;
           }
         }
       }
     }
     assertThat(due).isPositive();
-    return (double) came / due;
+    return (double) delivered / due;
   }
 
-  /** Mesh links are mutual, lead to neighbours, and are as many as the parameters say. */
+  /** Asserts that mesh links are symmetric, connected and within the configured degrees. */
   void assertMeshes() {
     for (var peer : net.peers()) {
       if (peer.alive()) {
@@ -125,26 +125,26 @@ final class GossipsubNetwork {
     return router;
   }
 
-  /** An author whose signatures are not verified; it costs nothing to be one of thousands. */
+  /** Returns an author with a dummy signature, which is cheap enough for thousands of peers. */
   static MessageAuthor author(PeerId self) {
     Bytes signature = Bytes.wrap(new byte[64]);
     return new MessageAuthor(
         self.bytes(), Bytes.wrap(new byte[36]), message -> signature, 1L << 60);
   }
 
-  private void saw(
+  private void observe(
       SimPeer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> peer,
       Object in,
       Iterable<Out<Rpc, GossipsubTimer, GossipsubEvent>> out,
       long nowMs) {
     for (var effect : out) {
       if (effect instanceof Out.Emit<Rpc, GossipsubTimer, GossipsubEvent>(var event)) {
-        saw(peer, event, nowMs);
+        observe(peer, event, nowMs);
       }
     }
   }
 
-  private void saw(
+  private void observe(
       SimPeer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> peer,
       GossipsubEvent event,
       long nowMs) {
@@ -167,13 +167,13 @@ final class GossipsubNetwork {
         deliveries.put(id, reached);
         publishedMs.put(id, nowMs);
       }
-      case GossipsubEvent.Dropped(var from, var why, var count, var topic) -> {
-        if (!EXPECTED.contains(why)) {
-          throw new AssertionError(peer + " refused " + count + " of " + from + ": " + why);
+      case GossipsubEvent.Dropped(var from, var reason, var count, var topic) -> {
+        if (!EXPECTED.contains(reason)) {
+          throw new AssertionError(peer + " dropped " + count + " of " + from + ": " + reason);
         }
-        duplicates += why == DropReason.DUPLICATE ? count : 0;
+        duplicates += reason == DropReason.DUPLICATE ? count : 0;
       }
-      case GossipsubEvent.PublishRejected refused -> throw new AssertionError(refused);
+      case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
       case GossipsubEvent.TopicChanged ignored -> {}
       case GossipsubEvent.Unclaimed ignored -> {}
       default -> throw new AssertionError(event);

@@ -31,7 +31,7 @@ import java.util.SplittableRandom;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 
-/** Whatever users and peers do, in whatever order: nothing throws, and everything stays bounded. */
+/** For any sequence of commands and RPCs, the router does not throw and its state stays bounded. */
 class GossipsubPropertyTest {
   private static final int PEERS = 20;
   private static final int TOPICS = 12;
@@ -60,8 +60,8 @@ class GossipsubPropertyTest {
         case 2 -> join();
         case 3 -> leave();
         case 4 -> router.publish(1, topic(), data());
-        case 5, 6 -> judge();
-        case 7 -> beat();
+        case 5, 6 -> completeValidation();
+        case 7 -> heartbeat();
         case 8 -> router.repairTick();
         default -> router.receive(random.nextInt(PEERS), rpc());
       }
@@ -94,13 +94,13 @@ class GossipsubPropertyTest {
       router.command(new Unsubscribe(List.of(topic)));
     }
 
-    private void judge() {
-      ValidationResult[] verdicts = ValidationResult.values();
+    private void completeValidation() {
+      ValidationResult[] results = ValidationResult.values();
       long ticket = Math.max(0, lastTicket - random.nextInt(10));
-      router.command(new CompleteValidation(ticket, verdicts[random.nextInt(verdicts.length)]));
+      router.command(new CompleteValidation(ticket, results[random.nextInt(results.length)]));
     }
 
-    private void beat() {
+    private void heartbeat() {
       router.nowMs += random.nextInt(20) == 0 ? random.nextLong(100_000) : random.nextLong(1_000);
       router.handle(new In.Fired<>(GossipsubTimer.HEARTBEAT));
     }
@@ -163,9 +163,9 @@ class GossipsubPropertyTest {
           : TestRouter.signedBy(random.nextInt(PEERS), topic(), data().utf8());
     }
 
-    private <T> List<T> some(int most, IntFunction<T> make) {
+    private <T> List<T> some(int max, IntFunction<T> make) {
       List<T> list = new ArrayList<>();
-      for (int i = random.nextInt(most); i >= 0; i--) {
+      for (int i = random.nextInt(max); i >= 0; i--) {
         list.add(make.apply(i));
       }
       return list;
@@ -196,7 +196,7 @@ class GossipsubPropertyTest {
       RouterFootprint footprint = RouterFootprint.of(router.gossipsub);
       assertThat(footprint.peers()).isEqualTo(up.size());
       assertThat(footprint.topics()).isLessThanOrEqualTo(TOPICS + 2);
-      assertThat(footprint.otherTopicsBytes()).isLessThanOrEqualTo(64L * up.size());
+      assertThat(footprint.remoteTopicsBytes()).isLessThanOrEqualTo(64L * up.size());
       assertThat(footprint.seen()).isLessThanOrEqualTo(100 * (TOPICS + 2));
       assertThat(footprint.pending()).isLessThanOrEqualTo(8);
       assertThat(footprint.pendingBytes()).isLessThanOrEqualTo(65_536);
@@ -205,8 +205,8 @@ class GossipsubPropertyTest {
       assertThat(footprint.backoffs()).isLessThanOrEqualTo(Backoffs.MAX_ENTRIES);
     }
 
-    /** Peers go, time passes: nothing that they caused is left. */
-    void silence() {
+    /** Disconnects all peers, lets time pass, and asserts that none of their state remains. */
+    void assertStateIsReleased() {
       for (int i = 0; i < PEERS; i++) {
         router.down(i);
       }
@@ -230,7 +230,7 @@ class GossipsubPropertyTest {
           for (int i = 0; i < 2_000; i++) {
             chaos.step();
           }
-          chaos.silence();
+          chaos.assertStateIsReleased();
         });
   }
 }

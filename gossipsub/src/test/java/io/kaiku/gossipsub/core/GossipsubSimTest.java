@@ -43,7 +43,7 @@ class GossipsubSimTest {
   }
 
   @Test
-  void gossipRepairsWhatIsLost() {
+  void gossipRecoversLostMessages() {
     SeedRunner.each(
         2,
         seed -> {
@@ -57,7 +57,7 @@ class GossipsubSimTest {
   }
 
   @Test
-  void aThinMeshThatLosesATenthIsRepairedToo() {
+  void gossipRecoversTenPercentLossInASparseMesh() {
     var config =
         SpecDefaults.with(new GossipsubConfig.MeshParams(2, 2, 3, 1, 0), MESH_ONLY.gossip());
     var world = GossipsubNetwork.settled(7, config, 300, DEGREE);
@@ -72,7 +72,7 @@ class GossipsubSimTest {
   }
 
   @Test
-  void theMeshHealsWhenATenthIsKilledAndTakesThemBack() {
+  void theMeshSurvivesKillingAndRestartingTenPercentOfPeers() {
     var world = GossipsubNetwork.settled(3, SpecDefaults.CONFIG, PEERS, DEGREE);
     for (int i = 0; i < PEERS / 10; i++) {
       world.net.kill(world.net.peer(i * 10));
@@ -100,7 +100,7 @@ class GossipsubSimTest {
   }
 
   @Test
-  void routersThatAreRestartedBehindTheirLinksAreBack() {
+  void restartedRoutersRejoinOverExistingConnections() {
     var world = GossipsubNetwork.settled(6, MESH_ONLY, 200, DEGREE);
     for (int i = 0; i < 20; i++) {
       world.net.relaunch(world.net.peer(i * 10));
@@ -120,7 +120,7 @@ class GossipsubSimTest {
   }
 
   @Test
-  void halvesThatWerePartedBecomeOneMeshAgain() {
+  void theMeshHealsAfterAPartition() {
     var world = GossipsubNetwork.settled(4, SpecDefaults.CONFIG, 200, DEGREE);
     world.net.partition(peer -> peer.index() < 100);
     world.net.runForMs(5_000);
@@ -146,9 +146,9 @@ class GossipsubSimTest {
           var world = new GossipsubNetwork(seed, MESH_ONLY);
           world.net.latency(Latency.uniform(10, 120)).add(30).wire(Topology.randomRegular(6));
           world.net.peers().forEach(world::subscribe);
-          boolean heard =
+          boolean subscribed =
               world.net.runUntil(() -> !world.router(0).peersOf(TOPIC).isEmpty(), 1_000);
-          assertThat(heard).isTrue();
+          assertThat(subscribed).isTrue();
           world.publish(0);
           world.net.runForMs(4_000);
           assertThat(world.deliveredShare()).isEqualTo(1.0);
@@ -156,7 +156,7 @@ class GossipsubSimTest {
   }
 
   @Test
-  void publishersThatHaveNotJoinedReachThoseWhoHave() {
+  void publishersReachSubscribersWithoutJoining() {
     for (GossipsubConfig config : new GossipsubConfig[] {MESH_ONLY, SpecDefaults.CONFIG}) {
       var world = new GossipsubNetwork(5, config);
       world.net.latency(Latency.uniform(10, 120)).add(50).wire(Topology.randomRegular(10));

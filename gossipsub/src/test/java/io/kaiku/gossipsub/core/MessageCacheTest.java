@@ -21,7 +21,7 @@ class MessageCacheTest {
   }
 
   @Test
-  void keepsMessagesForItsWindowsAndTellsOfTheNewest() {
+  void keepsMessagesForItsWindowsAndListsTheNewest() {
     var cache = new MessageCache(5, 1_000_000);
     for (int beat = 0; beat < 8; beat++) {
       cache.put(entry(id(beat), message(beat % 2 == 0 ? "even" : "odd", beat, 10)));
@@ -78,7 +78,7 @@ class MessageCacheTest {
   }
 
   @Test
-  void anEmptyCacheCostsNothing() {
+  void releasesAllMemoryWhenEmpty() {
     var cache = new MessageCache(5, 70_000);
     cache.put(entry(id(1), message("t", 1, 10)));
     assertThat(cache.size()).isEqualTo(1);

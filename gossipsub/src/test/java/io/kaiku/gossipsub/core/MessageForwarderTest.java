@@ -28,7 +28,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** To whom a message is pushed and announced. The mark of a numbered peer is its number. */
+/** Which peers get a message and which an IHAVE. The mark of a numbered peer is its number. */
 class MessageForwarderTest {
   private static final GossipMessage SMALL = signedBy(98, "t", "x".repeat(1_023));
   private static final GossipMessage LARGE = signedBy(99, "t", "x".repeat(1_024));
@@ -43,16 +43,16 @@ class MessageForwarderTest {
     return Rpc.ofMessage(message, Bytes.EMPTY, Priority.FORWARD, Served.EMPTY.plus(List.of(marks)));
   }
 
-  private static Rpc extended(Extension one) {
+  private static Rpc rpcWith(Extension one) {
     return Rpc.ofExtensions(Priority.CONTROL, List.of(one));
   }
 
-  private List<Integer> asked(PushMode push) {
-    return router.recipientsOf(extended(new Extension.Feed("t", push))::equals);
+  private List<Integer> feedRecipients(PushMode push) {
+    return router.recipientsOf(rpcWith(new Extension.Feed("t", push))::equals);
   }
 
   @Test
-  void aLargeMessageIsDeclinedBeforeItsVerdictToThoseWhoReadThat() {
+  void sendsIDontWantToVersion12PeersBeforeValidation() {
     for (int i = 1; i <= 3; i++) {
       router.up(i, Direction.INBOUND, "/meshsub/1." + i + ".0").receive(i, sub("t"));
     }
@@ -63,7 +63,7 @@ class MessageForwarderTest {
   }
 
   @Test
-  void whatIsDeclinedIsNotSentOrCancelled() {
+  void idontwantSuppressesOrCancelsAMessage() {
     router
         .withPeers("t", 1, 4)
         .receive(4, Rpc.idontwant(idOf(LARGE)))
@@ -83,12 +83,12 @@ class MessageForwarderTest {
   }
 
   @Test
-  void whoIsServedOrHasChokedUsIsOnlyToldAndForeignPeersGetAllAsEver() {
+  void servedAndChokingKaikuPeersGetOnlyIHave() {
     router
         .withKaikuPeers("t", "", 1, 4)
         .up(5)
         .receive(5, graft("t"))
-        .receive(3, extended(new Extension.Feed("t", PushMode.NONE)));
+        .receive(3, rpcWith(new Extension.Feed("t", PushMode.NONE)));
 
     assertThat(
             router
@@ -100,12 +100,12 @@ class MessageForwarderTest {
   }
 
   @Test
-  void twoPushLargeMessagesAndWhoRepairsTakesAPlace() {
+  void twoPeersPushLargeMessagesAndARepairingPeerReplacesOne() {
     router
         .withKaikuPeers("t", "", 1, 4)
         .receiveAndValidate(1, rpcOf(LARGE), ValidationResult.ACCEPT);
-    assertThat(asked(PushMode.NONE)).hasSize(2);
-    int choked = asked(PushMode.NONE).getFirst();
+    assertThat(feedRecipients(PushMode.NONE)).hasSize(2);
+    int choked = feedRecipients(PushMode.NONE).getFirst();
 
     assertThat(
             router
@@ -116,15 +116,15 @@ class MessageForwarderTest {
     assertThat(router.repairTick().repairTick().controlRecipients(Rpc.Control::iwant))
         .containsExactly(choked);
     router.receiveAndValidate(choked, rpcOf(SMALL), ValidationResult.ACCEPT);
-    assertThat(asked(PushMode.USUAL)).containsExactly(choked);
-    assertThat(asked(PushMode.NONE)).hasSize(1);
+    assertThat(feedRecipients(PushMode.USUAL)).containsExactly(choked);
+    assertThat(feedRecipients(PushMode.NONE)).hasSize(1);
 
     router.down(choked);
-    assertThat(asked(PushMode.USUAL)).hasSize(1);
+    assertThat(feedRecipients(PushMode.USUAL)).hasSize(1);
   }
 
   @Test
-  void thoseWhoAreAskedFirstCannotKeepOthersFromBeingAsked() {
+  void unansweredIWantsAreSentToMorePeers() {
     router.withPeers("t", 1, 20).setAppScore(20, 1);
     IntStream.rangeClosed(1, 20).forEach(peer -> router.receive(peer, ihave("t", ids(1))));
 
@@ -160,7 +160,7 @@ class MessageForwarderTest {
   }
 
   @Test
-  void aDataCentreWhoseBridgeIsSlowIsLeftToOthersToo() {
+  void aDataCentreWithASlowBridgeIsNotListedAsServed() {
     router =
         TestRouter.with("", "eu").withKaikuPeers("t", "us", 1, 1).withKaikuPeers("t", "ap", 2, 2);
     router.links.slow.add(peer(1));
@@ -173,59 +173,59 @@ class MessageForwarderTest {
   }
 
   @Test
-  void whoFirstReachesADataCentreIsLeftToServeItUntilItFallsSilent() {
+  void theFirstPeerToReachADataCentreIsItsDelegateUntilItTimesOut() {
     router.withKaikuPeers("t", "eu", 1, 3);
-    assertThat(leftToServe("us")).containsExactly(1, 2, 3);
+    assertThat(peersAskedToServe("us")).containsExactly(1, 2, 3);
     Bytes id = router.events(GossipsubEvent.Published.class).getFirst().result().id();
-    Rpc reached = extended(new Extension.Reached(id, "us"));
+    Rpc reached = rpcWith(new Extension.Reached(id, "us"));
 
     router.receive(2, reached).receive(3, reached).heartbeats(10);
-    assertThat(leftToServe("us")).containsExactly(2);
+    assertThat(peersAskedToServe("us")).containsExactly(2);
 
     router.heartbeats(2);
-    assertThat(leftToServe("us")).containsExactly(1, 2, 3);
+    assertThat(peersAskedToServe("us")).containsExactly(1, 2, 3);
   }
 
-  private List<Integer> leftToServe(String dataCentre) {
+  private List<Integer> peersAskedToServe(String dataCentre) {
     return router
         .publish(router.nowMs, "t", Bytes.EMPTY)
         .recipientsOf(rpc -> !rpc.served().contains(Served.markOf(dataCentre)));
   }
 
   @Test
-  void whereCopiesAreScoredAllAreAskedForAndSent() {
+  void requestsAndSendsEveryCopyWhenP3IsEnabled() {
     router =
         TestRouter.with("topic.score.mesh-deliveries.threshold = 1", "")
             .withKaikuPeers("t", "", 1, 4);
-    assertThat(asked(PushMode.COPIES)).containsExactly(4);
+    assertThat(feedRecipients(PushMode.COPIES)).containsExactly(4);
 
-    router.receive(3, extended(new Extension.Feed("t", PushMode.COPIES)));
+    router.receive(3, rpcWith(new Extension.Feed("t", PushMode.COPIES)));
     assertThat(
             router
                 .receiveAndValidate(1, served(LARGE, 1, 2, 3, 4), ValidationResult.ACCEPT)
                 .messageRecipients())
         .containsExactly(3);
-    assertThat(asked(PushMode.NONE)).isEmpty();
+    assertThat(feedRecipients(PushMode.NONE)).isEmpty();
   }
 
   @Test
-  void aPeerThatItsDataCentreDoesNotServeAsksForAll() {
+  void aPeerWithoutLocalNeighboursRequestsAllMessages() {
     router =
         TestRouter.with("", "eu")
             .withKaikuPeers("t", "us", 1, 3)
             .receiveAndValidate(1, rpcOf(SMALL), ValidationResult.ACCEPT);
-    assertThat(asked(PushMode.ALL)).containsExactlyInAnyOrder(1, 2);
+    assertThat(feedRecipients(PushMode.ALL)).containsExactlyInAnyOrder(1, 2);
 
     assertThat(
             router
-                .receive(3, extended(new Extension.Feed("t", PushMode.ALL)))
+                .receive(3, rpcWith(new Extension.Feed("t", PushMode.ALL)))
                 .publish(1, "t", Bytes.EMPTY)
                 .messageRecipients())
         .containsExactly(1, 3);
   }
 
   @Test
-  void whereAMessageEntersItGoesToAllWithinAndOnToThoseNotServed() {
+  void aBridgeForwardsToItsDataCentreAndToUnservedOnes() {
     router =
         TestRouter.with("", "us")
             .withKaikuPeers("t", "eu", 1, 2)
@@ -236,7 +236,7 @@ class MessageForwarderTest {
         1, served(SMALL, 1, Served.markOf("eu"), Served.markOf("us")), ValidationResult.ACCEPT);
     assertThat(router.messageRecipients()).containsExactlyInAnyOrder(3, 5, 6, 7, 8, 9, 10);
 
-    Rpc reached = extended(new Extension.Reached(idOf(SMALL).getFirst(), "ap"));
+    Rpc reached = rpcWith(new Extension.Reached(idOf(SMALL).getFirst(), "ap"));
     assertThat(router.receive(3, reached).sentTo(1)).containsExactly(reached);
     assertThat(router.receive(4, reached).recipients()).isEmpty();
   }
@@ -272,7 +272,7 @@ class MessageForwarderTest {
   }
 
   @Test
-  void extensionsComeBackFromTheirBytesAndUnknownOnesArePassedOver() throws Exception {
+  void extensionsRoundTripAndUnknownOnesAreSkipped() throws Exception {
     Bytes some = Bytes.utf8("some");
     var codec = new RpcCodec(1_024);
     for (Extension one :
@@ -286,12 +286,12 @@ class MessageForwarderTest {
             new Served(some))) {
       assertThat(
               codec
-                  .decode(extended(one).encoded().concat(Bytes.fromHex("faffff0f0100")))
+                  .decode(rpcWith(one).encoded().concat(Bytes.fromHex("faffff0f0100")))
                   .extensions())
           .containsExactly(one);
     }
     assertThatThrownBy(
-            () -> codec.decode(extended(new Extension.Reached(some, "\u001b[2J")).encoded()))
+            () -> codec.decode(rpcWith(new Extension.Reached(some, "\u001b[2J")).encoded()))
         .isInstanceOf(MalformedException.class);
   }
 }

@@ -27,21 +27,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Each term of the score, and what follows from it. */
+/** Each term of the score, and its consequences. */
 class PeerScorerTest {
-  private static final String EXPECTING =
+  private static final String P3_ENABLED =
       "topic.score.mesh-deliveries { threshold = 5, decay = 1, activation = 3s }";
 
   private TestRouter router = TestRouter.with("", "");
   private int authors = 1_000;
 
-  private Rpc news(String topic) {
+  private Rpc newMessage(String topic) {
     return rpcOf(signedBy(++authors, topic, "news"));
   }
 
-  private void sends(int peer, String topic, int count, ValidationResult verdict) {
+  private void sends(int peer, String topic, int count, ValidationResult result) {
     for (int i = 0; i < count; i++) {
-      router.receiveAndValidate(peer, news(topic), verdict);
+      router.receiveAndValidate(peer, newMessage(topic), result);
     }
   }
 
@@ -56,12 +56,14 @@ class PeerScorerTest {
     assertThat(router.heartbeats(1_000).scoreOf(1).total()).isEqualTo(0.5);
   }
 
-  /** GS14: one is first, one in time, one late, and one sends the same again and again. */
+  /**
+   * Peer 1 delivers first, peer 2 within the window, peer 3 late, and peer 4 repeats one message.
+   */
   @Test
-  void whoBringsTooLittleIsPrunedAndThatSticks() {
-    router = TestRouter.with(EXPECTING, "").withPeers("t", 1, 4);
+  void aMeshDeliveryDeficitPrunesAPeerAndPersists() {
+    router = TestRouter.with(P3_ENABLED, "").withPeers("t", 1, 4);
     for (int i = 0; i < 5; i++) {
-      Rpc rpc = news("t");
+      Rpc rpc = newMessage("t");
       router.receiveAndValidate(1, rpc, ValidationResult.ACCEPT).receive(2, rpc);
       for (int again = 0; i == 0 && again < 5; again++) {
         router.receive(4, rpc);
@@ -77,15 +79,15 @@ class PeerScorerTest {
   }
 
   @Test
-  void announcementsDoNotStandInForCopiesThatWereWanted() {
-    router = TestRouter.with(EXPECTING, "").withKaikuPeers("t", "", 1, 1);
+  void ihaveDoesNotCountAsAMeshDelivery() {
+    router = TestRouter.with(P3_ENABLED, "").withKaikuPeers("t", "", 1, 1);
 
     assertThat(router.receive(1, ihave("t", ids(50))).heartbeats(4).gossipsub.meshOf("t"))
         .isEmpty();
   }
 
   @Test
-  void ignoredMessagesAreFreeSomeRejectedOnesAreAndNoForgeryIs() {
+  void penalisesForgeriesAndRepeatedRejectionsButNotIgnores() {
     router.withPeers("t", 1, 3);
     sends(1, "t", 100, ValidationResult.IGNORE);
     sends(2, "t", 13, ValidationResult.REJECT);
@@ -93,13 +95,13 @@ class PeerScorerTest {
 
     assertThat(router.scoreOf(1).total()).isZero();
     assertThat(router.scoreOf(2).total()).isEqualTo(-9);
-    assertThat(router.receive(3, news("t")).dropped(DropReason.GRAYLISTED)).isOne();
+    assertThat(router.receive(3, newMessage("t")).dropped(DropReason.GRAYLISTED)).isOne();
     assertThat(router.publish(1, "t", Bytes.EMPTY).messageRecipients()).containsExactly(1, 2);
     assertThat(router.heartbeats(300).gossipsub.meshOf("t")).as("forgiven").hasSize(3);
   }
 
   @Test
-  void meritsInManyTopicsDoNotPayForFaultsInOne() {
+  void rewardsInManyTopicsDoNotOffsetPenaltiesInOne() {
     router.withPeers("t", 1, 1);
     for (int i = 0; i < 30; i++) {
       router.join("farm " + i);
@@ -111,7 +113,7 @@ class PeerScorerTest {
   }
 
   @Test
-  void faultsOutliveAConnectionForAWhile() {
+  void retainsPenaltiesAfterADisconnect() {
     router.up(1);
     sends(1, "t", 1, ValidationResult.FORGED);
 
@@ -119,7 +121,6 @@ class PeerScorerTest {
     assertThat(router.down(1).heartbeats(601).up(1).scoreOf(1).total()).isZero();
   }
 
-  /** GS17. */
   @ParameterizedTest
   @CsvSource({
     "/ip4/45.1.1.1/tcp/#, -8000",
@@ -147,7 +148,6 @@ class PeerScorerTest {
     assertThat(router.scoreOf(1).total()).isZero();
   }
 
-  /** GS6. */
   @ParameterizedTest
   @CsvSource({"9, -40", "10, -10"})
   void aGraftSoonAfterAPruneCountsTwice(int seconds, double score) {
@@ -164,7 +164,7 @@ class PeerScorerTest {
   }
 
   @Test
-  void aRestartedPeerIsNotBlamedForEachOfItsTopics() {
+  void aRestartedPeerIsNotPenalisedForEachOfItsTopics() {
     router.up(1);
     for (int i = 0; i < 100; i++) {
       router.join("t" + i).receive(1, prune("t" + i, 60)).receive(1, graft("t" + i));
@@ -173,9 +173,8 @@ class PeerScorerTest {
     assertThat(router.scoreOf(1).total()).isZero();
   }
 
-  /** GS3. */
   @Test
-  void whoKeepsAnnouncingWhatItDoesNotSendIsNotListenedTo() {
+  void ignoresGossipFromAPeerThatBreaksPromises() {
     router.withPeers("t", 1, 1);
     ids(20).forEach(id -> router.receive(1, ihave("t", List.of(id))).heartbeats());
 
@@ -184,16 +183,15 @@ class PeerScorerTest {
   }
 
   @Test
-  void aPoorMeshGraftsTwoBetterPeersEachMinute() {
+  void opportunisticGraftingAddsTwoPeersEachMinute() {
     router.withPeers("t", 1, 20).setAppScore(18, 5).setAppScore(19, 5).heartbeats(59);
     assertThat(router.gossipsub.meshOf("t")).hasSize(4);
 
     assertThat(router.heartbeats().gossipsub.meshOf("t")).hasSize(6).contains(peer(18), peer(19));
   }
 
-  /** GS18. */
   @Test
-  void aSlowPeerLosesItsMeritsAndOthersAreGraftedBesideIt() {
+  void aSlowPeerLosesItsRewardsAndDoesNotCountTowardsD() {
     router.withPeers("t", 1, 20);
     sends(1, "t", 5, ValidationResult.ACCEPT);
     router.links.slow.add(peer(1));
@@ -202,27 +200,26 @@ class PeerScorerTest {
     assertThat(router.gossipsub.meshOf("t")).hasSize(7);
   }
 
-  /** GS8. */
   @Test
-  void onlyPeersInGoodStandingNameOthersOrAreNamed() {
+  void peerExchangeExcludesPeersWithNegativeScores() {
     router.links.record = Bytes.utf8("record");
     IntStream.rangeClosed(1, 12).forEach(peer -> router.up(peer).receive(peer, graft("t")));
-    Rpc naming = router.setAppScore(1, -1).up(13).receive(13, graft("t")).sentTo(13).getFirst();
-    assertThat(naming.control().prune().getFirst().peers())
+    Rpc prune = router.setAppScore(1, -1).up(13).receive(13, graft("t")).sentTo(13).getFirst();
+    assertThat(prune.control().prune().getFirst().peers())
         .extracting(Rpc.PeerInfo::peerId)
         .hasSize(11)
         .doesNotContain(peer(1).bytes());
-    assertThat(router.receive(2, naming).events(GossipsubEvent.PeersExchanged.class))
-        .as("we lack nobody")
+    assertThat(router.receive(2, prune).events(GossipsubEvent.PeersExchanged.class))
+        .as("the mesh is not below D_low")
         .isEmpty();
 
     router = TestRouter.with("", "").withPeers("t", 1, 2).setAppScore(1, -1);
-    assertThat(router.receive(1, naming).events(GossipsubEvent.PeersExchanged.class)).isEmpty();
-    assertThat(router.receive(2, naming).events(GossipsubEvent.PeersExchanged.class)).hasSize(1);
+    assertThat(router.receive(1, prune).events(GossipsubEvent.PeersExchanged.class)).isEmpty();
+    assertThat(router.receive(2, prune).events(GossipsubEvent.PeersExchanged.class)).hasSize(1);
   }
 
   @Test
-  void namedPeersAreDialedFourOfANetworkAMinute() {
+  void dialsFourExchangedPeersPerNetworkAndMinute() {
     var budget = new PeerExchangeBudget(0);
     IntFunction<List<Multiaddr>> host =
         number -> List.of(Multiaddr.of("/ip4/45.1.1." + number + "/tcp/1"));
@@ -231,29 +228,30 @@ class PeerScorerTest {
     assertThat(budget.tryDial(host.apply(9), 60_000)).isTrue();
   }
 
-  /** GS12. */
   @Test
-  void whileTheQueueOverflowsPlacesGoToThoseWhoseMessagesWereGood() {
+  void theGaterPrefersPeersWithValidMessagesDuringOverload() {
     router =
         TestRouter.with("topic { max-pending = 10, score.weight = 0 }", "").withPeers("t", 1, 2);
     sends(1, "t", 20, ValidationResult.REJECT);
     sends(2, "t", 20, ValidationResult.ACCEPT);
     int[] throttled = new int[3];
     for (int i = 0; i < 1_000; i++) {
-      throttled[1 + i % 2] += router.receive(1 + i % 2, news("t")).dropped(DropReason.THROTTLED);
+      throttled[1 + i % 2] +=
+          router.receive(1 + i % 2, newMessage("t")).dropped(DropReason.THROTTLED);
     }
 
     assertThat(throttled[1]).isGreaterThan(450);
     assertThat(throttled[2]).isZero();
     assertThat(RouterFootprint.of(router.gossipsub).pending()).isEqualTo(10);
-    assertThat(router.heartbeats(60).receive(1, news("t")).events(GossipsubEvent.Validate.class))
+    assertThat(
+            router.heartbeats(60).receive(1, newMessage("t")).events(GossipsubEvent.Validate.class))
         .hasSize(1);
   }
 
-  /** GS11: the last two are of a clock that has gone back, and of js-libp2p. */
+  /** The last two cases model a clock that has gone back, and js-libp2p's random numbers. */
   @ParameterizedTest
   @CsvSource({"0, 1", "-1, 1", "1, 0", "-60000000000, 0", "-777777777777777777, 0"})
-  void numbersOfLongAgoAreRefusedAlsoAfterARestart(long offset, int refused) {
+  void dropsOldSequenceNumbersEvenAfterARestart(long offset, int dropped) {
     long seqno = (1L << 60) + 50;
     router.up(1).receiveAndValidate(1, numbered(seqno), ValidationResult.ACCEPT).heartbeats(50);
     assertThat(router.receive(1, numbered(seqno - 2)).dropped(DropReason.REPLAYED))
@@ -272,9 +270,9 @@ class PeerScorerTest {
                 .heartbeats(100)
                 .receive(1, numbered(seqno + offset))
                 .dropped(DropReason.REPLAYED))
-        .isEqualTo(refused);
+        .isEqualTo(dropped);
     assertThat(restarted.receive(1, numbered(seqno + offset)).dropped(DropReason.REPLAYED))
-        .isEqualTo(refused);
+        .isEqualTo(dropped);
   }
 
   private static Rpc numbered(long seqno) {

@@ -24,7 +24,7 @@ class RemoteTopicsTest {
       peers.add(SimPeer.numbered(2), LINK, false, new PeerScorer.PeerStats());
 
   @Test
-  void thePeersOfATopicAreFoundWhenItIsTaken() {
+  void findsTheSubscribersOfATopic() {
     var topics = new RemoteTopics(100, 1 << 20, 7);
     topics.add(one, "a");
     topics.add(two, "a");
@@ -43,36 +43,35 @@ class RemoteTopicsTest {
     assertThat(topics.bytes()).isZero();
   }
 
-  /** GS2: a hundred thousand topics. */
   @Test
-  void aPeerHasSoManyTopicsAndLeavesNothingBehind() {
+  void limitsTopicsPerPeerAndReleasesThem() {
     var topics = new RemoteTopics(10_000, 1 << 20, 7);
-    int taken = 0;
+    int accepted = 0;
     for (int i = 0; i < 100_000; i++) {
-      taken += topics.add(one, "topic " + i) ? 1 : 0;
+      accepted += topics.add(one, "topic " + i) ? 1 : 0;
     }
-    assertThat(taken).isEqualTo(10_000);
+    assertThat(accepted).isEqualTo(10_000);
     assertThat(topics.bytes()).isLessThanOrEqualTo(21 * 10_000);
     topics.removePeer(one);
     assertThat(topics.bytes()).isZero();
   }
 
   @Test
-  void whoTakesAllThereIsLeavesOthersTheirHundred() {
+  void everyPeerKeepsAHundredTopicsAtTheTotalLimit() {
     var topics = new RemoteTopics(10_000, 4_096, 7);
     for (int i = 0; i < 10_000; i++) {
       topics.add(one, "topic " + i);
     }
-    int taken = 0;
+    int accepted = 0;
     for (int i = 0; i < 200; i++) {
-      taken += topics.add(two, "other " + i) ? 1 : 0;
+      accepted += topics.add(two, "other " + i) ? 1 : 0;
     }
-    assertThat(taken).isEqualTo(100);
+    assertThat(accepted).isEqualTo(100);
     assertThat(topics.bytes()).isLessThanOrEqualTo(2 * 4_096 + 21 * 100);
   }
 
   @Test
-  void itIsASet() {
+  void behavesLikeASet() {
     SeedRunner.each(
         50,
         seed -> {
@@ -91,9 +90,9 @@ class RemoteTopicsTest {
               topics.remove(one, topic);
               model.remove(topic);
             }
-            String asked = "topic " + random.nextInt(600);
-            assertThat(topics.subscribers(asked, peers.all()).get(one.index))
-                .isEqualTo(model.contains(asked));
+            String queried = "topic " + random.nextInt(600);
+            assertThat(topics.subscribers(queried, peers.all()).get(one.index))
+                .isEqualTo(model.contains(queried));
           }
           topics.removePeer(one);
           assertThat(topics.bytes()).isZero();

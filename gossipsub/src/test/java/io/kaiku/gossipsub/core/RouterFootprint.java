@@ -1,21 +1,21 @@
 package io.kaiku.gossipsub.core;
 
 /**
- * How much a router holds.
+ * The sizes of a router's data structures.
  *
  * @param peers connected peers
- * @param topics topics that we use
- * @param otherTopicsBytes what is remembered of topics that only they use
- * @param seen ids that are recognised
- * @param pending messages that wait for a verdict
- * @param cached messages that are kept to be asked for
- * @param promises messages that were asked for
- * @param backoffs peers that are not grafted, once for each topic
+ * @param topics topics in local use
+ * @param remoteTopicsBytes the memory for topics that only remote peers use
+ * @param seen ids in the seen caches
+ * @param pending messages that await validation
+ * @param cached messages in the message cache
+ * @param promises tracked IWANTs and deferred IHAVE ids
+ * @param backoffs back-offs, one per peer and topic
  */
 record RouterFootprint(
     int peers,
     int topics,
-    long otherTopicsBytes,
+    long remoteTopicsBytes,
     int seen,
     int pending,
     long pendingBytes,

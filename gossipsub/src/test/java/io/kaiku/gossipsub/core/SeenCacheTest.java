@@ -19,7 +19,7 @@ class SeenCacheTest {
   }
 
   @Test
-  void remembersForTheTimeToLiveAndHardlyLonger() {
+  void retainsIdsForTheTtlAndLittleLonger() {
     SeedRunner.each(20, SeenCacheTest::agreesWithAMap);
   }
 
@@ -45,7 +45,7 @@ class SeenCacheTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 5, 100, 1_234})
-  void aFloodTakesTheOldestOnly(int max) {
+  void aFloodEvictsOnlyTheOldestIds(int max) {
     var seen = new SeenCache(TTL_MS, max, 7);
     for (int i = 0; i < 10_000; i++) {
       assertThat(seen.add(id(i), i / 100)).isTrue();
@@ -58,7 +58,7 @@ class SeenCacheTest {
   }
 
   @Test
-  void whatIsForgottenTakesNoRoom() {
+  void releasesExpiredIds() {
     var seen = new SeenCache(TTL_MS, 1_000, 7);
     for (int i = 0; i < 1_000; i++) {
       seen.add(id(i), 0);

@@ -8,7 +8,7 @@ import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import java.util.List;
 
-/** The parameters that the specs propose, with our limits. */
+/** The parameters that the specs recommend, with Kaiku's default limits. */
 public final class SpecDefaults {
   static final MeshParams MESH = new MeshParams(6, 4, 12, 4, 2);
   static final GossipParams GOSSIP = new GossipParams(true, 6, 0.25, 5, 3, 1_024, 2, true);
@@ -20,7 +20,7 @@ public final class SpecDefaults {
   static final GossipsubConfig REFERENCE = GossipsubSettings.load().router();
   public static final GossipsubConfig CONFIG = with(MESH, GOSSIP);
 
-  /** Our own messages take the mesh like those of others. */
+  /** A configuration without flood publishing. */
   static final GossipsubConfig MESH_ONLY =
       with(MESH, new GossipParams(false, 6, 0.25, 5, 3, 1_024, 2, true));
 

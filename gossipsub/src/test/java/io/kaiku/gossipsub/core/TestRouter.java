@@ -31,7 +31,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** One router whose neighbours are played by the test, and the effects of what it was last told. */
+/** A router whose neighbours are played by the test. It records the effects of the last input. */
 final class TestRouter {
   static final PeerId SELF = SimPeer.numbered(0);
 
@@ -43,7 +43,10 @@ final class TestRouter {
   private final MessageAuthor author = GossipsubNetwork.author(SELF);
   private final GossipsubConfig config;
 
-  /** With these keys of {@code kaiku.gossipsub}; it has joined the topic {@code t}. */
+  /**
+   * Returns a router with these overrides of {@code kaiku.gossipsub} that has joined topic {@code
+   * t}.
+   */
   static TestRouter with(String settings, String dataCentre) {
     Config all =
         ConfigFactory.parseString(settings)
@@ -69,7 +72,6 @@ final class TestRouter {
     return successor.join("t");
   }
 
-  /** The peer with this number. */
   static PeerId peer(int number) {
     return SimPeer.numbered(number);
   }
@@ -91,39 +93,39 @@ final class TestRouter {
     return gossipsub.context.scorer.scoreOf(gossipsub.context.peers.get(peer(peer)));
   }
 
-  /** A peer sends an RPC, and its message, if one waits, gets this verdict. */
-  TestRouter receiveAndValidate(int from, Rpc rpc, GossipsubCommand.ValidationResult verdict) {
+  /** Receives an RPC, and completes the validation of its messages with the given result. */
+  TestRouter receiveAndValidate(int from, Rpc rpc, GossipsubCommand.ValidationResult result) {
     receive(from, rpc)
         .events(GossipsubEvent.Validate.class)
         .forEach(
-            asked -> command(new GossipsubCommand.CompleteValidation(asked.ticket(), verdict)));
+            request -> command(new GossipsubCommand.CompleteValidation(request.ticket(), result)));
     return this;
   }
 
-  /** Kaiku peers of a data centre come up and subscribe to the topic. */
+  /** Connects Kaiku peers of a data centre that subscribe to the topic. */
   TestRouter withKaikuPeers(String topic, String dataCentre, int first, int last) {
-    String ours = Gossipsub.PROTOCOLS.getFirst();
+    String protocol = Gossipsub.PROTOCOLS.getFirst();
     IntStream.rangeClosed(first, last)
         .forEach(
             peer ->
-                up(peer, Direction.INBOUND, ours)
-                    .receive(peer, Gossipsub.hello(ours, dataCentre).orElseThrow())
+                up(peer, Direction.INBOUND, protocol)
+                    .receive(peer, Gossipsub.hello(protocol, dataCentre).orElseThrow())
                     .receive(peer, sub(topic)));
     return this;
   }
 
-  /** A fifth of a heartbeat passes. */
+  /** Advances the clock by a fifth of a heartbeat and fires the repair timer. */
   TestRouter repairTick() {
     nowMs += config.timing().heartbeatMs() / 5;
     return handle(new In.Fired<>(GossipsubTimer.REPAIR));
   }
 
-  /** The numbers of those who were sent such an RPC. */
-  List<Integer> recipientsOf(Predicate<Rpc> which) {
+  /** Returns the numbers of the peers that were sent a matching RPC. */
+  List<Integer> recipientsOf(Predicate<Rpc> filter) {
     return recipients().stream()
         .map(peer -> peer.bytes().beInt(34))
         .distinct()
-        .filter(peer -> sentTo(peer).stream().anyMatch(which))
+        .filter(peer -> sentTo(peer).stream().anyMatch(filter))
         .toList();
   }
 
@@ -160,13 +162,13 @@ final class TestRouter {
     return handle(new In.Received<>(peer(from), rpc));
   }
 
-  /** Peers with these numbers come up and subscribe to the topic. */
+  /** Connects the peers with these numbers, which subscribe to the topic. */
   TestRouter withPeers(String topic, int first, int last) {
     IntStream.rangeClosed(first, last).forEach(peer -> up(peer).receive(peer, sub(topic)));
     return this;
   }
 
-  /** One heartbeat passes. */
+  /** Advances the clock by one heartbeat and fires its timer. */
   TestRouter heartbeats() {
     nowMs += config.timing().heartbeatMs();
     return handle(new In.Fired<>(GossipsubTimer.HEARTBEAT));
@@ -197,7 +199,7 @@ final class TestRouter {
     return sent;
   }
 
-  /** Everybody to whom something was sent, once for each time. */
+  /** Returns the recipient of each RPC that was sent. */
   List<PeerId> recipients() {
     List<PeerId> peers = new ArrayList<>();
     for (var effect : effects) {
@@ -219,9 +221,9 @@ final class TestRouter {
     return events;
   }
 
-  int dropped(DropReason why) {
+  int dropped(DropReason reason) {
     return events(GossipsubEvent.Dropped.class).stream()
-        .filter(refused -> refused.reason() == why)
+        .filter(dropped -> dropped.reason() == reason)
         .mapToInt(GossipsubEvent.Dropped::count)
         .sum();
   }
@@ -257,7 +259,7 @@ final class TestRouter {
     return Rpc.ofMessages(List.of(messages));
   }
 
-  /** A signed message of the peer with this number; its signature is one only in form. */
+  /** Returns a message by the peer with this number, with a dummy signature. */
   static GossipMessage signedBy(int peer, String topic, String data) {
     return GossipsubNetwork.author(peer(peer))
         .create(topic, Bytes.utf8(data), SignaturePolicy.STRICT_SIGN, false);
@@ -267,7 +269,7 @@ final class TestRouter {
     return IntStream.range(0, count).mapToObj(i -> Bytes.utf8("id number " + i)).toList();
   }
 
-  /** What is said in the control parts of several RPCs. */
+  /** Merges the control messages of several RPCs. */
   static Control control(List<Rpc> rpcs) {
     return new Control(
         rpcs.stream().flatMap(rpc -> rpc.control().ihave().stream()).toList(),

@@ -34,7 +34,7 @@ class TopicAccessTest {
   private final TestRouter router = new TestRouter(SpecDefaults.CONFIG);
 
   @Test
-  void onlyMembersOfATopicAreToldThatWeSubscribe() {
+  void announcesARestrictedTopicOnlyToItsMembers() {
     router.command(new Configure("t", CLOSED)).up(1).up(3).up(4);
 
     router.join("t");
@@ -69,14 +69,14 @@ class TopicAccessTest {
   }
 
   @Test
-  void openTopicsAreToldToEverybody() {
+  void announcesPublicTopicsToAllPeers() {
     router.command(new Configure("t", CLOSED)).join("t").join("open").up(4);
 
     assertThat(subscriptionsTo(4)).containsExactly(new SubOpts("open", true));
   }
 
   @Test
-  void strangersAreNeitherSentMessagesNorGrafted() {
+  void nonMembersAreNeitherSentMessagesNorGrafted() {
     router.command(new Configure("t", CLOSED)).withPeers("t", 1, 4).join("t");
     assertThat(router.gossipsub.meshOf("t")).containsExactlyInAnyOrder(peer(1), peer(2));
     assertThat(router.gossipsub.peersOf("t")).containsExactly(peer(1), peer(2));
@@ -99,7 +99,7 @@ class TopicAccessTest {
   }
 
   @Test
-  void whatOthersHaveWrittenIsNotTaken() {
+  void dropsMessagesFromUnlistedPublishers() {
     router.command(new Configure("t", CLOSED)).withPeers("t", 1, 3).join("t");
 
     router.receive(1, rpcOf(signedBy(1, "t", "forbidden")));
@@ -110,7 +110,7 @@ class TopicAccessTest {
   }
 
   @Test
-  void whoMayNotPublishIsToldSo() {
+  void rejectsAPublishByAnUnlistedLocalPeer() {
     TopicAccess others = TopicAccess.OPEN.withPublishers(Set.of(peer(1)));
     router.command(new Configure("t", TopicConfig.signed().withAccess(others)));
 
@@ -120,7 +120,7 @@ class TopicAccessTest {
   }
 
   @Test
-  void rulesThatComeLateEndWhatWasAllowedBefore() {
+  void aNewAllowListEvictsUnlistedPeers() {
     router.withPeers("t", 1, 4).join("t");
     assertThat(router.gossipsub.meshOf("t")).contains(peer(4));
 
@@ -133,9 +133,9 @@ class TopicAccessTest {
   }
 
   @Test
-  void listsThatCannotWorkAreRefused() {
-    Set<PeerId> nobody = Set.of();
-    assertThatIllegalArgumentException().isThrownBy(() -> TopicAccess.OPEN.withSubscribers(nobody));
+  void rejectsInvalidAllowLists() {
+    Set<PeerId> empty = Set.of();
+    assertThatIllegalArgumentException().isThrownBy(() -> TopicAccess.OPEN.withSubscribers(empty));
     assertThatIllegalArgumentException()
         .isThrownBy(() -> TopicConfig.unsigned().withAccess(ACCESS));
   }

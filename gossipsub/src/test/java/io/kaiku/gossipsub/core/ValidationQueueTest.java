@@ -22,130 +22,129 @@ class ValidationQueueTest {
     return GossipMessage.unsigned("t", Bytes.utf8(data));
   }
 
-  private static Pending waiting(@Nullable Pending pending) {
+  private static Pending queued(@Nullable Pending pending) {
     assertThat(pending).isNotNull();
     return pending;
   }
 
   @Test
-  void remembersWhoSentTheSameMeanwhile() {
-    var validation = new ValidationQueue(10, 10_000);
-    Pending pending = waiting(add(validation, ONE, ID, message("a"), 0));
-    assertThat(validation.addSourceIfPending(TWO, ID, message("b"))).isFalse();
-    assertThat(validation.addSourceIfPending(TWO, ID, message("a"))).isTrue();
-    assertThat(validation.contains(ID)).isTrue();
+  void recordsAllSourcesOfAPendingMessage() {
+    var queue = new ValidationQueue(10, 10_000);
+    Pending pending = queued(add(queue, ONE, ID, message("a"), 0));
+    assertThat(queue.addSourceIfPending(TWO, ID, message("b"))).isFalse();
+    assertThat(queue.addSourceIfPending(TWO, ID, message("a"))).isTrue();
+    assertThat(queue.contains(ID)).isTrue();
 
-    Pending taken = validation.remove(pending.ticket());
-    assertThat(taken).isSameAs(pending);
-    assertThat(taken.sources()).containsExactly(ONE, TWO);
-    assertThat(taken.firstSource()).isEqualTo(ONE);
-    assertThat(validation.remove(pending.ticket())).isNull();
-    assertThat(validation.contains(ID)).isFalse();
-    assertThat(validation.bytes()).isZero();
+    Pending removed = queue.remove(pending.ticket());
+    assertThat(removed).isSameAs(pending);
+    assertThat(removed.sources()).containsExactly(ONE, TWO);
+    assertThat(removed.firstSource()).isEqualTo(ONE);
+    assertThat(queue.remove(pending.ticket())).isNull();
+    assertThat(queue.contains(ID)).isFalse();
+    assertThat(queue.bytes()).isZero();
   }
 
   @Test
   void aForgeryWithTheSameIdWaitsBesideTheMessage() {
-    var validation = new ValidationQueue(100, 10_000);
-    Pending forged = waiting(add(validation, ONE, ID, message("forged"), 0));
-    Pending genuine = waiting(add(validation, TWO, ID, message("genuine"), 0));
+    var queue = new ValidationQueue(100, 10_000);
+    Pending forged = queued(add(queue, ONE, ID, message("forged"), 0));
+    Pending genuine = queued(add(queue, TWO, ID, message("genuine"), 0));
     assertThat(forged.ticket()).isNotEqualTo(genuine.ticket());
-    waiting(add(validation, SimPeer.numbered(3), ID, message("forged 3"), 0));
-    waiting(add(validation, SimPeer.numbered(4), ID, message("forged 4"), 0));
-    assertThat(add(validation, SimPeer.numbered(5), ID, message("forged 5"), 0)).isNull();
-    validation.remove(forged.ticket());
-    assertThat(validation.contains(ID)).isTrue();
-    assertThat(validation.size()).isEqualTo(3);
+    queued(add(queue, SimPeer.numbered(3), ID, message("forged 3"), 0));
+    queued(add(queue, SimPeer.numbered(4), ID, message("forged 4"), 0));
+    assertThat(add(queue, SimPeer.numbered(5), ID, message("forged 5"), 0)).isNull();
+    queue.remove(forged.ticket());
+    assertThat(queue.contains(ID)).isTrue();
+    assertThat(queue.size()).isEqualTo(3);
   }
 
-  /** Else it could guess the id of a message to come, and leave no place for it. */
+  /** Otherwise a peer could guess the id of a future message and use up its variants. */
   @Test
-  void onePeerSendsOneMessageOfAnId() {
-    var validation = new ValidationQueue(100, 10_000);
-    waiting(add(validation, ONE, ID, message("forged"), 0));
+  void acceptsOneVariantPerPeer() {
+    var queue = new ValidationQueue(100, 10_000);
+    queued(add(queue, ONE, ID, message("forged"), 0));
     for (int i = 0; i < 10; i++) {
-      assertThat(validation.addSourceIfPending(ONE, ID, message("forged " + i))).isTrue();
+      assertThat(queue.addSourceIfPending(ONE, ID, message("forged " + i))).isTrue();
     }
-    assertThat(validation.addSourceIfPending(TWO, ID, message("genuine"))).isFalse();
-    waiting(add(validation, TWO, ID, message("genuine"), 0));
+    assertThat(queue.addSourceIfPending(TWO, ID, message("genuine"))).isFalse();
+    queued(add(queue, TWO, ID, message("genuine"), 0));
   }
 
   @Test
-  void onePeerDoesNotTakeAllBytes() {
-    var validation = new ValidationQueue(1_000, 100_000);
+  void limitsBytesPerPeer() {
+    var queue = new ValidationQueue(1_000, 100_000);
     for (int i = 0; i < 100; i++) {
-      add(validation, ONE, Bytes.utf8("one " + i), message("x".repeat(10_000) + i), 0);
+      add(queue, ONE, Bytes.utf8("one " + i), message("x".repeat(10_000) + i), 0);
     }
-    assertThat(validation.bytes()).isBetween(20_000L, 25_000L);
+    assertThat(queue.bytes()).isBetween(20_000L, 25_000L);
     Pending large =
-        waiting(
-            add(validation, TWO, ID, GossipMessage.unsigned("u", Bytes.wrap(new byte[60_000])), 0));
-    assertThat(add(validation, TWO, Bytes.utf8("two"), message("small"), 0)).isNull();
-    validation.remove(large.ticket());
-    waiting(add(validation, TWO, Bytes.utf8("two"), message("small"), 0));
+        queued(add(queue, TWO, ID, GossipMessage.unsigned("u", Bytes.wrap(new byte[60_000])), 0));
+    assertThat(add(queue, TWO, Bytes.utf8("two"), message("small"), 0)).isNull();
+    queue.remove(large.ticket());
+    queued(add(queue, TWO, Bytes.utf8("two"), message("small"), 0));
   }
 
   @Test
-  void isBoundedInMessagesAndOnePeerDoesNotTakeAllPlaces() {
-    var validation = new ValidationQueue(8, 1_000_000);
-    List<Pending> waiting = new ArrayList<>();
+  void limitsMessagesInTotalAndPerPeer() {
+    var queue = new ValidationQueue(8, 1_000_000);
+    List<Pending> queued = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
-      Pending pending = add(validation, ONE, Bytes.utf8("one " + i), message("a" + i), 0);
+      Pending pending = add(queue, ONE, Bytes.utf8("one " + i), message("a" + i), 0);
       if (pending != null) {
-        waiting.add(pending);
+        queued.add(pending);
       }
     }
-    assertThat(waiting).hasSize(2);
+    assertThat(queued).hasSize(2);
     for (int peer = 10; peer < 20; peer++) {
       add(
-          validation,
+          queue,
           SimPeer.numbered(peer),
           Bytes.utf8("id " + peer),
           GossipMessage.unsigned("t" + peer, ID),
           0);
     }
-    assertThat(validation.size()).isEqualTo(8);
-    validation.remove(waiting.getFirst().ticket());
-    waiting(add(validation, ONE, Bytes.utf8("again"), message("c"), 0));
+    assertThat(queue.size()).isEqualTo(8);
+    queue.remove(queued.getFirst().ticket());
+    queued(add(queue, ONE, Bytes.utf8("again"), message("c"), 0));
   }
 
   @Test
   void isBoundedInBytes() {
-    var validation = new ValidationQueue(1_000, 10_000);
+    var queue = new ValidationQueue(1_000, 10_000);
     for (int peer = 0; peer < 100; peer++) {
       add(
-          validation,
+          queue,
           SimPeer.numbered(peer),
           Bytes.utf8("id " + peer),
           GossipMessage.unsigned("t" + peer, Bytes.wrap(new byte[1_000])),
           0);
-      assertThat(validation.bytes()).isLessThanOrEqualTo(10_000);
+      assertThat(queue.bytes()).isLessThanOrEqualTo(10_000);
     }
-    assertThat(validation.size()).isEqualTo(9);
+    assertThat(queue.size()).isEqualTo(9);
   }
 
   @Test
-  void givesUpThoseThatWaitTooLong() {
-    var validation = new ValidationQueue(10, 10_000);
-    add(validation, ONE, Bytes.utf8("1"), message("a"), 100);
-    Pending second = waiting(add(validation, TWO, Bytes.utf8("2"), message("b"), 200));
-    assertThat(validation.overdue(150)).extracting(Pending::id).containsExactly(Bytes.utf8("1"));
-    assertThat(validation.remove(second.ticket())).isSameAs(second);
+  void listsOverdueMessages() {
+    var queue = new ValidationQueue(10, 10_000);
+    add(queue, ONE, Bytes.utf8("1"), message("a"), 100);
+    Pending second = queued(add(queue, TWO, Bytes.utf8("2"), message("b"), 200));
+    assertThat(queue.overdue(150)).extracting(Pending::id).containsExactly(Bytes.utf8("1"));
+    assertThat(queue.remove(second.ticket())).isSameAs(second);
   }
 
   @Test
-  void oneTopicDoesNotTakeAllPlaces() {
-    var validation = new ValidationQueue(8, 1_000_000);
+  void limitsMessagesPerTopic() {
+    var queue = new ValidationQueue(8, 1_000_000);
     for (int peer = 10; peer < 20; peer++) {
       add(
-          validation,
+          queue,
           SimPeer.numbered(peer),
           Bytes.utf8("id " + peer),
           GossipMessage.unsigned("hot", ID),
           0);
     }
-    assertThat(validation.size()).isEqualTo(4);
-    waiting(add(validation, ONE, ID, message("a"), 0));
+    assertThat(queue.size()).isEqualTo(4);
+    queued(add(queue, ONE, ID, message("a"), 0));
   }
 
   private static @Nullable Pending add(

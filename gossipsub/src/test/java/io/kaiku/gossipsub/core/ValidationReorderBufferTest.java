@@ -51,18 +51,17 @@ class ValidationReorderBufferTest {
     }
   }
 
-  private void answer(ValidationResult verdict, String... texts) {
+  private void complete(ValidationResult result, String... texts) {
     for (String text : texts) {
-      record(
-          router.command(new GossipsubCommand.CompleteValidation(tickets.remove(text), verdict)));
+      record(router.command(new GossipsubCommand.CompleteValidation(tickets.remove(text), result)));
     }
   }
 
   private void record(TestRouter stepped) {
     for (GossipsubEvent event : stepped.events(GossipsubEvent.class)) {
       switch (event) {
-        case Validate asked -> tickets.put(asked.message().data().utf8(), asked.ticket());
-        case Delivered one -> delivered.add(one.message().data().utf8());
+        case Validate request -> tickets.put(request.message().data().utf8(), request.ticket());
+        case Delivered message -> delivered.add(message.message().data().utf8());
         case Missed missed -> delivered.add("missed " + missed.count());
         default -> {}
       }
@@ -73,17 +72,17 @@ class ValidationReorderBufferTest {
   void aSlowValidationDelaysOnlyItsOwnAuthor() {
     receive(1, "a1", "a2", "b1");
 
-    answer(ValidationResult.ACCEPT, "a2", "b1");
+    complete(ValidationResult.ACCEPT, "a2", "b1");
     assertThat(delivered).containsExactly("b1");
 
-    answer(ValidationResult.REJECT, "a1");
+    complete(ValidationResult.REJECT, "a1");
     assertThat(delivered).containsExactly("b1", "a2");
   }
 
   @Test
   void aValidationThatTimesOutIsMissedAndUnblocksLaterMessages() {
     receive(1, "a1", "a2");
-    answer(ValidationResult.ACCEPT, "a2");
+    complete(ValidationResult.ACCEPT, "a2");
 
     record(router.heartbeats(30));
 
@@ -97,9 +96,9 @@ class ValidationReorderBufferTest {
     for (int i = 1; i <= 6; i++) {
       receive(1, "a" + i);
       assertThat(tickets).containsKey("a" + i);
-      answer(ValidationResult.ACCEPT, "a" + i);
+      complete(ValidationResult.ACCEPT, "a" + i);
     }
-    answer(ValidationResult.ACCEPT, "a0");
+    complete(ValidationResult.ACCEPT, "a0");
 
     assertThat(delivered).containsExactly("missed 1", "a1", "a2", "a3", "a4", "a5", "a6");
   }
@@ -107,10 +106,10 @@ class ValidationReorderBufferTest {
   @Test
   void aSlowValidationSurvivesAQueueThatOthersHaveFilled() {
     receive(1, "a1", "a2");
-    answer(ValidationResult.ACCEPT, "a2");
+    complete(ValidationResult.ACCEPT, "a2");
     receive(2, "b1", "b2", "a3");
 
-    answer(ValidationResult.ACCEPT, "a1");
+    complete(ValidationResult.ACCEPT, "a1");
 
     assertThat(delivered).containsExactly("a1", "a2", "missed 1");
   }
@@ -120,11 +119,11 @@ class ValidationReorderBufferTest {
     receive(1, "a1");
     receive(2, "a2");
 
-    answer(ValidationResult.FORGED, "a2");
+    complete(ValidationResult.FORGED, "a2");
 
     assertThat(router.dropped(GossipsubEvent.DropReason.FORGED)).isEqualTo(1);
     assertThat(RouterFootprint.of(router.gossipsub).pending()).isEqualTo(1);
-    answer(ValidationResult.ACCEPT, "a1");
+    complete(ValidationResult.ACCEPT, "a1");
     assertThat(delivered).containsExactly("a1");
   }
 
@@ -132,8 +131,8 @@ class ValidationReorderBufferTest {
   void aGapAfterARejectedMessageKeepsItsPosition() {
     receive(1, "a1", "a2", "a3", "a4", "a5");
 
-    answer(ValidationResult.REJECT, "a4", "a2");
-    answer(ValidationResult.ACCEPT, "a3", "a1");
+    complete(ValidationResult.REJECT, "a4", "a2");
+    complete(ValidationResult.ACCEPT, "a3", "a1");
 
     assertThat(delivered).containsExactly("a1", "a3", "missed 1");
   }
@@ -142,18 +141,18 @@ class ValidationReorderBufferTest {
   void countsADroppedMessageOnceAndNotAtAllIfACopyIsAdmitted() {
     receive(1, "a1", "a2", "a3", "a4", "a5", "a6");
     receive(2, "a5", "a6");
-    answer(ValidationResult.ACCEPT, "a1");
+    complete(ValidationResult.ACCEPT, "a1");
     receive(2, "a6");
 
-    answer(ValidationResult.ACCEPT, "a6", "a4", "a3", "a2");
+    complete(ValidationResult.ACCEPT, "a6", "a4", "a3", "a2");
 
     assertThat(delivered).containsExactly("a1", "a2", "a3", "a4", "missed 1", "a6");
   }
 
   @Test
-  void reportsPendingAndLaterMessagesOnceAfterRetiring() {
+  void reportsPendingAndLaterMessagesOnceAfterShutdown() {
     receive(1, "a1", "a2");
-    answer(ValidationResult.ACCEPT, "a1");
+    complete(ValidationResult.ACCEPT, "a1");
 
     record(router.command(new GossipsubCommand.UnsubscribeAll()));
     receive(2, "a1", "a2", "a3");
@@ -172,7 +171,7 @@ class ValidationReorderBufferTest {
         receive(1, "a" + sent++);
       } else {
         List<String> pending = tickets.keySet().stream().sorted().toList();
-        answer(ValidationResult.ACCEPT, pending.get(random.nextInt(pending.size())));
+        complete(ValidationResult.ACCEPT, pending.get(random.nextInt(pending.size())));
       }
     }
 

@@ -7,12 +7,15 @@ import java.util.Collection;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
-/** What an RPC carries beyond v1.2 (gossipsub v1.3); ours are specified in docs/extension.md. */
+/**
+ * A part of an RPC that belongs to a protocol extension (gossipsub v1.3). {@link Feed}, {@link
+ * Reached} and {@link Served} form the Kaiku extension.
+ */
 public sealed interface Extension {
   /**
-   * The extensions of the sender, in the first RPC of a substream.
+   * Announces the sender's extensions, in the first RPC of a substream.
    *
-   * @param dataCentre null if it has not our extension; empty if it has, and no label
+   * @param dataCentre null if the sender lacks the Kaiku extension; empty if it has no label
    */
   record Hello(boolean partialMessages, boolean test, @Nullable String dataCentre)
       implements Extension {}
@@ -21,37 +24,39 @@ public sealed interface Extension {
   record TestExtension() implements Extension {}
 
   /**
-   * A partial message; what its bytes mean is the application's business.
+   * A partial message. The application defines the meaning of its bytes.
    *
-   * @param group names the whole message
-   * @param data parts of it; may be empty
+   * @param group identifies the full message
+   * @param data parts of the message; may be empty
    * @param metadata which parts the sender has and wants; may be empty
    */
   record Partial(String topic, Bytes group, Bytes data, Bytes metadata) implements Extension {}
 
-  /** What the sender wants pushed by a peer of its mesh; the rest is announced to it. */
+  /** Selects which messages a mesh peer pushes to the sender. It announces the rest with IHAVE. */
   record Feed(String topic, PushMode push) implements Extension {}
 
-  /** Which messages are pushed; on the wire by ordinal. */
+  /** Which messages a mesh peer pushes. The ordinals are wire values. */
   enum PushMode {
-    /** Those that were sent neither to the receiver nor into its data centre. */
+    /** Messages whose served list has neither the receiver nor its data centre. */
     USUAL,
-    /** None: the link is choked. */
+    /** No messages: the link is choked. */
     NONE,
-    /** Also those that were sent into its data centre, where they do not reach it. */
+    /** Messages whose served list lacks the receiver, even if it has the receiver's data centre. */
     ALL,
-    /** Every message, as in plain gossipsub: the receiver scores by copies. */
+    /** Every message, as in plain gossipsub, because the receiver scores mesh deliveries (P3). */
     COPIES
   }
 
-  /** A message has entered a data centre; goes back the way that the message came. */
+  /**
+   * Reports that a message has entered a data centre. It is relayed back along the message's path.
+   */
   record Reached(Bytes id, String dataCentre) implements Extension {}
 
   /**
-   * The peers and data centres to which the message of this RPC was sent already, its publisher
-   * first. It is a hint: who is named wrongly is still told of the message, and asks for it.
+   * The peers and data centres to which the message of this RPC has already been sent, starting
+   * with its publisher. It is only a hint: a peer that is listed wrongly still gets an IHAVE.
    *
-   * @param marks four bytes for each
+   * @param marks a four-byte mark for each entry
    */
   record Served(Bytes marks) implements Extension {
     public static final Served EMPTY = new Served(Bytes.EMPTY);
@@ -59,13 +64,13 @@ public sealed interface Extension {
     public static final int MAX_MARKS = 128;
     static final int MAX_BYTES = MAX_MARKS * Integer.BYTES;
 
-    /** The last four bytes of a PeerId. */
+    /** Returns the mark of a peer: the last four bytes of its id. */
     public static int markOf(PeerId peer) {
       Bytes id = peer.bytes();
       return id.size() < Integer.BYTES ? 0 : id.beInt(id.size() - Integer.BYTES);
     }
 
-    /** The CRC-32 of a label. */
+    /** Returns the mark of a data centre: the CRC-32 of its label. */
     public static int markOf(String dataCentre) {
       var crc = new CRC32();
       crc.update(Bytes.utf8(dataCentre).asByteBuffer());
@@ -73,8 +78,8 @@ public sealed interface Extension {
     }
 
     public boolean contains(int mark) {
-      for (int at = 0; at + Integer.BYTES <= marks.size(); at += Integer.BYTES) {
-        if (marks.beInt(at) == mark) {
+      for (int offset = 0; offset + Integer.BYTES <= marks.size(); offset += Integer.BYTES) {
+        if (marks.beInt(offset) == mark) {
           return true;
         }
       }
@@ -85,17 +90,17 @@ public sealed interface Extension {
       return marks.size() >= Integer.BYTES && marks.beInt(0) == mark;
     }
 
-    /** With further marks, as far as there is room. */
-    public Served plus(Collection<Integer> more) {
-      var all =
-          ByteBuffer.allocate(Math.min(MAX_BYTES, marks.size() + more.size() * Integer.BYTES))
+    /** Returns a copy with the additional marks that fit. */
+    public Served plus(Collection<Integer> additional) {
+      var buffer =
+          ByteBuffer.allocate(Math.min(MAX_BYTES, marks.size() + additional.size() * Integer.BYTES))
               .put(marks.asByteBuffer());
-      for (int mark : more) {
-        if (all.remaining() >= Integer.BYTES && !contains(mark)) {
-          all.putInt(mark);
+      for (int mark : additional) {
+        if (buffer.remaining() >= Integer.BYTES && !contains(mark)) {
+          buffer.putInt(mark);
         }
       }
-      return new Served(Bytes.wrap(all.array(), 0, all.position()));
+      return new Served(Bytes.wrap(buffer.array(), 0, buffer.position()));
     }
   }
 }

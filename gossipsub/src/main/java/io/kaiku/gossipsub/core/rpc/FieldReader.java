@@ -8,9 +8,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Walks over the fields of one protobuf message without copying: values are slices of its bytes.
- */
+/** Iterates over the fields of a protobuf message. Values are slices of it, not copies. */
 final class FieldReader {
   private final Bytes message;
   private final CodedInputStream in;
@@ -22,7 +20,7 @@ final class FieldReader {
     this.in = CodedInputStream.newInstance(message.array(), message.offset(), message.size());
   }
 
-  /** The values of a length-delimited field of a message. */
+  /** Returns all values of a length-delimited field. */
   static List<Bytes> all(Bytes message, int field) throws IOException {
     List<Bytes> values = new ArrayList<>(0);
     var reader = new FieldReader(message);
@@ -36,7 +34,7 @@ final class FieldReader {
     return values;
   }
 
-  /** The value of a length-delimited field of a message; empty if it has none. */
+  /** Returns the last value of a length-delimited field, or no bytes if it is absent. */
   static Bytes bytes(Bytes message, int field) throws IOException {
     List<Bytes> values = all(message, field);
     return values.isEmpty() ? Bytes.EMPTY : values.getLast();
@@ -46,7 +44,7 @@ final class FieldReader {
     return bytes(message, field).strictUtf8();
   }
 
-  /** The value of a numeric field of a message; zero if it has none. */
+  /** Returns the last value of a varint field, or zero if it is absent. */
   static long varint(Bytes message, int field) throws IOException {
     long value = 0;
     var reader = new FieldReader(message);
@@ -60,7 +58,7 @@ final class FieldReader {
     return value;
   }
 
-  /** Moves to the next field; false at the end. */
+  /** Advances to the next field. Returns false at the end of the message. */
   boolean next() throws IOException {
     fieldStart = in.getTotalBytesRead();
     tag = in.readTag();
@@ -71,7 +69,7 @@ final class FieldReader {
     return WireFormat.getTagFieldNumber(tag);
   }
 
-  /** Whether the field is the one with this number and holds length-delimited bytes. */
+  /** Returns whether the current field has this number and is length-delimited. */
   boolean isBytes(int number) {
     return tag == (number << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED);
   }
@@ -83,11 +81,11 @@ final class FieldReader {
     return message.slice(from, from + size);
   }
 
-  /** Passes over the value and returns the whole field, tag included; groups are refused. */
+  /** Skips the value and returns the whole field with its tag. Groups are rejected. */
   Bytes skip() throws IOException {
     int type = WireFormat.getTagWireType(tag);
     if (type == WireFormat.WIRETYPE_START_GROUP || type == WireFormat.WIRETYPE_END_GROUP) {
-      throw new IOException("field " + number() + " is a group, which is refused");
+      throw new IOException("field " + number() + " is a group, which is not supported");
     }
     in.skipField(tag);
     return message.slice(fieldStart, in.getTotalBytesRead());

@@ -5,9 +5,12 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Writes protobuf fields twice: to count their bytes, then into an array of that size. */
+/**
+ * Encodes protobuf fields in two passes: one computes the size, and one fills an array of that
+ * size.
+ */
 final class FieldWriter {
-  /** Null while bytes are counted. */
+  /** Null during the sizing pass. */
   private final byte @Nullable [] target;
 
   private int size;
@@ -16,21 +19,21 @@ final class FieldWriter {
     this.target = target;
   }
 
-  /** The bytes of these fields. */
+  /** Returns the encoding of the fields. */
   static Bytes write(Consumer<FieldWriter> fields) {
     byte[] target = new byte[sizeOf(fields)];
     fields.accept(new FieldWriter(target));
     return Bytes.wrap(target);
   }
 
-  /** How many bytes these fields have. */
+  /** Returns the encoded size of the fields. */
   static int sizeOf(Consumer<FieldWriter> fields) {
     var counter = new FieldWriter(null);
     fields.accept(counter);
     return counter.size;
   }
 
-  /** A field with these bytes; none if there are none. */
+  /** Writes a length-delimited field, unless the value is null. */
   void bytes(int field, @Nullable Bytes value) {
     if (value != null) {
       header(field, value.size());
@@ -47,14 +50,14 @@ final class FieldWriter {
     varint(value);
   }
 
-  /** A field that is left out unless it is true. */
+  /** Writes a boolean field if it is true. */
   void flag(int field, boolean value) {
     if (value) {
       varint(field, 1);
     }
   }
 
-  /** A field that is a message of these fields. */
+  /** Writes a nested message. */
   void message(int field, Consumer<FieldWriter> fields) {
     int bytes = sizeOf(fields);
     header(field, bytes);
@@ -65,7 +68,7 @@ final class FieldWriter {
     }
   }
 
-  /** Bytes as they are. */
+  /** Writes bytes without a tag or length. */
   void raw(Bytes bytes) {
     if (target != null) {
       bytes.copyTo(target, size);
@@ -73,7 +76,7 @@ final class FieldWriter {
     size += bytes.size();
   }
 
-  /** An unsigned number of up to 64 bits, without a tag. */
+  /** Writes an unsigned 64-bit varint without a tag. */
   void varint(long value) {
     long rest = value;
     boolean more = true;

@@ -9,12 +9,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A published message and the one encoded form in which it travels (pubsub README, "The Message").
+ * A pubsub message and its wire encoding (pubsub spec, "The Message").
  *
- * <p>The encoding is canonical: known fields once and in the order of their numbers, then unknown
- * fields as they came. So do the other implementations write it before they sign and forward, and a
- * signature holds whichever order a peer on the way chose. A field that is absent is null, which is
- * not the same as empty.
+ * <p>The encoding is canonical: known fields appear once, in field number order, followed by
+ * unknown fields as they were received. Other implementations sign and forward the same form, so a
+ * signature stays valid even if a forwarding peer reorders fields. An absent field is null, which
+ * differs from an empty one.
  */
 public final class GossipMessage {
   private static final Bytes SIGNING_DOMAIN = Bytes.utf8("libp2p-pubsub:");
@@ -30,9 +30,9 @@ public final class GossipMessage {
   private final Bytes unknown;
   private @Nullable Bytes encoded;
   private boolean detached;
-  private @Nullable Named named;
+  private @Nullable CachedId cachedId;
 
-  private record Named(MessageIdFunction by, Bytes id) {}
+  private record CachedId(MessageIdFunction function, Bytes id) {}
 
   private GossipMessage(String topic, @Nullable Bytes[] fields, Bytes unknown) {
     this.topic = topic;
@@ -40,7 +40,7 @@ public final class GossipMessage {
     this.unknown = unknown;
   }
 
-  /** A message without author and signature, as StrictNoSign has it. */
+  /** Returns a message without author and signature, for the StrictNoSign policy. */
   public static GossipMessage unsigned(String topic, Bytes data) {
     @Nullable Bytes[] fields = new @Nullable Bytes[KEY + 1];
     fields[DATA] = data;
@@ -48,7 +48,10 @@ public final class GossipMessage {
     return new GossipMessage(topic, fields, Bytes.EMPTY);
   }
 
-  /** A message with author and number that still has to be {@linkplain #signed signed}. */
+  /**
+   * Returns a message with an author and a sequence number that is not yet {@linkplain #signed
+   * signed}.
+   */
   static GossipMessage authored(Bytes from, Bytes seqno, String topic, Bytes data) {
     GossipMessage message = unsigned(topic, data);
     message.fields[FROM] = from;
@@ -56,7 +59,7 @@ public final class GossipMessage {
     return message;
   }
 
-  /** This message with a signature of {@link #signedBytes} and the key that verifies it. */
+  /** Returns a copy with a signature of {@link #signedBytes} and the key that verifies it. */
   GossipMessage signed(Bytes signature, Bytes key) {
     @Nullable Bytes[] all = fields.clone();
     all[SIGNATURE] = signature;
@@ -65,9 +68,10 @@ public final class GossipMessage {
   }
 
   /**
-   * Reads the body of one protobuf message; values are slices of it until {@link #detached}.
+   * Decodes a message. Its fields are slices of {@code body} until it is {@linkplain #detached
+   * detached}.
    *
-   * @throws MalformedException if it is not protobuf or the topic is not UTF-8
+   * @throws MalformedException if the body is not valid protobuf or the topic is not UTF-8
    */
   public static GossipMessage decode(Bytes body) throws MalformedException {
     @Nullable Bytes[] fields = new @Nullable Bytes[KEY + 1];
@@ -92,7 +96,10 @@ public final class GossipMessage {
         unknown.isEmpty() ? Bytes.EMPTY : Bytes.join(unknown.toArray(Bytes[]::new)));
   }
 
-  /** The same message in an array of its own, so that keeping it keeps no received frame. */
+  /**
+   * Returns an equal message with its own array, so that retaining it does not retain a received
+   * frame.
+   */
   public GossipMessage detached() {
     if (detached) {
       return this;
@@ -102,44 +109,47 @@ public final class GossipMessage {
       GossipMessage copy = decode(own);
       copy.encoded = own;
       copy.detached = true;
-      copy.named = named;
+      copy.cachedId = cachedId;
       return copy;
     } catch (MalformedException e) {
-      throw new IllegalStateException("our own encoding of a message does not decode", e);
+      throw new IllegalStateException("the canonical encoding of a message failed to decode", e);
     }
   }
 
-  /** Its id in an array of its own, computed once. */
-  public Bytes id(MessageIdFunction by) {
-    Named known = named;
-    if (known == null || !known.by.equals(by)) {
-      known = new Named(by, by.idOf(this).compact());
-      named = known;
+  /** Returns the message id, which is cached and has its own array. */
+  public Bytes id(MessageIdFunction function) {
+    CachedId cached = cachedId;
+    if (cached == null || !cached.function.equals(function)) {
+      cached = new CachedId(function, function.idOf(this).compact());
+      cachedId = cached;
     }
-    return known.id;
+    return cached.id;
   }
 
   public String topic() {
     return topic;
   }
 
-  /** The payload; empty also when the field is absent. */
+  /** Returns the payload, which is empty if the field is absent. */
   public Bytes data() {
     Bytes data = fields[DATA];
     return data == null ? Bytes.EMPTY : data;
   }
 
-  /** The multihash of the author's PeerId. */
+  /** Returns the multihash of the author's PeerId. */
   public @Nullable Bytes from() {
     return fields[FROM];
   }
 
-  /** The number the author gave the message: eight bytes, big-endian, where signing is in force. */
+  /** Returns the author's sequence number: eight big-endian bytes in a valid message. */
   public @Nullable Bytes seqno() {
     return fields[SEQNO];
   }
 
-  /** Whether its author asks those who get it to note when they did, and from whom. */
+  /**
+   * Returns whether the author asks receivers to record when and from which peer they got the
+   * message.
+   */
   public boolean isTraced() {
     Bytes seqno = fields[SEQNO];
     return seqno != null
@@ -151,31 +161,32 @@ public final class GossipMessage {
     return fields[SIGNATURE];
   }
 
-  /** The author's public key, protobuf-encoded. */
+  /** Returns the author's protobuf-encoded public key. */
   public @Nullable Bytes key() {
     return fields[KEY];
   }
 
-  /** The canonical encoding, computed once. */
+  /** Returns the canonical encoding, which is cached. */
   public Bytes encoded() {
-    Bytes known = encoded;
-    if (known == null) {
-      known = FieldWriter.write(writer -> write(writer, KEY));
-      encoded = known;
+    Bytes cached = encoded;
+    if (cached == null) {
+      cached = FieldWriter.write(writer -> write(writer, KEY));
+      encoded = cached;
     }
-    return known;
+    return cached;
   }
 
-  /** The size of the canonical encoding. */
+  /** Returns the size of the canonical encoding. */
   public int encodedSize() {
     return encoded == null ? FieldWriter.sizeOf(writer -> write(writer, KEY)) : encoded.size();
   }
 
   /**
-   * What the signature covers: a prefix, then the message without signature and key.
+   * Returns the bytes that the signature covers: a prefix, then the message without signature and
+   * key.
    *
-   * <p>Departs from the spec: its text leaves out the signature only; every implementation leaves
-   * out the key too.
+   * <p>Departs from the spec, whose text omits only the signature. Every implementation also omits
+   * the key.
    */
   public Bytes signedBytes() {
     return FieldWriter.write(

@@ -6,13 +6,13 @@ import java.nio.ByteBuffer;
 import java.util.function.UnaryOperator;
 
 /**
- * Writes the messages of one peer: stamps them with its PeerId and a number that only ever grows,
- * and signs them (pubsub README, "Message Signing"). Thread-safe.
+ * Creates the messages of one peer: adds its PeerId and an increasing sequence number, and signs
+ * them (pubsub spec, "Message Signing"). Thread-safe.
  */
 public final class MessageAuthor {
   /**
-   * In these bits the numbers of messages that are to be traced are all ones, and those of others
-   * are not: so all who get a message agree, and a peer that knows nothing of it is not disturbed.
+   * A message is traced if these bits of its sequence number are all set. Every receiver therefore
+   * makes the same decision, and other implementations are unaffected.
    */
   static final long TRACED = 0x3ff;
 
@@ -22,12 +22,12 @@ public final class MessageAuthor {
   private long lastSeqno;
 
   /**
-   * An author that signs with a function of its own.
+   * Creates an author with a custom signing function.
    *
-   * @param from the multihash of its PeerId
-   * @param key its public key, protobuf-encoded
-   * @param firstSeqnoNanos the number of the first message: nanoseconds since 1970, so that a peer
-   *     that restarts goes on above all it used before
+   * @param from the multihash of the author's PeerId
+   * @param key the author's protobuf-encoded public key
+   * @param firstSeqnoNanos the first sequence number, in nanoseconds since 1970 so that a restarted
+   *     peer continues above its earlier numbers
    */
   public MessageAuthor(Bytes from, Bytes key, UnaryOperator<Bytes> signer, long firstSeqnoNanos) {
     this.from = from;
@@ -36,25 +36,25 @@ public final class MessageAuthor {
     this.lastSeqno = firstSeqnoNanos - 1;
   }
 
-  /** The author that an identity is. */
+  /** Returns an author that signs with the key of an identity. */
   public static MessageAuthor of(Identity identity, long firstSeqnoNanos) {
     return new MessageAuthor(
         identity.peerId().bytes(), identity.publicKey().encoded(), identity::sign, firstSeqnoNanos);
   }
 
   /**
-   * The next message, as the policy has it; the key is always included.
+   * Creates the next message under a signature policy. Signed messages always include the key.
    *
-   * @param traced whether {@link GossipMessage#isTraced} is to hold, which it never does of
-   *     messages without a number
+   * @param traced the value of {@link GossipMessage#isTraced}; ignored for messages without a
+   *     sequence number
    */
   public GossipMessage create(String topic, Bytes data, SignaturePolicy policy, boolean traced) {
     return switch (policy) {
       case STRICT_NO_SIGN -> GossipMessage.unsigned(topic, data);
       case HOP_BY_HOP -> GossipMessage.authored(from, nextSeqno(traced), topic, data);
       case STRICT_SIGN -> {
-        GossipMessage stamped = GossipMessage.authored(from, nextSeqno(traced), topic, data);
-        yield stamped.signed(signer.apply(stamped.signedBytes()), key);
+        GossipMessage unsigned = GossipMessage.authored(from, nextSeqno(traced), topic, data);
+        yield unsigned.signed(signer.apply(unsigned.signedBytes()), key);
       }
     };
   }
@@ -64,7 +64,7 @@ public final class MessageAuthor {
     return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(lastSeqno).array());
   }
 
-  /** The first number from this one on that says so. */
+  /** Returns the lowest sequence number from {@code seqno} on that encodes the trace flag. */
   private static long next(long seqno, boolean traced) {
     if (traced) {
       return seqno | TRACED;

@@ -5,15 +5,15 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
 /**
- * What identifies a message (pubsub README, "Message Identification"). All peers of a topic must
- * compute the same, or gossip repairs nothing there.
+ * Computes message ids (pubsub spec, "Message Identification"). All peers of a topic must use the
+ * same function, or gossip cannot recover lost messages.
  *
- * <p>The default of the spec, of go and of jvm-libp2p is {@link #ORIGIN}. rust-libp2p, js-libp2p
- * and nim-libp2p have defaults of their own and need to be told.
+ * <p>{@link #ORIGIN} is the default of the spec, go-libp2p and jvm-libp2p. rust-libp2p, js-libp2p
+ * and nim-libp2p have other defaults and must be configured to match.
  */
 @FunctionalInterface
 public interface MessageIdFunction {
-  /** Author and number, one after the other: for signed topics. */
+  /** The author followed by the sequence number, for signed topics. */
   MessageIdFunction ORIGIN =
       message -> {
         Bytes from = message.from();
@@ -21,9 +21,7 @@ public interface MessageIdFunction {
         return Bytes.join(from == null ? Bytes.EMPTY : from, seqno == null ? Bytes.EMPTY : seqno);
       };
 
-  /**
-   * SHA-256 of the payload: for topics without signatures, where equal payloads are one message.
-   */
+  /** The SHA-256 of the payload, for unsigned topics. Equal payloads are then the same message. */
   MessageIdFunction CONTENT =
       message -> {
         try {
@@ -35,6 +33,6 @@ public interface MessageIdFunction {
         }
       };
 
-  /** The id; empty or overlong ids, and what is thrown, count as an invalid message. */
+  /** Returns the id. An exception, or an empty or overlong id, makes the message invalid. */
   Bytes idOf(GossipMessage message);
 }

@@ -9,9 +9,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that a message was signed by the peer that it names as its author. It touches no state of
- * the router, so shells run several beside it. Keys of the last authors are remembered, because to
- * unpack one takes a third as long as a signature. Not thread-safe.
+ * Verifies that a message was signed by the peer that it names as its author. It uses no router
+ * state, so several instances can run in parallel. It caches the keys of recent authors, because
+ * decoding a key takes a third as long as verifying a signature. Not thread-safe.
  */
 public final class MessageVerifier {
   private static final int MAX_KEYS = 256;
@@ -24,7 +24,7 @@ public final class MessageVerifier {
         }
       };
 
-  /** Whether signature, key and author belong together; what is malformed does not. */
+  /** Returns whether the signature, key and author match; false if any of them is malformed. */
   public boolean verify(GossipMessage message) {
     Bytes from = message.from();
     Bytes signature = message.signature();
@@ -38,24 +38,30 @@ public final class MessageVerifier {
     }
   }
 
-  /** The key of the message, or the one inside the PeerId; never one of another peer. */
-  private PublicKey keyOf(Bytes from, @Nullable Bytes given) throws MalformedException {
-    Bytes named = given == null ? Bytes.EMPTY : given;
-    PublicKey known = keys.get(from);
-    if (known != null && (named.isEmpty() || known.encoded().equals(named))) {
-      return known;
+  /**
+   * Returns the author's key, from the message or from the PeerId, and checks that it belongs to
+   * the author.
+   */
+  private PublicKey keyOf(Bytes from, @Nullable Bytes embedded) throws MalformedException {
+    Bytes encodedKey = embedded == null ? Bytes.EMPTY : embedded;
+    PublicKey cached = keys.get(from);
+    if (cached != null && (encodedKey.isEmpty() || cached.encoded().equals(encodedKey))) {
+      return cached;
     }
     PeerId author = PeerId.fromBytes(from);
     PublicKey key;
-    if (named.isEmpty()) {
+    if (encodedKey.isEmpty()) {
       key =
           author
               .publicKey()
-              .orElseThrow(() -> new MalformedException("no key, and none in " + author));
+              .orElseThrow(
+                  () ->
+                      new MalformedException(
+                          "the message has no key, and none is inlined in " + author));
     } else {
-      key = PublicKey.decode(named);
+      key = PublicKey.decode(encodedKey);
       if (!PeerId.of(key).equals(author)) {
-        throw new MalformedException("the key is not that of " + author);
+        throw new MalformedException("the key does not belong to " + author);
       }
     }
     keys.put(from.compact(), key);

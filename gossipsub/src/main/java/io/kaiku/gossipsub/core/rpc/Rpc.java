@@ -7,36 +7,35 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one peer says to another at a time (pubsub README, "The RPC"; gossipsub v1.0 to v1.3,
- * "Protobuf").
+ * One gossipsub RPC (pubsub spec, "The RPC"; gossipsub v1.0 to v1.3, "Protobuf").
  *
- * <p>One instance serves every peer that is told the same: its bytes are computed once.
+ * <p>An instance is shared by all peers that it is sent to, so it is encoded only once.
  */
 public final class Rpc {
   private final Priority priority;
   private final Bytes lazy;
-  private @Nullable Contents parts;
+  private @Nullable Contents contents;
   private final @Nullable Bytes messageId;
   private @Nullable Bytes framed;
   private int size;
 
-  /** How urgent an RPC is: queues send in this order, and shed the last first. */
+  /** The priority of an RPC. Send queues write lower levels first and drop higher levels first. */
   public enum Priority {
-    /** Subscriptions, GRAFT, PRUNE: small, and never shed. */
+    /** Subscriptions, GRAFT and PRUNE, which are small and are dropped last. */
     CONTROL(0, 60_000),
-    /** IDONTWANT and the like: worth something only for a moment. */
+    /** IDONTWANT and similar hints, which are useful only briefly. */
     URGENT(1, 1_000),
-    /** Messages that we publish. */
+    /** Locally published messages. */
     PUBLISH(1, 10_000),
-    /** Messages of others. */
+    /** Forwarded messages. */
     FORWARD(2, 5_000),
-    /** IHAVE, IWANT and what answers them. */
+    /** IHAVE, IWANT and the responses to IWANT. */
     GOSSIP(3, 3_000);
 
-    /** Its class in a queue. */
+    /** The priority class in a send queue. */
     public final int level;
 
-    /** How long it is worth sending. */
+    /** How long the RPC may wait in a send queue. */
     public final long ttlMs;
 
     Priority(int level, long ttlMs) {
@@ -45,7 +44,7 @@ public final class Rpc {
     }
   }
 
-  /** SUBSCRIBE or UNSUBSCRIBE, and whether the sender wants partial messages, and sends some. */
+  /** A subscription or unsubscription, with the sender's flags for partial messages. */
   public record SubOpts(
       String topic, boolean subscribe, boolean requestsPartial, boolean supportsPartial) {
     public SubOpts(String topic, boolean subscribe) {
@@ -53,28 +52,28 @@ public final class Rpc {
     }
   }
 
-  /** Ids of messages that the sender has. */
+  /** Announces the ids of messages that the sender has. */
   public record IHave(String topic, List<Bytes> ids) {}
 
   /**
-   * The sender takes the receiver out of its mesh.
+   * Removes the receiver from the sender's mesh.
    *
-   * @param backoffSeconds how long not to graft again, an unsigned 64-bit number; zero if not said
-   * @param peers other peers of the topic (peer exchange)
+   * @param backoffSeconds the back-off as an unsigned 64-bit number; zero if absent
+   * @param peers other subscribers of the topic (peer exchange)
    */
   public record Prune(String topic, long backoffSeconds, List<PeerInfo> peers) {}
 
   /**
-   * One peer of a peer exchange.
+   * A peer offered in peer exchange.
    *
    * @param peerId the multihash of its PeerId
-   * @param signedRecord a signed envelope with its peer record; empty if there is none
+   * @param signedRecord the envelope of its signed peer record, or no bytes
    */
   public record PeerInfo(Bytes peerId, Bytes signedRecord) {}
 
   /**
-   * The control part; {@code iwant} and {@code idontwant} are ids of messages, {@code graft}
-   * topics.
+   * The control messages. {@code iwant} and {@code idontwant} hold message ids, and {@code graft}
+   * holds topics.
    */
   public record Control(
       List<IHave> ihave,
@@ -82,15 +81,15 @@ public final class Rpc {
       List<String> graft,
       List<Prune> prune,
       List<Bytes> idontwant) {
-    /** As v1.1 has it. */
+    /** Creates control messages without IDONTWANT. */
     public Control(List<IHave> ihave, List<Bytes> iwant, List<String> graft, List<Prune> prune) {
       this(ihave, iwant, graft, prune, List.of());
     }
 
-    /** Says nothing. */
+    /** No control messages. */
     static final Control NONE = new Control(List.of(), List.of(), List.of(), List.of());
 
-    /** Says nothing yet; its lists are to be filled. */
+    /** Returns an empty instance with mutable lists. */
     static Control empty() {
       return new Control(
           new ArrayList<>(0),
@@ -116,10 +115,9 @@ public final class Rpc {
       List<Extension> extensions) {}
 
   /**
-   * An RPC of several parts.
+   * Creates an RPC without extensions.
    *
-   * @param messageId the id of the only message it carries, if it is one of those that may be
-   *     cancelled while queued
+   * @param messageId the id of its only message, if the RPC may be cancelled while it is queued
    */
   Rpc(
       List<SubOpts> subscriptions,
@@ -134,36 +132,36 @@ public final class Rpc {
         new Contents(subscriptions, messages, control, List.of()));
   }
 
-  Rpc(Priority priority, @Nullable Bytes messageId, Bytes lazy, @Nullable Contents parts) {
+  Rpc(Priority priority, @Nullable Bytes messageId, Bytes lazy, @Nullable Contents contents) {
     this.priority = priority;
     this.messageId = messageId;
     this.lazy = lazy;
-    this.parts = parts;
+    this.contents = contents;
   }
 
-  /** An RPC whose parts are read when one of them is asked for; its bytes are known to be sound. */
+  /** Returns an RPC that is decoded on first access. The body must already have been validated. */
   static Rpc lazy(Bytes body, Priority priority) {
     return new Rpc(priority, null, body, null);
   }
 
-  /** Announces subscriptions, and GRAFTs and PRUNEs with them. */
+  /** Returns an RPC with subscriptions, GRAFTs and PRUNEs. */
   public static Rpc control(List<SubOpts> subscriptions, List<String> graft, List<Prune> prune) {
     var control = new Control(List.of(), List.of(), graft, prune);
     return new Rpc(subscriptions, List.of(), control, Priority.CONTROL, null);
   }
 
-  /** Gossips. */
+  /** Returns an RPC with IHAVEs and IWANT ids. */
   public static Rpc gossip(List<IHave> ihave, List<Bytes> iwant) {
     var control = new Control(ihave, iwant, List.of(), List.of());
     return new Rpc(List.of(), List.of(), control, Priority.GOSSIP, null);
   }
 
-  /** Carries one message. */
+  /** Returns an RPC with one message. */
   public static Rpc ofMessage(GossipMessage message, Bytes id, Priority priority) {
     return new Rpc(List.of(), List.of(message), Control.NONE, priority, id);
   }
 
-  /** Carries one message to peers with our extension. */
+  /** Returns an RPC with one message and its served list, for Kaiku peers. */
   public static Rpc ofMessage(
       GossipMessage message, Bytes id, Priority priority, Extension.Served served) {
     return new Rpc(
@@ -173,58 +171,60 @@ public final class Rpc {
         new Contents(List.of(), List.of(message), Control.NONE, List.of(served)));
   }
 
-  /** IDONTWANT; go-libp2p reads ten ids of one. */
+  /** Returns an IDONTWANT. go-libp2p reads at most ten ids of one. */
   public static Rpc idontwant(List<Bytes> ids) {
     var control = new Control(List.of(), List.of(), List.of(), List.of(), ids);
     return new Rpc(List.of(), List.of(), control, Priority.URGENT, null);
   }
 
-  /** Carries nothing but extensions. */
+  /** Returns an RPC that has only extensions. */
   public static Rpc ofExtensions(Priority priority, List<Extension> extensions) {
     return new Rpc(
         priority, null, Bytes.EMPTY, new Contents(List.of(), List.of(), Control.NONE, extensions));
   }
 
-  /** Carries the messages that an IWANT asked for. */
+  /** Returns the response to an IWANT. */
   public static Rpc ofMessages(List<GossipMessage> messages) {
     return new Rpc(List.of(), messages, Control.NONE, Priority.GOSSIP, null);
   }
 
   public List<SubOpts> subscriptions() {
-    return parts().subscriptions;
+    return contents().subscriptions;
   }
 
   public List<GossipMessage> messages() {
-    return parts().messages;
+    return contents().messages;
   }
 
   public Control control() {
-    return parts().control;
+    return contents().control;
   }
 
   public List<Extension> extensions() {
-    return parts().extensions;
+    return contents().extensions;
   }
 
-  /** To whom its message was sent already. */
+  /** Returns the served list of the message, which may be empty. */
   public Extension.Served served() {
     return extensions().size() == 1 && extensions().getFirst() instanceof Extension.Served served
         ? served
         : Extension.Served.EMPTY;
   }
 
-  /** Its message, if it says nothing else; reads nothing. */
+  /**
+   * Returns the message if the RPC has one and nothing else, or else null. Never triggers decoding.
+   */
   public @Nullable GossipMessage singleMessage() {
-    boolean only =
-        parts != null
+    boolean single =
+        contents != null
             && messages().size() == 1
             && subscriptions().isEmpty()
             && control().isEmpty()
             && (extensions().isEmpty() || !served().marks().isEmpty());
-    return only ? messages().getFirst() : null;
+    return single ? messages().getFirst() : null;
   }
 
-  /** The size of its protobuf body, without encoding it. */
+  /** Returns the size of the protobuf body without encoding it. */
   public int size() {
     if (size == 0) {
       size = FieldWriter.sizeOf(writer -> RpcCodec.write(writer, this));
@@ -232,24 +232,24 @@ public final class Rpc {
     return size;
   }
 
-  private Contents parts() {
-    Contents known = parts;
-    if (known == null) {
+  private Contents contents() {
+    Contents cached = contents;
+    if (cached == null) {
       try {
-        known = RpcCodec.read(lazy).parts();
+        cached = RpcCodec.read(lazy).contents();
       } catch (MalformedException e) {
         throw new IllegalStateException("the bytes of an RPC have changed", e);
       }
-      parts = known;
+      contents = cached;
     }
-    return known;
+    return cached;
   }
 
   public Priority priority() {
     return priority;
   }
 
-  /** The id of the message for which alone this RPC is sent: queues may cancel it by this. */
+  /** Returns the id by which a send queue may cancel this RPC, or null. */
   public @Nullable Bytes messageId() {
     return messageId;
   }
@@ -261,17 +261,17 @@ public final class Rpc {
         && extensions().isEmpty();
   }
 
-  /** The protobuf body behind its length, as it stands on a substream; computed once. */
+  /** Returns the length-prefixed protobuf body, which is cached. */
   public Bytes framed() {
-    Bytes known = framed;
-    if (known == null) {
-      known = RpcCodec.frame(this);
-      framed = known;
+    Bytes cached = framed;
+    if (cached == null) {
+      cached = RpcCodec.frame(this);
+      framed = cached;
     }
-    return known;
+    return cached;
   }
 
-  /** The protobuf body alone. */
+  /** Returns the protobuf body without its length prefix. */
   public Bytes encoded() {
     Bytes frame = framed();
     return frame.slice(frame.size() - size());
@@ -290,6 +290,6 @@ public final class Rpc {
 
   @Override
   public String toString() {
-    return "Rpc(" + priority + ", " + parts() + ")";
+    return "Rpc(" + priority + ", " + contents() + ")";
   }
 }

@@ -14,14 +14,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * RPCs to bytes and back. What a peer sent is first checked against limits as bytes, so that no
- * object is built of an RPC that is refused; unknown fields are passed over.
+ * Encodes and decodes RPCs. Received bytes are checked against limits first, so no objects are
+ * allocated for an RPC that is rejected. Unknown fields are skipped.
  */
 public final class RpcCodec {
-  /** Peers that are taken of a PRUNE; those beyond are passed over (v1.1, "Peer Exchange"). */
+  /** The most peers that are read from a PRUNE; the rest are skipped (v1.1, "Peer Exchange"). */
   public static final int MAX_EXCHANGED_PEERS = 16;
 
-  /** Subscriptions, GRAFTs and the like: others say all that they have to say in one RPC. */
+  /**
+   * The limit for subscriptions, GRAFTs and the like. Other implementations send all of them in one
+   * RPC.
+   */
   private static final int MAX_TOPICS = 16_384;
 
   private static final int MAX_MESSAGES = 5_000;
@@ -34,7 +37,7 @@ public final class RpcCodec {
 
   private static final int MAX_LABEL_BYTES = 64;
 
-  // The fields of extensions: in the RPC, and the first three in ControlExtensions, too.
+  // Field numbers of extensions in the RPC. The first three are also used in ControlExtensions.
   private static final int PARTIAL = 10;
   private static final int TEST = 6_492_434;
   private static final int KAIKU = 7_035_241;
@@ -64,7 +67,7 @@ public final class RpcCodec {
 
   private final ProtoLimits limits;
 
-  /** Reads RPCs of up to so many bytes. */
+  /** Creates a codec that accepts RPCs of up to {@code maxBytes}. */
   public RpcCodec(int maxBytes) {
     var message =
         ProtoLimits.message("Message")
@@ -120,11 +123,11 @@ public final class RpcCodec {
   }
 
   /**
-   * Reads the body of an RPC; ids and messages are slices of it. One that says more than a single
-   * message is read once more when it is handled: until then it takes no more than its bytes, which
-   * names and ids would exceed many times.
+   * Decodes the body of an RPC; ids and messages are slices of it. An RPC with more than a single
+   * message is decoded again when it is handled. Until then only its bytes are retained, because
+   * its names and ids take many times more memory as objects.
    *
-   * @throws MalformedException if it breaks a limit or is not protobuf
+   * @throws MalformedException if the body exceeds a limit or is not valid protobuf
    */
   public Rpc decode(Bytes body) throws MalformedException {
     limits.check(body);
@@ -141,14 +144,14 @@ public final class RpcCodec {
       var reader = new FieldReader(body);
       while (reader.next()) {
         if (reader.isBytes(1)) {
-          Bytes one = reader.bytes();
-          boolean subscribe = FieldReader.varint(one, 1) != 0;
+          Bytes item = reader.bytes();
+          boolean subscribe = FieldReader.varint(item, 1) != 0;
           subscriptions.add(
               new SubOpts(
-                  FieldReader.text(one, 2),
+                  FieldReader.text(item, 2),
                   subscribe,
-                  FieldReader.varint(one, 3) != 0,
-                  FieldReader.varint(one, 4) != 0));
+                  FieldReader.varint(item, 3) != 0,
+                  FieldReader.varint(item, 4) != 0));
         } else if (reader.isBytes(2)) {
           messages.add(GossipMessage.decode(reader.bytes()));
         } else if (reader.isBytes(3)) {
@@ -183,10 +186,10 @@ public final class RpcCodec {
       case TEST -> into.add(new Extension.TestExtension());
       case KAIKU -> into.add(new Extension.Served(body.compact()));
       case FEED -> {
-        var known = Extension.PushMode.values();
+        var modes = Extension.PushMode.values();
         long push = FieldReader.varint(body, 1);
-        if (push >= 0 && push < known.length) {
-          into.add(new Extension.Feed(FieldReader.text(body, 2), known[(int) push]));
+        if (push >= 0 && push < modes.length) {
+          into.add(new Extension.Feed(FieldReader.text(body, 2), modes[(int) push]));
         }
       }
       case REACHED ->
@@ -197,13 +200,13 @@ public final class RpcCodec {
     }
   }
 
-  /** Labels are shown to people. */
+  /** Decodes a data centre label. Control characters are rejected because labels are displayed. */
   private static String label(Bytes encoded) throws MalformedException {
     String label = encoded.strictUtf8();
     if (label
         .codePoints()
         .anyMatch(
-            one -> Character.isISOControl(one) || Character.getType(one) == Character.FORMAT)) {
+            item -> Character.isISOControl(item) || Character.getType(item) == Character.FORMAT)) {
       throw new MalformedException("the label of a data centre has control characters");
     }
     return label;
@@ -212,39 +215,39 @@ public final class RpcCodec {
   private static Control control(Bytes body, List<Extension> extensions)
       throws IOException, MalformedException {
     Control control = Control.empty();
-    for (Bytes one : FieldReader.all(body, 1)) {
-      control.ihave().add(new IHave(FieldReader.text(one, 1), FieldReader.all(one, 2)));
+    for (Bytes item : FieldReader.all(body, 1)) {
+      control.ihave().add(new IHave(FieldReader.text(item, 1), FieldReader.all(item, 2)));
     }
-    for (Bytes one : FieldReader.all(body, 2)) {
-      control.iwant().addAll(FieldReader.all(one, 1));
+    for (Bytes item : FieldReader.all(body, 2)) {
+      control.iwant().addAll(FieldReader.all(item, 1));
     }
-    for (Bytes one : FieldReader.all(body, 3)) {
-      control.graft().add(FieldReader.text(one, 1));
+    for (Bytes item : FieldReader.all(body, 3)) {
+      control.graft().add(FieldReader.text(item, 1));
     }
-    for (Bytes one : FieldReader.all(body, 4)) {
+    for (Bytes item : FieldReader.all(body, 4)) {
       List<PeerInfo> peers = new ArrayList<>(0);
-      for (Bytes peer : FieldReader.all(one, 2)) {
+      for (Bytes peer : FieldReader.all(item, 2)) {
         if (peers.size() < MAX_EXCHANGED_PEERS) {
           peers.add(new PeerInfo(FieldReader.bytes(peer, 1), FieldReader.bytes(peer, 2)));
         }
       }
-      control.prune().add(new Prune(FieldReader.text(one, 1), FieldReader.varint(one, 3), peers));
+      control.prune().add(new Prune(FieldReader.text(item, 1), FieldReader.varint(item, 3), peers));
     }
-    for (Bytes one : FieldReader.all(body, 5)) {
-      control.idontwant().addAll(FieldReader.all(one, 1));
+    for (Bytes item : FieldReader.all(body, 5)) {
+      control.idontwant().addAll(FieldReader.all(item, 1));
     }
-    for (Bytes one : FieldReader.all(body, 6)) {
-      List<Bytes> ours = FieldReader.all(one, KAIKU);
+    for (Bytes item : FieldReader.all(body, 6)) {
+      List<Bytes> labels = FieldReader.all(item, KAIKU);
       extensions.add(
           new Extension.Hello(
-              FieldReader.varint(one, PARTIAL) != 0,
-              FieldReader.varint(one, TEST) != 0,
-              ours.isEmpty() ? null : label(ours.getFirst())));
+              FieldReader.varint(item, PARTIAL) != 0,
+              FieldReader.varint(item, TEST) != 0,
+              labels.isEmpty() ? null : label(labels.getFirst())));
     }
     return control;
   }
 
-  /** The body behind its length. */
+  /** Returns the length-prefixed encoding of an RPC. */
   static Bytes frame(Rpc rpc) {
     int size = rpc.size();
     return FieldWriter.write(
@@ -255,16 +258,16 @@ public final class RpcCodec {
   }
 
   static void write(FieldWriter writer, Rpc rpc) {
-    rpc.subscriptions().forEach(one -> write(writer, one));
-    rpc.messages().forEach(one -> write(writer, one));
+    rpc.subscriptions().forEach(item -> write(writer, item));
+    rpc.messages().forEach(item -> write(writer, item));
     Control control = rpc.control();
     if (!control.isEmpty()) {
       writer.message(3, body -> write(body, control));
     }
-    rpc.extensions().forEach(one -> write(writer, one));
+    rpc.extensions().forEach(item -> write(writer, item));
   }
 
-  @SuppressWarnings("EnumOrdinal") // as specified
+  @SuppressWarnings("EnumOrdinal") // the ordinals are wire values
   private static void write(FieldWriter writer, Extension extension) {
     switch (extension) {
       case Extension.Hello hello ->

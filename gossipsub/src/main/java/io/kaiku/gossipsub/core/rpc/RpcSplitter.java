@@ -12,43 +12,46 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Cuts what is to be said into RPCs that every implementation reads: rust-libp2p refuses more than
- * 16 KiB of subscriptions and control, more than 100 subscriptions, more than 500 messages and,
- * unless configured, more than 64 KiB in one. A message that is larger than that on its own travels
- * alone.
+ * Splits an RPC into RPCs that every implementation accepts. rust-libp2p rejects more than 16 KiB
+ * of subscriptions and control messages, more than 100 subscriptions, more than 500 messages and,
+ * by default, more than 64 KiB in one RPC. A single larger message is sent in an RPC of its own.
  *
- * @param maxControlBytes most bytes of subscriptions and control in an RPC
- * @param maxRpcBytes most bytes of an RPC that carries more than one message
- * @param maxMessages most messages in an RPC
+ * @param maxControlBytes the most bytes of subscriptions and control messages in an RPC
+ * @param maxRpcBytes the most bytes in an RPC with more than one message
+ * @param maxMessages the most messages in an RPC
  */
 public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages) {
-  /** What the enclosing field, a topic and their lengths may add to a list of ids. */
+  /** The most that the enclosing field, a topic's tag and their lengths add to a list of ids. */
   private static final int FRAMING_BYTES = 16;
 
   private static final int MAX_SUBSCRIPTIONS = 100;
 
-  /** Most GRAFTs, most PRUNEs and most IHAVEs: topics may have short names. */
+  /**
+   * The limit for each of GRAFT, PRUNE and IHAVE, which short topic names reach before the size
+   * limit.
+   */
   private static final int MAX_CONTROLS = 1_000;
 
   /** Limits that every implementation accepts in its default configuration. */
   public static final RpcSplitter PORTABLE = new RpcSplitter(16_128, 65_280, 500);
 
   /**
-   * The RPC itself if it is within the limits, else several that say the same in the same order.
+   * Returns the RPC itself if it is within the limits, or else several with the same contents in
+   * order.
    */
   public List<Rpc> split(Rpc rpc) {
     if (fits(rpc)) {
       return List.of(rpc);
     }
-    var parts = new Parts(rpc.priority());
+    var parts = new Accumulator(rpc.priority());
     rpc.subscriptions().forEach(parts::subscription);
     rpc.control().graft().forEach(parts::graft);
     rpc.control().prune().forEach(parts::prune);
     rpc.control().ihave().forEach(parts::ihave);
     rpc.control().iwant().forEach(parts::iwant);
-    parts.cut();
+    parts.finishRpc();
     rpc.messages().forEach(parts::message);
-    parts.cut();
+    parts.finishRpc();
     return parts.done;
   }
 
@@ -68,8 +71,8 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
     return isMessage || (total <= maxRpcBytes && total - messages <= maxControlBytes);
   }
 
-  /** Fills one RPC after the other, in order. */
-  private final class Parts {
+  /** Fills one RPC after another, in order. */
+  private final class Accumulator {
     private final Priority priority;
     private final List<Rpc> done = new ArrayList<>();
     private List<SubOpts> subscriptions = new ArrayList<>();
@@ -77,42 +80,42 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
     private Control control = Control.empty();
     private int size;
 
-    Parts(Priority priority) {
+    Accumulator(Priority priority) {
       this.priority = priority;
     }
 
     void subscription(SubOpts subscription) {
-      room(subscriptions, MAX_SUBSCRIPTIONS);
-      room(sizeOf(writer -> RpcCodec.write(writer, subscription)), maxControlBytes);
+      reserve(subscriptions, MAX_SUBSCRIPTIONS);
+      reserve(sizeOf(writer -> RpcCodec.write(writer, subscription)), maxControlBytes);
       subscriptions.add(subscription);
     }
 
     void graft(String topic) {
-      room(control.graft(), MAX_CONTROLS);
-      room(sizeOf(writer -> RpcCodec.writeGraft(writer, topic)), maxControlBytes);
+      reserve(control.graft(), MAX_CONTROLS);
+      reserve(sizeOf(writer -> RpcCodec.writeGraft(writer, topic)), maxControlBytes);
       control.graft().add(topic);
     }
 
     void prune(Prune prune) {
-      room(control.prune(), MAX_CONTROLS);
-      room(sizeOf(writer -> RpcCodec.write(writer, prune)), maxControlBytes);
+      reserve(control.prune(), MAX_CONTROLS);
+      reserve(sizeOf(writer -> RpcCodec.write(writer, prune)), maxControlBytes);
       control.prune().add(prune);
     }
 
     void iwant(Bytes id) {
-      room(sizeOf(writer -> writer.bytes(1, id)), maxControlBytes);
+      reserve(sizeOf(writer -> writer.bytes(1, id)), maxControlBytes);
       control.iwant().add(id);
     }
 
     void ihave(IHave whole) {
-      room(control.ihave(), MAX_CONTROLS);
+      reserve(control.ihave(), MAX_CONTROLS);
       int header = sizeOf(writer -> writer.text(1, whole.topic())) + FRAMING_BYTES;
       List<Bytes> ids = null;
       for (Bytes id : whole.ids()) {
         int needed = sizeOf(writer -> writer.bytes(2, id));
-        if (ids == null || room(needed, maxControlBytes)) {
+        if (ids == null || reserve(needed, maxControlBytes)) {
           if (ids == null) {
-            room(header + needed, maxControlBytes);
+            reserve(header + needed, maxControlBytes);
           } else {
             size += header;
           }
@@ -124,29 +127,29 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
     }
 
     void message(GossipMessage message) {
-      room(messages, maxMessages);
-      room(sizeOf(writer -> RpcCodec.write(writer, message)), maxRpcBytes);
+      reserve(messages, maxMessages);
+      reserve(sizeOf(writer -> RpcCodec.write(writer, message)), maxRpcBytes);
       messages.add(message);
     }
 
-    /** Begins a new RPC if this one has as many of a kind as it may. */
-    private void room(List<?> kind, int most) {
-      if (kind.size() >= most) {
-        cut();
+    /** Starts a new RPC if the list has reached its limit. */
+    private void reserve(List<?> kind, int max) {
+      if (kind.size() >= max) {
+        finishRpc();
       }
     }
 
-    /** Accounts for so many bytes more; whether a new RPC was begun for them. */
-    private boolean room(int bytes, int limit) {
+    /** Reserves bytes, and returns whether a new RPC had to be started for them. */
+    private boolean reserve(int bytes, int limit) {
       boolean full = size > 0 && size + bytes + FRAMING_BYTES > limit;
       if (full) {
-        cut();
+        finishRpc();
       }
       size += bytes;
       return full;
     }
 
-    void cut() {
+    void finishRpc() {
       if (size > 0) {
         done.add(new Rpc(subscriptions, messages, control, priority, null));
         subscriptions = new ArrayList<>();

@@ -3,30 +3,30 @@ package io.kaiku.gossipsub.core.rpc;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Locale;
 
-/** Which messages a topic carries (pubsub README, "Signature Policy Options"). */
+/** Which messages a topic accepts (pubsub spec, "Signature Policy Options"). */
 public enum SignaturePolicy {
-  /** Every message names its author and a number, and the author signed it. */
+  /** Every message has an author, a sequence number and the author's signature. */
   STRICT_SIGN,
-  /** No message says who wrote it. */
+  /** Messages have no author, sequence number or signature. */
   STRICT_NO_SIGN,
 
   /**
-   * Every message names its author and a number, and each peer believes the one before it, whose
-   * connection is authenticated. For closed networks only: any member can write in the name of any
-   * other. Not in the spec.
+   * Every message has an author and a sequence number but no signature: each peer trusts the
+   * previous hop, whose connection is authenticated. Only for private networks, because any member
+   * can impersonate any other. Not in the spec.
    */
   HOP_BY_HOP;
 
-  /** No multihash of a PeerId is longer. */
+  /** The maximum length of a PeerId's multihash. */
   private static final int MAX_FROM_BYTES = 64;
 
-  /** As settings name it. */
+  /** Returns the name used in settings. */
   @Override
   public String toString() {
     return name().replace('_', '-').toLowerCase(Locale.ROOT);
   }
 
-  /** Whether the message has the fields that it must have and none that it must not have. */
+  /** Returns whether a message has all required fields and no forbidden ones. */
   public boolean allows(GossipMessage message) {
     Bytes from = message.from();
     Bytes seqno = message.seqno();

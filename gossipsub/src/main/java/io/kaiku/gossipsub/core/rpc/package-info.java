@@ -1,5 +1,5 @@
 /**
- * What gossipsub peers say to one another: RPCs, messages, their bytes, identities and signatures.
+ * The gossipsub wire format: RPCs, messages, their encoding, ids and signatures.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

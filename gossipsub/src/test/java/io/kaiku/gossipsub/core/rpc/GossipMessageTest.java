@@ -89,7 +89,7 @@ class GossipMessageTest {
   }
 
   @Test
-  void aTopicThatIsNotUtf8IsRefused() {
+  void rejectsATopicThatIsNotUtf8() {
     assertThatThrownBy(() -> GossipMessage.decode(Bytes.fromHex("2201ff")))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("UTF-8");

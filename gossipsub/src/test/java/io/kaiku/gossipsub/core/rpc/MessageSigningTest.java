@@ -53,7 +53,7 @@ class MessageSigningTest {
   }
 
   @Test
-  void aKeyThatIsMissingIsTakenFromTheAuthorIfItIsThere() {
+  void usesTheKeyInlinedInThePeerIdIfNoneIsAttached() {
     GossipMessage inline = withKey(ALICE, null);
     assertThat(inline.key()).isNull();
     assertThat(new MessageVerifier().verify(inline)).isTrue();
@@ -62,23 +62,23 @@ class MessageSigningTest {
   }
 
   @Test
-  void aKeyOfSomebodyElseIsNotTaken() {
+  void rejectsTheKeyOfAnotherPeer() {
     assertThat(new MessageVerifier().verify(withKey(ALICE, BOB.publicKey().encoded()))).isFalse();
-    GossipMessage stamped =
+    GossipMessage unsigned =
         GossipMessage.authored(ALICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
     GossipMessage forged =
-        stamped.signed(BOB.sign(stamped.signedBytes()), BOB.publicKey().encoded());
+        unsigned.signed(BOB.sign(unsigned.signedBytes()), BOB.publicKey().encoded());
     assertThat(new MessageVerifier().verify(forged)).isFalse();
     assertThat(new MessageVerifier().verify(withKey(ALICE, Bytes.utf8("no key")))).isFalse();
   }
 
   private static GossipMessage withKey(Identity author, @Nullable Bytes key) {
-    GossipMessage stamped =
+    GossipMessage unsigned =
         GossipMessage.authored(author.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
-    Bytes signature = author.sign(stamped.signedBytes());
+    Bytes signature = author.sign(unsigned.signedBytes());
     try {
       Bytes body =
-          stamped
+          unsigned
               .encoded()
               .concat(field(0x2a, signature), key == null ? Bytes.EMPTY : field(0x32, key));
       return GossipMessage.decode(body);
@@ -99,19 +99,19 @@ class MessageSigningTest {
 
   @Test
   void unknownFieldsAreSignedToo() throws MalformedException {
-    GossipMessage stamped =
+    GossipMessage unsigned =
         GossipMessage.authored(ALICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA);
     GossipMessage extended =
-        GossipMessage.decode(stamped.encoded().concat(Bytes.fromHex("980601")));
+        GossipMessage.decode(unsigned.encoded().concat(Bytes.fromHex("980601")));
     Bytes key = ALICE.publicKey().encoded();
     GossipMessage good = extended.signed(ALICE.sign(extended.signedBytes()), key);
     assertThat(new MessageVerifier().verify(GossipMessage.decode(good.encoded()))).isTrue();
-    GossipMessage bad = extended.signed(ALICE.sign(stamped.signedBytes()), key);
+    GossipMessage bad = extended.signed(ALICE.sign(unsigned.signedBytes()), key);
     assertThat(new MessageVerifier().verify(bad)).isFalse();
   }
 
   @Test
-  void numbersGrowFromTheTimeGiven() {
+  void sequenceNumbersIncreaseFromTheStartTime() {
     var author = MessageAuthor.of(ALICE, NANOS);
     for (long expected = NANOS; expected < NANOS + 5; expected++) {
       Bytes seqno = author.create("t", DATA, SignaturePolicy.STRICT_SIGN, false).seqno();
@@ -122,9 +122,9 @@ class MessageSigningTest {
     }
   }
 
-  /** Nobody else has to know of it: numbers only ever grow. */
+  /** Other implementations are unaffected, because sequence numbers still only increase. */
   @Test
-  void theNumberSaysWhetherAMessageIsTraced() {
+  void theSequenceNumberEncodesTheTraceFlag() {
     var author = MessageAuthor.of(ALICE, NANOS);
     long last = NANOS - 1;
     for (int i = 0; i < 5_000; i++) {
@@ -138,7 +138,7 @@ class MessageSigningTest {
   }
 
   @Test
-  void anUnsignedMessageSaysNothingOfItsAuthor() {
+  void anUnsignedMessageHasNoAuthorFields() {
     GossipMessage message =
         MessageAuthor.of(ALICE, NANOS).create("t", DATA, SignaturePolicy.STRICT_NO_SIGN, false);
     assertThat(message.encoded()).isEqualTo(Bytes.fromHex("120568656c6c6f220174"));
@@ -168,7 +168,7 @@ class MessageSigningTest {
 
   @ParameterizedTest
   @MethodSource("policies")
-  void aPolicySaysWhichFieldsThereAre(String fields, boolean signed, boolean unsigned)
+  void aPolicyDeterminesTheAllowedFields(String fields, boolean signed, boolean unsigned)
       throws MalformedException {
     GossipMessage message = GossipMessage.decode(Bytes.fromHex(fields + "220174"));
     assertThat(SignaturePolicy.STRICT_SIGN.allows(message)).isEqualTo(signed);

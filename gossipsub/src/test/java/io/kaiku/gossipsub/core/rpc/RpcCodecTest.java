@@ -95,47 +95,47 @@ class RpcCodecTest {
     return list;
   }
 
-  /** GS1: what is refused by its bytes alone. */
-  static Stream<Arguments> refused() {
+  /** RPCs that are rejected from their bytes alone. */
+  static Stream<Arguments> rejected() {
     return Stream.of(
-        refused("exceeds the limit of 1048576", () -> Bytes.wrap(new byte[1024 * 1024 + 1])),
-        refused("more often than the limit of 16384", () -> repeat("0a00", 349_525)),
-        refused("more often than the limit of 16384", () -> repeat("0a00", 16_385)),
-        refused("more often than the limit of 5000", () -> repeat("1200", 100_000)),
-        refused("varint of more than 10 bytes", () -> Bytes.fromHex("0affffffffffffffffffffff01")),
-        refused("ends early", () -> Bytes.fromHex("12ffffffff0f")),
-        refused("ends early", () -> Bytes.fromHex("12ffffffffffffffffff01")),
-        refused("ends within a varint", () -> Bytes.fromHex("1280")),
-        refused("group", () -> repeat("2b", 100_000)),
-        refused("group", () -> Bytes.fromHex("1a020b0c")),
-        refused("unknown fields", () -> repeat("7801", 1_000)),
-        refused("wire type", () -> Bytes.fromHex("0801")),
-        refused("field number 0", () -> Bytes.fromHex("0200")),
-        refused("limit of 4096", () -> Bytes.wrap(subscriptionTo("x".repeat(4_097)))),
-        refused(
+        rejected("exceeds the limit of 1048576", () -> Bytes.wrap(new byte[1024 * 1024 + 1])),
+        rejected("more often than the limit of 16384", () -> repeat("0a00", 349_525)),
+        rejected("more often than the limit of 16384", () -> repeat("0a00", 16_385)),
+        rejected("more often than the limit of 5000", () -> repeat("1200", 100_000)),
+        rejected("varint of more than 10 bytes", () -> Bytes.fromHex("0affffffffffffffffffffff01")),
+        rejected("ends early", () -> Bytes.fromHex("12ffffffff0f")),
+        rejected("ends early", () -> Bytes.fromHex("12ffffffffffffffffff01")),
+        rejected("ends within a varint", () -> Bytes.fromHex("1280")),
+        rejected("group", () -> repeat("2b", 100_000)),
+        rejected("group", () -> Bytes.fromHex("1a020b0c")),
+        rejected("unknown fields", () -> repeat("7801", 1_000)),
+        rejected("wire type", () -> Bytes.fromHex("0801")),
+        rejected("field number 0", () -> Bytes.fromHex("0200")),
+        rejected("limit of 4096", () -> Bytes.wrap(subscriptionTo("x".repeat(4_097)))),
+        rejected(
             "more often than the limit of 16384",
             () -> nested("1a", nested("12", repeat("0a00", 16_385)))),
-        refused(
+        rejected(
             "more than 81920 fields",
             () -> {
               Bytes ids = nested("12", repeat("0a00", 16_000));
               return nested("1a", ids.concat(ids, ids, ids, ids, ids));
             }),
-        refused("more often than the limit of 16384", () -> nested("1a", repeat("1a00", 16_385))),
-        refused("not UTF-8", () -> Bytes.fromHex("0a031201ff")));
+        rejected("more often than the limit of 16384", () -> nested("1a", repeat("1a00", 16_385))),
+        rejected("not UTF-8", () -> Bytes.fromHex("0a031201ff")));
   }
 
-  private static Arguments refused(String why, Supplier<Bytes> body) {
-    return Arguments.of(why, body);
+  private static Arguments rejected(String expectedMessage, Supplier<Bytes> body) {
+    return Arguments.of(expectedMessage, body);
   }
 
   @ParameterizedTest(name = "{0}")
-  @MethodSource("refused")
-  void refusesWhatBreaksALimit(String why, Supplier<Bytes> body) {
+  @MethodSource("rejected")
+  void rejectsRpcsThatExceedALimit(String expectedMessage, Supplier<Bytes> body) {
     Bytes bytes = body.get();
     assertThatThrownBy(() -> CODEC.decode(bytes))
         .isInstanceOf(MalformedException.class)
-        .hasMessageContaining(why);
+        .hasMessageContaining(expectedMessage);
   }
 
   @Test
@@ -150,9 +150,8 @@ class RpcCodecTest {
         .isInstanceOf(MalformedException.class);
   }
 
-  /** GS8: a PRUNE with ten thousand peers is read, and sixteen of them are taken. */
   @Test
-  void takesAsManyExchangedPeersAsAreUsed() throws Exception {
+  void decodesAtMostSixteenExchangedPeers() throws Exception {
     var prune = ControlPrune.newBuilder().setTopicID("t");
     for (int i = 0; i < 10_000; i++) {
       prune.addPeersBuilder().setPeerID(ByteString.copyFromUtf8("peer " + i));
@@ -164,9 +163,9 @@ class RpcCodecTest {
     assertThat(read.peers().getFirst().peerId()).isEqualTo(Bytes.utf8("peer 0"));
   }
 
-  /** go-libp2p tells a new peer of all its topics at once, with two fields of a later version. */
+  /** go-libp2p sends all its subscriptions in one RPC, each with the two partial message flags. */
   @Test
-  void takesTenThousandTopicsInOneRpc() throws MalformedException {
+  void decodesTenThousandSubscriptionsInOneRpc() throws MalformedException {
     Bytes[] topics =
         IntStream.range(0, 10_000)
             .mapToObj(i -> nested("12", Bytes.utf8("events.customer." + i + ".created")))
@@ -180,7 +179,7 @@ class RpcCodecTest {
   }
 
   @Test
-  void passesOverWhatNewerVersionsSay() throws MalformedException {
+  void skipsUnknownFields() throws MalformedException {
     Bytes unknown = nested("1a", nested("7a", Bytes.fromHex("0a01aa")));
     assertThat(CODEC.decode(unknown).isEmpty()).isTrue();
   }
@@ -192,13 +191,13 @@ class RpcCodecTest {
     assertThat(rpc.framed()).isEqualTo(Varint.delimited(rpc.encoded()));
   }
 
-  /** Hostile bytes end in an RPC or in a refusal, never in anything else. */
+  /** Damaged input yields an RPC or a {@link MalformedException}, never another exception. */
   @Test
   void survivesDamagedBytes() {
-    SeedRunner.each(3_000, RpcCodecTest::decodesOrRefuses);
+    SeedRunner.each(3_000, RpcCodecTest::decodesOrRejects);
   }
 
-  private static void decodesOrRefuses(long seed) {
+  private static void decodesOrRejects(long seed) {
     var random = new SplittableRandom(seed);
     byte[] bytes = random(random).encoded().toArray();
     for (int i = random.nextInt(6); i >= 0 && bytes.length > 0; i--) {

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class RpcSplitterTest {
-  /** What rust-libp2p reads in its default configuration. */
+  /** The limits of rust-libp2p in its default configuration. */
   private static final int RUST_CONTROL = 16 * 1024;
 
   private static final int RUST_RPC = 64 * 1024;
@@ -74,10 +74,10 @@ class RpcSplitterTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("large")
-  void everyPartIsReadByEveryImplementation(String what, Rpc rpc) {
+  void everyPartIsWithinPortableLimits(String what, Rpc rpc) {
     List<Rpc> parts = RpcSplitter.PORTABLE.split(rpc);
     assertThat(parts).hasSizeGreaterThan(1).allSatisfy(RpcSplitterTest::assertPortable);
-    assertSaysTheSame(rpc, parts);
+    assertSameContents(rpc, parts);
     int packed = parts.stream().mapToInt(part -> part.encoded().size()).sum() / parts.size();
     assertThat(packed > 8 * 1024 || rpc.subscriptions().size() == 100 * parts.size()).isTrue();
   }
@@ -90,13 +90,13 @@ class RpcSplitterTest {
     assertThat(part.subscriptions()).hasSizeLessThanOrEqualTo(RUST_SUBSCRIPTIONS);
   }
 
-  private static void assertSaysTheSame(Rpc whole, List<Rpc> parts) {
+  private static void assertSameContents(Rpc whole, List<Rpc> parts) {
     assertThat(all(parts, Rpc::subscriptions)).isEqualTo(whole.subscriptions());
     assertThat(all(parts, Rpc::messages)).isEqualTo(whole.messages());
     assertThat(all(parts, part -> part.control().graft())).isEqualTo(whole.control().graft());
     assertThat(all(parts, part -> part.control().prune())).isEqualTo(whole.control().prune());
     assertThat(all(parts, part -> part.control().iwant())).isEqualTo(whole.control().iwant());
-    assertThat(named(parts)).isEqualTo(named(List.of(whole)));
+    assertThat(ihaveIds(parts)).isEqualTo(ihaveIds(List.of(whole)));
     assertThat(parts).allMatch(part -> part.priority() == whole.priority());
   }
 
@@ -104,7 +104,7 @@ class RpcSplitterTest {
     return parts.stream().flatMap(part -> of.apply(part).stream()).toList();
   }
 
-  private static List<String> named(List<Rpc> parts) {
+  private static List<String> ihaveIds(List<Rpc> parts) {
     return parts.stream()
         .flatMap(part -> part.control().ihave().stream())
         .flatMap(ihave -> ihave.ids().stream().map(id -> ihave.topic() + id))
@@ -119,14 +119,14 @@ class RpcSplitterTest {
         seed -> {
           Rpc rpc = RpcCodecTest.random(new SplittableRandom(seed));
           List<Rpc> parts = small.split(rpc);
-          assertSaysTheSame(rpc, parts);
+          assertSameContents(rpc, parts);
           assertThat(parts).allMatch(part -> part.messages().size() <= 3);
           assertThat(rpc.isEmpty() || parts.stream().noneMatch(Rpc::isEmpty)).isTrue();
         });
   }
 
   @Test
-  void topicsWithShortNamesAreNotTooManyInOneRpc() {
+  void limitsTheNumberOfGraftsWithShortNames() {
     List<String> names = IntStream.range(0, 10_000).mapToObj(i -> "t" + i).toList();
     Rpc grafts = Rpc.control(List.of(), names, List.of());
     assertThat(RpcSplitter.PORTABLE.split(grafts))
@@ -134,13 +134,13 @@ class RpcSplitterTest {
   }
 
   @Test
-  void whatFitsIsNotTouched() {
+  void returnsAnRpcThatFitsUnchanged() {
     Rpc rpc = Rpc.ofMessages(messages(500, 10));
     assertThat(RpcSplitter.PORTABLE.split(rpc)).singleElement().isSameAs(rpc);
   }
 
   @Test
-  void aMessageTooLargeForAnRpcTravelsAlone() {
+  void sendsAnOversizedMessageInItsOwnRpc() {
     Rpc large = Rpc.ofMessage(messages(1, 500_000).getFirst(), Bytes.EMPTY, Priority.PUBLISH);
     assertThat(RpcSplitter.PORTABLE.split(large)).singleElement().isSameAs(large);
 
