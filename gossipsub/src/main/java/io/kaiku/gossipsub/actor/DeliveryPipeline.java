@@ -193,8 +193,8 @@ final class DeliveryPipeline {
     metrics.onDelivered(topic, local, isPublic);
     metrics.onMissed(topic, missed);
     PubSub.Tracer tracer = pubSub.tracer;
-    if (tracer != null && isPublic) {
-      tracer.onDelivered(delivered, local, missed);
+    if (tracer != null && isPublic && delivered.message().isTraced()) {
+      tracer.onDelivered(delivered);
     }
   }
 

@@ -133,14 +133,7 @@ public final class PubSub {
      * Observes a traced message, whether received or published. Called in the router's actor, so it
      * must neither block nor throw.
      */
-    default void onDelivered(Delivered message) {}
-
-    /** Observes any message. */
-    default void onDelivered(Delivered message, boolean local, long missed) {
-      if (message.message().isTraced()) {
-        onDelivered(message);
-      }
-    }
+    void onDelivered(Delivered message);
   }
 
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {

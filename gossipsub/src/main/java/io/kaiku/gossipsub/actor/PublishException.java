@@ -11,7 +11,7 @@ public abstract sealed class PublishException extends Exception {
    */
   public static final class Rejected extends PublishException {
     Rejected(String topic, String reason) {
-      super("a message for " + topic + " was refused: " + reason);
+      super("a message for " + topic + " was rejected: " + reason);
     }
   }
 

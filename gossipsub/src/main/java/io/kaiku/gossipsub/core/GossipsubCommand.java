@@ -41,10 +41,6 @@ public sealed interface GossipsubCommand {
     public Publish(long token, GossipMessage message) {
       this(token, List.of(message));
     }
-
-    public Publish(long token, GossipMessage message, boolean unused) {
-      this(token, message);
-    }
   }
 
   /** Reports what became of a published message in the send queue of one peer. */

@@ -340,7 +340,8 @@ final class MessageForwarder {
     Rpc plain = null;
     for (Neighbour peer : targets) {
       if (peer.kaiku) {
-        forKaiku = forKaiku == null ? Rpc.ofMessage(entry.message, entry.id, priority, served) : forKaiku;
+        forKaiku =
+            forKaiku == null ? Rpc.ofMessage(entry.message, entry.id, priority, served) : forKaiku;
         context.out.send(peer.id, forKaiku);
       } else {
         plain = plain == null ? Rpc.ofMessage(entry.message, entry.id, priority) : plain;
