@@ -22,7 +22,6 @@ import io.kaiku.node.protocol.Tools;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -78,12 +77,11 @@ public final class PubSub {
   private final TopicCounters counters = new TopicCounters();
   private final Map<String, BiConsumer<PeerId, Extension.Partial>> partialHandlers =
       new ConcurrentHashMap<>();
-  private final Set<Runnable> readyCancellations = ConcurrentHashMap.newKeySet();
+
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final AtomicBoolean terminated = new AtomicBoolean();
   private final AtomicReference<@Nullable GossipsubShell> router = new AtomicReference<>();
   private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
-  private volatile boolean stopped;
 
   /**
    * Receives the messages of a topic in delivery order. It is called in the router's actor, so it
@@ -351,33 +349,12 @@ public final class PubSub {
    *     CancellationException} when the peer stops
    */
   public CompletionStage<TopicState> ready(String topic, int peers, long timeoutMs) {
-    var ready = new CompletableFuture<TopicState>();
-    Runnable cancel =
-        () -> ready.completeExceptionally(new CancellationException("the peer has stopped"));
-    readyCancellations.add(cancel);
-    if (stopped) {
-      readyCancellations.remove(cancel);
-      cancel.run();
-      return ready.minimalCompletionStage();
-    }
-    Registration watching =
-        watch(
-            topic,
-            state -> {
-              if (isReady(state, peers)) {
-                ready.complete(state);
-              }
-            });
+    CompletableFuture<TopicState> ready =
+        watchers.await(state(topic), state -> isReady(state, peers));
+    topics.markChanged(topic); // as in watch
     Runnable timeOut = () -> ready.completeExceptionally(notReady(topic, peers));
     Registration timer = tools.alarms().in(timeoutMs, () -> executor.execute(timeOut));
-    return ready
-        .whenComplete(
-            (state, failure) -> {
-              readyCancellations.remove(cancel);
-              timer.close();
-              watching.close();
-            })
-        .minimalCompletionStage();
+    return ready.whenComplete((state, failure) -> timer.close()).minimalCompletionStage();
   }
 
   private boolean isReady(TopicState state, int peers) {
@@ -464,9 +441,8 @@ public final class PubSub {
 
   /** Completes all sinks, and cancels the pending {@link #ready} calls. */
   void completeSubscribers() {
-    stopped = true;
     topics.completeSinks();
-    readyCancellations.forEach(executor::execute);
+    watchers.cancelWaits();
   }
 
   /** Ends everything that is still in progress after the last router has stopped. Idempotent. */

@@ -7,10 +7,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,6 +28,9 @@ final class TopicWatchers {
   private final Executor executor;
   private final Map<String, TopicState> states = new HashMap<>();
   private final Map<String, List<Watcher>> watchers = new ConcurrentHashMap<>();
+
+  private final Set<Runnable> cancellations = ConcurrentHashMap.newKeySet();
+  private boolean stopped;
 
   TopicWatchers(Executor executor) {
     this.executor = executor;
@@ -47,6 +53,40 @@ final class TopicWatchers {
     watchers.computeIfAbsent(topic, unused -> new ArrayList<>(1)).add(watcher);
     watcher.offer(states.computeIfAbsent(topic, unused -> current));
     return () -> unwatch(topic, watcher);
+  }
+
+  /** Watches a topic until its state meets a condition, or the returned future fails. */
+  synchronized CompletableFuture<TopicState> await(
+      TopicState current, Predicate<TopicState> condition) {
+    var wait = new CompletableFuture<TopicState>();
+    Runnable cancel =
+        () -> wait.completeExceptionally(new CancellationException("the peer has stopped"));
+    if (stopped) {
+      cancel.run();
+      return wait;
+    }
+    cancellations.add(cancel);
+    Registration watching =
+        watch(
+            current,
+            state -> {
+              if (condition.test(state)) {
+                wait.complete(state);
+              }
+            });
+    var unused =
+        wait.whenComplete(
+            (state, failure) -> {
+              cancellations.remove(cancel);
+              watching.close();
+            });
+    return wait;
+  }
+
+  /** Cancels the current and all later calls of {@link #await}, because the peer is stopping. */
+  synchronized void cancelWaits() {
+    stopped = true;
+    cancellations.forEach(executor::execute);
   }
 
   synchronized void update(TopicState state) {
