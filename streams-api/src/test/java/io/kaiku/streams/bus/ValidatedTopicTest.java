@@ -25,7 +25,14 @@ class ValidatedTopicTest {
 
   private final Map<String, CompletableFuture<Verdict>> validations = new ConcurrentHashMap<>();
   private final List<String> handled = new CopyOnWriteArrayList<>();
-  private final EventBus publisher = EventBus.builder().listen("127.0.0.1:0").startBlocking();
+
+  /** Sends no IHAVE: a second copy of a dropped event would time out the oldest validation. */
+  private final EventBus publisher =
+      EventBus.builder()
+          .listen("127.0.0.1:0")
+          .config("gossipsub.gossip { d-lazy = 0, factor = 0 }")
+          .startBlocking();
+
   private final EventBus subscriber =
       EventBus.builder()
           .listen("127.0.0.1:0")
