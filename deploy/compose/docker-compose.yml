@@ -140,7 +140,7 @@ services:
   prometheus:
     image: prom/prometheus:${PROMETHEUS_VERSION}
     profiles: [observability]
-    volumes: ["./prometheus.yml:/etc/prometheus/prometheus.yml:ro"]
+    volumes: ["./prometheus.yml:/etc/prometheus/prometheus.yml:ro", "./alerts.yml:/etc/prometheus/alerts.yml:ro"]
     networks: [eu, us, ap]
     ports: ["127.0.0.1:${PROMETHEUS_PORT}:9090"]
     depends_on: {eu-1: {condition: service_healthy}}

@@ -1,4 +1,4 @@
-# A data centre of three nodes. Create its Secret first: see README.md.
+# A data centre of three nodes. Create its Secret first: see deploy/docs/deployment.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -27,7 +27,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: kaiku}
-      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"} # scrapes need read.token: see README.md
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"} # scrapes need read.token
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
