@@ -447,7 +447,7 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
-   * Returns an additional DHT that is configured under {@code kaiku.dht.more}.
+   * Returns an additional DHT that is configured under {@code kaiku.dht.instances}.
    *
    * @throws KaikuException.Misconfigured if no enabled DHT has this name
    */
@@ -458,7 +458,7 @@ public final class Peer implements AutoCloseable {
           ? new KaikuException.Misconfigured(
               "kaiku.dht.mode", "this peer takes part in no DHT", "set it to client or server")
           : new KaikuException.Misconfigured(
-              "kaiku.dht.more." + name,
+              "kaiku.dht.instances." + name,
               "this peer takes part in no DHT named " + name,
               "add it, with a mode and a protocol");
     }
@@ -506,7 +506,7 @@ public final class Peer implements AutoCloseable {
             .ping()
             .ping(handle, peer, count, interval, collector)
             .thenApply(done -> PingSummary.of(roundTrips, count)),
-        cause -> new KaikuException.Unanswered("kaiku.ping.deadline", "ping to " + peer, cause));
+        cause -> new KaikuException.Unanswered("kaiku.ping.timeout", "ping to " + peer, cause));
   }
 
   /**
@@ -521,7 +521,7 @@ public final class Peer implements AutoCloseable {
             .thenCompose(id -> runtime.protocols().identify().identify(handle, id))
             .thenApply(Identification::of),
         cause ->
-            new KaikuException.Unanswered("kaiku.identify.deadline", "identify to " + peer, cause));
+            new KaikuException.Unanswered("kaiku.identify.timeout", "identify to " + peer, cause));
   }
 
   /**
@@ -534,8 +534,8 @@ public final class Peer implements AutoCloseable {
 
   /**
    * Returns the data centres of several peers. The stage waits up to {@code
-   * kaiku.streams.publish.labels} for the metadata of newly connected peers, and omits data centres
-   * that are still unknown then.
+   * kaiku.streams.publish.data-centre-timeout} for the metadata of newly connected peers, and omits
+   * data centres that are still unknown then.
    */
   public CompletionStage<SortedSet<String>> dataCentres(Collection<PeerId> peers) {
     return runtime.dataCentres().of(peers);
@@ -552,7 +552,10 @@ public final class Peer implements AutoCloseable {
             });
   }
 
-  /** Returns the effective settings under {@code kaiku} by key, each value rendered as JSON. */
+  /**
+   * Returns the effective settings under {@code kaiku} by key, each value rendered as JSON. A
+   * renamed setting is listed under its old key too.
+   */
   public SortedMap<String, String> settings() {
     return settings.effective();
   }
@@ -560,8 +563,8 @@ public final class Peer implements AutoCloseable {
   /**
    * Reloads {@code application.conf}, or the file named by the system property {@code config.file},
    * and the {@linkplain #reloadMembers membership files}. Changes under {@code kaiku.swarm.limits}
-   * (except {@code prefix.free}) and {@code kaiku.swarm.gater} take effect at once; all others need
-   * a restart. Blocks while it reads the files.
+   * (except {@code prefix.exempt}) and {@code kaiku.swarm.gater} take effect at once; all others
+   * need a restart. Blocks while it reads the files.
    *
    * @return the changed keys, each mapped to whether the new value is now in effect
    * @throws KaikuException.Misconfigured if a setting is invalid; the old settings stay in effect
@@ -592,7 +595,7 @@ public final class Peer implements AutoCloseable {
   /**
    * Stops the peer gracefully. Idempotent.
    *
-   * <p>First, pending publishes and subscribers get up to {@code kaiku.streams.close.handlers} to
+   * <p>First, pending publishes and subscribers get up to {@code kaiku.streams.shutdown-timeout} to
    * finish. Then the protocols shut down and all connections are closed. Outbound substreams are
    * not waited for, so wait for their {@link PeerSubstream#closed()} first if their data matters.
    *

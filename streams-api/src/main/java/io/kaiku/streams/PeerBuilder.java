@@ -210,7 +210,7 @@ public final class PeerBuilder {
 
   /** Sets whether the peer uses mDNS to discover peers on the local network, without any seed. */
   public PeerBuilder lan(boolean enabled) {
-    return set("kaiku.mdns.mode", enabled);
+    return set("kaiku.mdns.enabled", enabled);
   }
 
   /**
@@ -224,7 +224,7 @@ public final class PeerBuilder {
 
   /** Sets whether the peer runs a rendezvous point for other peers. */
   public PeerBuilder rendezvousPoint(boolean enabled) {
-    return set("kaiku.rendezvous.serve.mode", enabled);
+    return set("kaiku.rendezvous.serve.enabled", enabled);
   }
 
   /**
@@ -234,12 +234,12 @@ public final class PeerBuilder {
    * @param relays multiaddrs that end in {@code /p2p/…}
    */
   public PeerBuilder relays(String... relays) {
-    return set("kaiku.relay.via", Arrays.asList(relays));
+    return set("kaiku.relay.static-relays", Arrays.asList(relays));
   }
 
   /** Sets whether the peer runs a circuit relay. A relay needs a publicly reachable address. */
   public PeerBuilder relay(boolean enabled) {
-    return set("kaiku.relay.serve.mode", enabled);
+    return set("kaiku.relay.serve.enabled", enabled);
   }
 
   /**
@@ -395,7 +395,9 @@ public final class PeerBuilder {
   }
 
   private CompletionStage<Peer> assemble() {
-    var settings = new ReloadableSettings(overrides.withFallback(config.merged()));
+    List<Config> sources = new ArrayList<>(config.sources());
+    sources.addFirst(overrides);
+    var settings = new ReloadableSettings(sources);
     Config all = settings.initial();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);

@@ -81,7 +81,7 @@ class ActorTreeTest {
                 .listen("127.0.0.1:0")
                 .seeds(remote.addresses().getFirst().toString())
                 .dhtServer()
-                .config("dht.more.second { mode = client, protocol = \"/second/kad/1.0.0\" }")
+                .config("dht.instances.second { mode = client, protocol = \"/second/kad/1.0.0\" }")
                 .relay(true)
                 .rendezvousPoint(true)
                 .portMapping(true)

@@ -177,8 +177,8 @@ class DhtApiTest {
   @Test
   void severalDhtsAreIndependent() {
     String extraDht =
-        "kaiku.dht.more.lan { protocol = \"/kaiku/lan/kad/1.0.0\", mode = server, open-namespaces ="
-            + " [text] }";
+        "kaiku.dht.instances.lan { protocol = \"/kaiku/lan/kad/1.0.0\", mode = server,"
+            + " open-namespaces = [text] }";
     String first = SERVERS.getFirst().addresses().getFirst().toString();
     try (Peer inBoth =
             Peer.builder()
@@ -203,14 +203,14 @@ class DhtApiTest {
             () ->
                 Peer.builder()
                     .system(system)
-                    .config("kaiku.dht.more.lan { mode = client, alfa = 3 }")
+                    .config("kaiku.dht.instances.lan { mode = client, alfa = 3 }")
                     .startBlocking())
         .hasMessageContaining("kaiku.dht.alfa is not a setting; did you mean kaiku.dht.alpha?");
     assertThatThrownBy(
             () ->
                 Peer.builder()
                     .system(system)
-                    .config("kaiku.dht.more.lan {}")
+                    .config("kaiku.dht.instances.lan {}")
                     .dhtServer()
                     .startBlocking())
         .hasMessageContaining("needs a kaiku.dht.protocol of its own");

@@ -67,7 +67,7 @@ class HeadlessServiceTest {
     String settings() {
       return "kaiku { netty.dns.servers = [\"127.0.0.1:"
           + socket.getLocalPort()
-          + "\"], streams.seed.check = 1s }";
+          + "\"], streams.seed.check-interval = 1s }";
     }
 
     void resolveTo(String... hosts) {

@@ -63,7 +63,7 @@ class LoadBalancedSeedTest {
   private Peer start() {
     return Peer.builder()
         .system(system)
-        .config("kaiku.streams.seed.check = 100ms")
+        .config("kaiku.streams.seed.check-interval = 100ms")
         .listen("127.0.0.1:0")
         .startBlocking();
   }

@@ -45,7 +45,7 @@ class PeerShutdownTest {
     CompletableFuture<ByteString> requested = new CompletableFuture<>();
     CompletableFuture<ByteString> response = new CompletableFuture<>();
     try (Peer client = peer(address, "");
-        Peer server = peer(address, "kaiku.node.shutdown { flush = 50s, deadline = 60s }")) {
+        Peer server = peer(address, "kaiku.node.shutdown { flush-timeout = 50s, timeout = 60s }")) {
       server.handle(
           "/ask",
           peer ->
@@ -81,7 +81,7 @@ class PeerShutdownTest {
   @ValueSource(strings = {YAMUX, QUIC})
   void substreamIsResetAfterTheFlushTimeout(String address) {
     try (Peer client = peer(address, "");
-        Peer server = peer(address, "kaiku.node.shutdown.flush = 100ms")) {
+        Peer server = peer(address, "kaiku.node.shutdown.flush-timeout = 100ms")) {
       CompletableFuture<PeerSubstream> accepted = new CompletableFuture<>();
       server.accept(accepted::complete, "/endless");
       Poll.done(client.connect(server.addresses().getFirst()));

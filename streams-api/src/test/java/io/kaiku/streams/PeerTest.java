@@ -393,7 +393,10 @@ class PeerTest {
     Peer seed = Peer.builder().system(system).keyFile(key).listen("127.0.0.1:0").startBlocking();
     String address = seed.addresses().getFirst().withoutPeerId().toString();
     PeerBuilder joining =
-        Peer.builder().system(system).config("kaiku.streams.seed.check = 1h").seeds(address);
+        Peer.builder()
+            .system(system)
+            .config("kaiku.streams.seed.check-interval = 1h")
+            .seeds(address);
     try (Peer carol = joining.startBlocking()) {
       assertThat(await(carol.seeded())).isEqualTo(seed.id());
       seed.close();
@@ -413,7 +416,8 @@ class PeerTest {
     Peer second = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
     String address = first.addresses().getFirst().withoutPeerId().toString();
     String other = second.addresses().getFirst().withoutPeerId().toString();
-    String noRetries = "kaiku.streams.seed { first-pause = 1h, longest-pause = 1h, check = 1h }";
+    String noRetries =
+        "kaiku.streams.seed { min-backoff = 1h, max-backoff = 1h, check-interval = 1h }";
     first.close();
     try (Peer carol =
         Peer.builder().system(system).config(noRetries).seeds(address, other).startBlocking()) {

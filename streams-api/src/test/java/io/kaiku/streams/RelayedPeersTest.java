@@ -171,7 +171,7 @@ class RelayedPeersTest {
   void autoDhtBecomesAServerWhenReachable() {
     String local = "kaiku.autonat.private-addresses = on";
     try (Peer bob = peer("127.0.0.1:0").config(local + ", kaiku.dht.mode = auto").startBlocking();
-        Peer alice = peer().config("kaiku.autonat.serve.mode = off").startBlocking();
+        Peer alice = peer().config("kaiku.autonat.serve.enabled = off").startBlocking();
         Peer tester = peer().config(local).startBlocking()) {
       Poll.done(alice.connect(bob.addresses().getFirst()));
       BooleanSupplier serves =

@@ -23,7 +23,7 @@ class SlowHandshakeTest {
   @ValueSource(ints = {10, 1_024})
   void dialSucceedsWhileStalledHandshakesAreOpen(int slots) throws IOException {
     String settings =
-        "kaiku.netty.deadlines.upgrade = 1h, kaiku.swarm.limits.prefix.free = [],"
+        "kaiku.netty.timeouts.upgrade = 1h, kaiku.swarm.limits.prefix.exempt = [],"
             + " kaiku.swarm.limits.transient.connections.inbound = "
             + slots;
     List<Socket> stalled = new ArrayList<>();

@@ -31,7 +31,7 @@ record NatSettings(
     }
     if (openerTtl < 0 || openerTtl > 64) {
       throw new IllegalArgumentException(
-          "kaiku.reach.punch.opener-hops must be 0 to 64, not " + openerTtl);
+          "kaiku.reach.hole-punching.opener-ttl must be 0 to 64, not " + openerTtl);
     }
   }
 
@@ -45,8 +45,8 @@ record NatSettings(
     return new NatSettings(
         reach.getInt("observed.min-observers"),
         reach.getStringList("stun-servers").stream().map(NatSettings::parseServer).toList(),
-        reach.getBoolean("punch.mode"),
-        reach.getInt("punch.opener-hops"),
+        reach.getBoolean("hole-punching.enabled"),
+        reach.getInt("hole-punching.opener-ttl"),
         reach.getBoolean("port-mapping"),
         kaiku.getBoolean("autonat.private-addresses"));
   }

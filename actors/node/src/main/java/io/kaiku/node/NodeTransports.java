@@ -1,7 +1,6 @@
 package io.kaiku.node;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.machine.Direction;
@@ -9,6 +8,7 @@ import io.kaiku.kernel.net.Circuits;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.TransportConfigParser;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
@@ -56,10 +56,7 @@ public final class NodeTransports implements TransportFactory {
    * reference.conf} for defaults.
    */
   public static NodeTransports start(Config settings) {
-    Config all =
-        settings
-            .withFallback(ConfigFactory.defaultReference(NodeTransports.class.getClassLoader()))
-            .resolve();
+    Config all = DeprecatedSettings.resolve(settings);
     Config netty = all.getConfig("kaiku.netty");
     NettyConfig config = TransportConfigParser.transports(netty);
     return new NodeTransports(

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.config.ConfigValues;
+import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.UnknownSettings;
 import io.kaiku.node.storage.DataFormat;
 import io.kaiku.swarm.peers.PeerLabels;
@@ -53,7 +54,7 @@ public record PeerConfig(
         "must have at most " + MAX_NETWORK_BYTES + " bytes of UTF-8 and no control characters",
         PeerLabels.clean(network));
     require(
-        identifyDeadline.isPositive(), "identify-deadline", "must be positive", identifyDeadline);
+        identifyDeadline.isPositive(), "identify-timeout", "must be positive", identifyDeadline);
   }
 
   /**
@@ -85,12 +86,13 @@ public record PeerConfig(
   public record Shutdown(Duration flush, Duration receipt, Duration deadline) {
     /** Checks that no timeout is negative, and that the deadline covers the other two. */
     public Shutdown {
-      require(!flush.isNegative(), "shutdown.flush", "must not be negative", flush);
-      require(!receipt.isNegative(), "shutdown.receipt", "must not be negative", receipt);
+      require(!flush.isNegative(), "shutdown.flush-timeout", "must not be negative", flush);
+      require(!receipt.isNegative(), "shutdown.drain-timeout", "must not be negative", receipt);
       require(
           deadline.isPositive() && flush.plus(receipt).compareTo(deadline) <= 0,
-          "shutdown.deadline",
-          "must be positive and at least the sum of shutdown.flush and shutdown.receipt",
+          "shutdown.timeout",
+          "must be positive and at least the sum of shutdown.flush-timeout and"
+              + " shutdown.drain-timeout",
           deadline);
     }
   }
@@ -111,10 +113,7 @@ public record PeerConfig(
    * @throws com.typesafe.config.ConfigException if a value has the wrong type
    */
   public static PeerConfig parse(Config settings) {
-    Config all =
-        settings
-            .withFallback(ConfigFactory.defaultReference(PeerConfig.class.getClassLoader()))
-            .resolve();
+    Config all = DeprecatedSettings.resolve(settings);
     UnknownSettings.reject(all);
     Config node = all.getConfig("kaiku.node");
     return new PeerConfig(
@@ -122,14 +121,14 @@ public record PeerConfig(
         ConfigValues.list(node, KEY, "listen", Multiaddr::parse),
         ConfigValues.list(node, KEY, "announce", Multiaddr::parse),
         dataFolder(node),
-        node.getDuration("identify-deadline"),
+        node.getDuration("identify-timeout"),
         SwarmConfig.parse(all),
         new Restart(
             node.getDuration("restart.min-backoff"), node.getDuration("restart.max-backoff")),
         new Shutdown(
-            node.getDuration("shutdown.flush"),
-            node.getDuration("shutdown.receipt"),
-            node.getDuration("shutdown.deadline")));
+            node.getDuration("shutdown.flush-timeout"),
+            node.getDuration("shutdown.drain-timeout"),
+            node.getDuration("shutdown.timeout")));
   }
 
   /**

@@ -97,14 +97,14 @@ public record SwarmConfig(
             dial.getInt("max-dials"),
             dial.getInt("max-waiters")),
         new DialConfig.BackOff(
-            dial.getDuration("back-off.first"),
-            dial.getDuration("back-off.step"),
-            dial.getDuration("back-off.longest"),
-            dial.getInt("back-off.max-addresses")),
+            dial.getDuration("min-backoff"),
+            dial.getDuration("backoff-step"),
+            dial.getDuration("max-backoff"),
+            dial.getInt("max-backoff-entries")),
         new DialConfig.Names(
             dial.getInt("max-addresses"),
-            dial.getInt("names.max-depth"),
-            dial.getBoolean("names.allow-private")));
+            dial.getInt("dns.max-depth"),
+            dial.getBoolean("dns.allow-private")));
   }
 
   private static PrunerConfig pruner(Config connections, LimitsConfig limits) {
@@ -114,7 +114,7 @@ public record SwarmConfig(
         autoOr(connections, "low", PrunerConfig.lowFor(high)),
         high,
         connections.getDuration("grace"),
-        connections.getDuration("silence"));
+        connections.getDuration("prune-interval"));
   }
 
   private static int autoOr(Config config, String key, int auto) {
@@ -142,7 +142,7 @@ public record SwarmConfig(
         new PrefixLimitsConfig(
             autoOr(limits, "prefix.connections", half),
             limits.getDouble("prefix.per-second"),
-            ConfigValues.list(limits, LimitsConfig.KEY, "prefix.free", IpPrefix::parse)));
+            ConfigValues.list(limits, LimitsConfig.KEY, "prefix.exempt", IpPrefix::parse)));
   }
 
   private static Counts counts(Config limits, String scope, Counts base) {
@@ -169,7 +169,7 @@ public record SwarmConfig(
             ConfigValues.bytes(swarm, KEY, "peerstore.per-peer.max-bytes")),
         new PeerstoreConfig.Ttls(
             peerstore.getDuration("ttl.unsigned"),
-            peerstore.getDuration("ttl.claimed"),
-            peerstore.getDuration("ttl.met")));
+            peerstore.getDuration("ttl.self-reported"),
+            peerstore.getDuration("ttl.recently-connected")));
   }
 }

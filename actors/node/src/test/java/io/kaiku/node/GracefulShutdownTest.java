@@ -23,13 +23,14 @@ import org.junit.jupiter.api.Test;
 class GracefulShutdownTest {
 
   private static final String SINK = "/sink/1.0.0";
-  private static final String SETTINGS = "kaiku.node.shutdown { receipt = 20s, deadline = 40s }";
+  private static final String SETTINGS =
+      "kaiku.node.shutdown { drain-timeout = 20s, timeout = 40s }";
   private static final int SUBSTREAMS = 8;
   private static final int BYTES = 192 * 1024;
 
   private final Peers peers = new Peers(SETTINGS);
   private final NodeTransports shortLinger =
-      NodeTransports.start(ConfigFactory.parseString("kaiku.netty.deadlines.linger = 1ms"));
+      NodeTransports.start(ConfigFactory.parseString("kaiku.netty.timeouts.linger = 1ms"));
   private final CountDownLatch stalled = new CountDownLatch(1);
   private final BlockingQueue<CompletableFuture<Integer>> received = new LinkedBlockingQueue<>();
 

@@ -80,14 +80,14 @@ class PeerConfigTest {
           """
           kaiku.node.listen = ["nonsense"]                | kaiku.node.listen
           kaiku.node.network = "a\\nb"                    | kaiku.node.network
-          kaiku.node.identify-deadline = 0s               | kaiku.node.identify-deadline
+          kaiku.node.identify-timeout = 0s               | kaiku.node.identify-timeout
           kaiku.node.restart.max-backoff = 1ms            | kaiku.node.restart.max-backoff
-          kaiku.node.shutdown.flush = 1h                  | kaiku.node.shutdown.deadline
+          kaiku.node.shutdown.flush-timeout = 1h                  | kaiku.node.shutdown.timeout
           kaiku.swarm.connections.low = 100000            | kaiku.swarm.connections.low
           kaiku.swarm.dial.attempt-timeout = 1h           | kaiku.swarm.dial.attempt-timeout
           kaiku.swarm.gater.deny-peers = ["bob"]          | kaiku.swarm.gater.deny-peers
           kaiku.swarm.gater.allow-networks = ["10/8"]     | kaiku.swarm.gater.allow-networks
-          kaiku.swarm.limits.prefix.free = ["10/8"]       | kaiku.swarm.limits.prefix.free
+          kaiku.swarm.limits.prefix.exempt = ["10/8"]       | kaiku.swarm.limits.prefix.exempt
           kaiku.swarm.peerstore.per-peer.max-bytes = 4GiB | kaiku.swarm.peerstore.per-peer.max-bytes
           """)
   void invalidValueIsRejectedWithItsKey(String setting, String key) {
@@ -126,7 +126,7 @@ class PeerConfigTest {
       textBlock =
           """
           kaiku.netty.dns.servers = ["192.0.2.1:dns"]     | kaiku.netty.dns.servers
-          kaiku.netty.dns.max-text = 4 GiB                | kaiku.netty.dns.max-text
+          kaiku.netty.dns.max-txt-bytes = 4 GiB                | kaiku.netty.dns.max-txt-bytes
           kaiku.netty.sockets.max-read = 4 GiB            | kaiku.netty.sockets.max-read
           kaiku.netty.yamux.max-stream-window = 4 GiB     | kaiku.netty.yamux.max-stream-window
           kaiku.netty.threads.engines = [kqueue]          | kaiku.netty.threads.engines

@@ -46,7 +46,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PeerSupervisorTest {
 
   private final Peers peers =
-      new Peers("kaiku.node { identify-deadline = 50ms, restart.max-backoff = 1s }");
+      new Peers("kaiku.node { identify-timeout = 50ms, restart.max-backoff = 1s }");
   private final Eventually eventually = new Eventually(peers.system);
   private final ChatModule aliceChat = new ChatModule();
   private final ChatModule bobChat = new ChatModule();

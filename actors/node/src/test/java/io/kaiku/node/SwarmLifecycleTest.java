@@ -31,7 +31,7 @@ class SwarmLifecycleTest {
       new Peers(
           """
           kaiku.node.restart { min-backoff = 20ms, max-backoff = 100ms }
-          kaiku.swarm.connections { low = 3, high = 5, grace = 0s, silence = 50ms }
+          kaiku.swarm.connections { low = 3, high = 5, grace = 0s, prune-interval = 50ms }
           kaiku.swarm.limits.peer.connections.total = 2
           """);
   private final Eventually eventually = new Eventually(peers.system);

@@ -67,16 +67,15 @@ class ConfigReloadTest {
           file,
           "kaiku.swarm.gater.deny-peers = [" + peer + "]\n",
           java.nio.file.StandardOpenOption.APPEND);
-      Files.writeString(
-          file, "kaiku.ping.deadline = 7s\n", java.nio.file.StandardOpenOption.APPEND);
+      Files.writeString(file, "kaiku.ping.timeout = 7s\n", java.nio.file.StandardOpenOption.APPEND);
       var response = reload(node);
 
       assertThat(response).contains("\"taken\":[\"kaiku.swarm.gater.deny-peers\"]");
-      assertThat(response).contains("\"afterRestart\":[\"kaiku.ping.deadline\"]");
+      assertThat(response).contains("\"afterRestart\":[\"kaiku.ping.timeout\"]");
       assertThat(node.await("disconnected").path("peerId").asText()).isEqualTo(peer);
 
       Files.writeString(file, "kaiku.ping.dedline = 7s");
-      assertThat(reload(node)).contains("did you mean kaiku.ping.deadline?");
+      assertThat(reload(node)).contains("did you mean kaiku.ping.timeout?");
 
       node.handle().destroy();
       assertThat(node.exitCode()).isEqualTo(143);

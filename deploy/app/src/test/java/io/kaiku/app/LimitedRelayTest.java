@@ -22,7 +22,7 @@ class LimitedRelayTest {
     try (Peer relay = Peer.builder().listen(KaikuProcess.LOOPBACK).relay(true).startBlocking();
         Peer hidden =
             Peer.builder()
-                .config("kaiku.node.listen = [], kaiku.reach.punch.mode = off")
+                .config("kaiku.node.listen = [], kaiku.reach.hole-punching.enabled = off")
                 .relays(relay.addresses().getFirst().toString())
                 .startBlocking()) {
       hidden.handle(ECHO, peer -> Flow.of(ByteString.class));

@@ -205,7 +205,7 @@ class NodeCommandTest {
     try (var sub =
             KaikuProcess.startRaw(
                 "-Dkaiku.streams.subscription.events=4",
-                "-Dkaiku.streams.subscription.max-held=1",
+                "-Dkaiku.streams.subscription.max-spill-bytes=1",
                 "sub",
                 "unread",
                 "--listen",

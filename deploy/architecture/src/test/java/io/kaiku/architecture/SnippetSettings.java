@@ -37,7 +37,7 @@ final class SnippetSettings {
   void check(String hocon) throws IOException {
     Config snippet =
         ConfigFactory.parseString(hocon).resolveWith(reference, ConfigResolveOptions.noSystem());
-    Config all = new ReloadableSettings(withoutLocalPaths(snippet)).initial();
+    Config all = new ReloadableSettings(List.of(withoutLocalPaths(snippet))).initial();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));

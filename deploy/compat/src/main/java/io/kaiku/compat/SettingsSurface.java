@@ -36,7 +36,7 @@ final class SettingsSurface implements Surface {
   public Comparison compare(Build current) throws Exception {
     List<String> accepted = new ArrayList<>(keys(describe(current)));
     try (var loader = current.newClassLoader()) {
-      Class<?> table = loader.loadClass("io.kaiku.streams.internal.DeprecatedSettings");
+      Class<?> table = loader.loadClass("io.kaiku.node.config.DeprecatedSettings");
       ((Collection<?>) Internals.call(table, "keys")).forEach(key -> accepted.add((String) key));
     }
     return released -> Surface.removed(keys(released), accepted);

@@ -70,10 +70,10 @@ class IncompatibleChangesTest {
 
   @Test
   void aRemovedSettingFails() throws Exception {
-    Files.writeString(overlay.resolve("reference.conf"), "kaiku.ping.deadline = null");
+    Files.writeString(overlay.resolve("reference.conf"), "kaiku.ping.serve.max-total = null");
 
     assertThat(failures(new SettingsSurface(), BUILD.with(overlay)))
-        .containsExactly("settings kaiku.ping.deadline: removed");
+        .containsExactly("settings kaiku.ping.serve.max-total: removed");
   }
 
   @Test

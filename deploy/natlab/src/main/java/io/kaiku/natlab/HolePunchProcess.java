@@ -44,8 +44,8 @@ public final class HolePunchProcess {
     Peer peer =
         Peer.builder()
             .config(
-                "kaiku.peers.target-degree = 1, kaiku.relay.find = 0, kaiku.autonat.serve.mode ="
-                    + " off")
+                "kaiku.peers.target-degree = 1, kaiku.relay.auto-relays = 0,"
+                    + " kaiku.autonat.serve.enabled = off")
             .listen(
                 seeds.contains("/udp/") ? "/ip4/0.0.0.0/udp/4001/quic-v1" : "/ip4/0.0.0.0/tcp/4001")
             .seeds(seeds.split(","))

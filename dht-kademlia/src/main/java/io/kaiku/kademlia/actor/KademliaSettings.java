@@ -62,15 +62,15 @@ public record KademliaSettings(
    * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static SortedMap<String, KademliaSettings> parse(Config dht) {
-    Config primary = dht.withoutPath("more");
+    Config primary = dht.withoutPath("instances");
     SortedMap<String, KademliaSettings> all = new TreeMap<>(Map.of("", parseOne(primary)));
-    for (String name : dht.getObject("more").keySet()) {
-      all.put(name, parseOne(dht.getConfig("more").getConfig(name).withFallback(primary)));
+    for (String name : dht.getObject("instances").keySet()) {
+      all.put(name, parseOne(dht.getConfig("instances").getConfig(name).withFallback(primary)));
     }
     all.values().removeIf(settings -> settings.mode == Mode.OFF);
     if (all.values().stream().map(KademliaSettings::protocol).distinct().count() < all.size()) {
       throw new IllegalArgumentException(
-          "each DHT of kaiku.dht.more needs a kaiku.dht.protocol of its own");
+          "each DHT of kaiku.dht.instances needs a kaiku.dht.protocol of its own");
     }
     return all;
   }
@@ -89,7 +89,7 @@ public record KademliaSettings(
         mode(dht.getString("mode")),
         dht.getString("protocol"),
         scopes(dht.getString("addresses"), dht.getString("protocol")),
-        new Lookup.Config(dht.getInt("k"), dht.getInt("alpha"), dht.getInt("paths")),
+        new Lookup.Config(dht.getInt("k"), dht.getInt("alpha"), dht.getInt("disjoint-paths")),
         dht.getStringList("open-namespaces"),
         dht.getInt("max-keys"),
         Requests.Bounds.parse(dht, "kaiku.dht"));

@@ -137,7 +137,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   public record Config(int k, int alpha, int paths) {
     public Config {
       if (k < 1 || paths < 1 || alpha < paths) {
-        throw new IllegalArgumentException("kaiku.dht needs k >= 1 and alpha >= paths >= 1");
+        throw new IllegalArgumentException(
+            "kaiku.dht needs k >= 1 and alpha >= disjoint-paths >= 1");
       }
     }
   }

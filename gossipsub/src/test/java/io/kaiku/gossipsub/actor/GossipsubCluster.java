@@ -30,7 +30,7 @@ final class GossipsubCluster implements AutoCloseable {
 
   /** These peers lack identify, so their protocols are probed after this deadline. */
   private static final Config NODE =
-      ConfigFactory.parseString("kaiku.node.identify-deadline = 20ms");
+      ConfigFactory.parseString("kaiku.node.identify-timeout = 20ms");
 
   /** Quick heartbeats, and an acknowledgement timeout that a busy machine does not reach. */
   private static final String DEFAULTS = "timing.heartbeat = 100ms, publish.min-ack-timeout = 5s";

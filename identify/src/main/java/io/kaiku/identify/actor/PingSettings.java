@@ -15,7 +15,7 @@ public record PingSettings(long timeoutMs, long idleTimeoutMs, PeerQuota.Bounds 
   public PingSettings {
     if (timeoutMs < 1 || idleTimeoutMs < 1) {
       throw new IllegalArgumentException(
-          "kaiku.ping.deadline and kaiku.ping.serve.idle must be positive");
+          "kaiku.ping.timeout and kaiku.ping.serve.idle-timeout must be positive");
     }
   }
 
@@ -32,8 +32,8 @@ public record PingSettings(long timeoutMs, long idleTimeoutMs, PeerQuota.Bounds 
    */
   public static PingSettings parse(Config ping) {
     return new PingSettings(
-        ping.getDuration("deadline").toMillis(),
-        ping.getDuration("serve.idle").toMillis(),
+        ping.getDuration("timeout").toMillis(),
+        ping.getDuration("serve.idle-timeout").toMillis(),
         PeerQuota.Bounds.parse(ping, "kaiku.ping"));
   }
 }

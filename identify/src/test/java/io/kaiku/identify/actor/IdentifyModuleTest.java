@@ -122,7 +122,7 @@ class IdentifyModuleTest {
     var shortTimeout =
         new IdentifyModule(
             IdentifySettings.parse(
-                ConfigFactory.parseString("deadline = 100ms")
+                ConfigFactory.parseString("timeout = 100ms")
                     .withFallback(ConfigFactory.load().getConfig("kaiku.identify"))));
     var alice = peers.start(1, shortTimeout);
     var mallory = peers.start(3);
@@ -258,7 +258,7 @@ class IdentifyModuleTest {
     for (var invalid :
         List.of(
             "agent-version = \"" + "x".repeat(129) + "\"",
-            "deadline = 0s",
+            "timeout = 0s",
             "serve.max-per-peer = 0")) {
       var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> IdentifySettings.parse(config))

@@ -186,7 +186,7 @@ class PingModuleTest {
     var shortTimeout =
         new PingModule(
             PingSettings.parse(
-                ConfigFactory.parseString("deadline = 50ms")
+                ConfigFactory.parseString("timeout = 50ms")
                     .withFallback(ConfigFactory.load().getConfig("kaiku.ping"))));
     var alice = peers.start(1, shortTimeout);
     var bob = peers.start(2);
@@ -323,7 +323,7 @@ class PingModuleTest {
     var shortIdle =
         new PingModule(
             PingSettings.parse(
-                ConfigFactory.parseString("serve.idle = 50ms")
+                ConfigFactory.parseString("serve.idle-timeout = 50ms")
                     .withFallback(ConfigFactory.load().getConfig("kaiku.ping"))));
     var alice = peers.start(1);
     var bob = peers.start(2, shortIdle);
@@ -337,7 +337,10 @@ class PingModuleTest {
     var reference = ConfigFactory.load().getConfig("kaiku.ping");
     for (var invalid :
         List.of(
-            "deadline = 0s", "serve.idle = 0s", "serve.max-per-peer = 0", "serve.max-total = 1")) {
+            "timeout = 0s",
+            "serve.idle-timeout = 0s",
+            "serve.max-per-peer = 0",
+            "serve.max-total = 1")) {
       var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> PingSettings.parse(config))
           .as(invalid)

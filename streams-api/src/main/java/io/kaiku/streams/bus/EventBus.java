@@ -83,8 +83,8 @@ public final class EventBus implements AutoCloseable {
 
   /**
    * Stops the bus gracefully. Pending events are sent, and handlers finish their buffered events,
-   * within {@code kaiku.streams.close.handlers}. Events that remain then are dropped and logged. A
-   * handler may call this method, and is then not waited for. Idempotent.
+   * within {@code kaiku.streams.shutdown-timeout}. Events that remain then are dropped and logged.
+   * A handler may call this method, and is then not waited for. Idempotent.
    *
    * @return a stage that completes when the bus has stopped; it never fails
    */

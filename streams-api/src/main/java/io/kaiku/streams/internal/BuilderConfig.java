@@ -33,13 +33,13 @@ public final class BuilderConfig {
     layers.add(new Layer(config, config.root().containsKey(ROOT)));
   }
 
-  /** Returns all layers merged, with the {@code kaiku} prefix added where it was left out. */
-  public Config merged() {
-    Config merged = ConfigFactory.empty();
-    for (Layer layer : layers) {
-      merged = (layer.shared ? layer.config : prefixed(layer.config)).withFallback(merged);
-    }
-    return merged;
+  /**
+   * Returns the layers, latest first, with the {@code kaiku} prefix added where it was left out.
+   */
+  public List<Config> sources() {
+    return layers.reversed().stream()
+        .map(layer -> layer.shared ? layer.config : prefixed(layer.config))
+        .toList();
   }
 
   /**

@@ -6,7 +6,11 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
 import io.kaiku.node.PeerConfig;
+import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
@@ -27,15 +31,19 @@ public final class ReloadableSettings {
   /** The loader of the thread that starts the peer; other threads may not see the same files. */
   private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
 
-  private final Config overrides;
+  private final List<Config> overrides;
+
+  /** The deprecated keys that the user has set, by successor. Changes are reported under them. */
+  private final Map<String, String> aliasesInUse = new HashMap<>();
+
   private final Config initial;
 
   /** The values in effect, by key without the {@code kaiku.} prefix. */
   private final Map<String, ConfigValue> effective;
 
-  /** Loads the configuration files, and applies the overrides on top of them. */
-  public ReloadableSettings(Config overrides) {
-    this.overrides = overrides;
+  /** Loads the configuration files, and applies the overrides on top of them, the first on top. */
+  public ReloadableSettings(List<Config> overrides) {
+    this.overrides = List.copyOf(overrides);
     this.initial = read();
     this.effective = values(initial);
   }
@@ -47,7 +55,8 @@ public final class ReloadableSettings {
 
   /**
    * Returns the values in effect as JSON, by key. Only keys defined in {@code reference.conf} are
-   * included, so that unrelated system properties are not exposed.
+   * included, so that unrelated system properties are not exposed. A renamed setting is also listed
+   * under its old key, which applications may read.
    */
   public synchronized SortedMap<String, String> effective() {
     Config known = ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath("kaiku").resolve();
@@ -58,6 +67,11 @@ public final class ReloadableSettings {
             all.put("kaiku." + key, value.render(ConfigRenderOptions.concise()));
           }
         });
+    for (var entry : DeprecatedSettings.table()) {
+      if (entry.isAlias() && known.hasPath(entry.key())) {
+        all.put(entry.key(), all.get(entry.successors().getFirst()));
+      }
+    }
     return all;
   }
 
@@ -79,7 +93,7 @@ public final class ReloadableSettings {
       for (String key : keys) {
         ConfigValue value = values.get(key);
         if (!Objects.equals(value, effective.get(key))) {
-          changed.put("kaiku." + key, isReloadable(key));
+          changed.put(aliasesInUse.getOrDefault("kaiku." + key, "kaiku." + key), isReloadable(key));
           if (isReloadable(key)) {
             effective.compute(key, (unusedKey, unusedValue) -> value);
           }
@@ -92,13 +106,21 @@ public final class ReloadableSettings {
   }
 
   private static boolean isReloadable(String key) {
-    return (key.startsWith("swarm.limits.") && !key.equals("swarm.limits.prefix.free"))
+    return (key.startsWith("swarm.limits.") && !key.equals("swarm.limits.prefix.exempt"))
         || key.startsWith("swarm.gater.");
   }
 
   private Config read() {
-    return DeprecatedSettings.translate(
-        overrides.withFallback(ConfigFactory.load(loader)).resolve(), LOG::warn);
+    List<Config> sources = new ArrayList<>(overrides);
+    sources.add(ConfigFactory.defaultOverrides(loader));
+    Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
+    Config all = merged.withFallback(ConfigFactory.load(loader)).resolve();
+    for (var entry : DeprecatedSettings.table()) {
+      if (entry.isAlias() && DeprecatedSettings.isSet(all, entry.key())) {
+        aliasesInUse.put(entry.successors().getFirst(), entry.key());
+      }
+    }
+    return DeprecatedSettings.translate(all, sources, LOG::warn);
   }
 
   private static Map<String, ConfigValue> values(Config all) {

@@ -46,18 +46,22 @@ public record StreamsConfig(
   public StreamsConfig {
     require(maxBlockMs >= 0, "publish.max-block", "must not be negative", maxBlockMs);
     require(
-        dataCentreTimeoutMs >= 0, "publish.labels", "must not be negative", dataCentreTimeoutMs);
+        dataCentreTimeoutMs >= 0,
+        "publish.data-centre-timeout",
+        "must not be negative",
+        dataCentreTimeoutMs);
     require(bufferEvents >= 1, "subscription.events", "must be at least 1", bufferEvents);
     require(bufferBytes > 256, "subscription.bytes", "must be more than 256", bufferBytes);
-    require(maxSpillBytes >= 0, "subscription.max-held", "must not be negative", maxSpillBytes);
-    require(seedMinBackoffMs >= 1, "seed.first-pause", "must be positive", seedMinBackoffMs);
+    require(
+        maxSpillBytes >= 0, "subscription.max-spill-bytes", "must not be negative", maxSpillBytes);
+    require(seedMinBackoffMs >= 1, "seed.min-backoff", "must be positive", seedMinBackoffMs);
     require(
         seedMaxBackoffMs >= seedMinBackoffMs,
-        "seed.longest-pause",
-        "must be at least seed.first-pause",
+        "seed.max-backoff",
+        "must be at least seed.min-backoff",
         seedMaxBackoffMs);
-    require(seedCheckMs >= 1, "seed.check", "must be positive", seedCheckMs);
-    require(closeTimeoutMs >= 0, "close.handlers", "must not be negative", closeTimeoutMs);
+    require(seedCheckMs >= 1, "seed.check-interval", "must be positive", seedCheckMs);
+    require(closeTimeoutMs >= 0, "shutdown-timeout", "must not be negative", closeTimeoutMs);
     topics = Map.copyOf(topics);
   }
 
@@ -77,14 +81,14 @@ public record StreamsConfig(
   public static StreamsConfig parse(Config streams) {
     return new StreamsConfig(
         ms(streams, "publish.max-block"),
-        ms(streams, "publish.labels"),
+        ms(streams, "publish.data-centre-timeout"),
         streams.getInt("subscription.events"),
         streams.getBytes("subscription.bytes"),
-        Math.min(streams.getBytes("subscription.max-held"), spillLimitForHeap()),
-        ms(streams, "seed.first-pause"),
-        ms(streams, "seed.longest-pause"),
-        ms(streams, "seed.check"),
-        ms(streams, "close.handlers"),
+        Math.min(streams.getBytes("subscription.max-spill-bytes"), spillLimitForHeap()),
+        ms(streams, "seed.min-backoff"),
+        ms(streams, "seed.max-backoff"),
+        ms(streams, "seed.check-interval"),
+        ms(streams, "shutdown-timeout"),
         profiles(streams.getConfig("topics")),
         streams.getBoolean("overlay"));
   }

@@ -53,9 +53,9 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
    * Returns the default buffer, which absorbs bursts by spilling.
    *
    * <p>Events that do not fit into the buffer go to a spill area in memory that all subscribers of
-   * the peer share ({@code kaiku.streams.subscription.max-held}). One subscriber can use at most a
-   * quarter of it. When that is full too, the newest events are dropped and reported as missed.
-   * Publishers are never slowed down.
+   * the peer share ({@code kaiku.streams.subscription.max-spill-bytes}). One subscriber can use at
+   * most a quarter of it. When that is full too, the newest events are dropped and reported as
+   * missed. Publishers are never slowed down.
    */
   @SuppressWarnings("deprecation") // Only the name of the constant is deprecated.
   public static Buffer spilling() {

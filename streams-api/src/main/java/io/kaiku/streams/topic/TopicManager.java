@@ -103,7 +103,7 @@ public final class TopicManager {
             .log(
                 "dropped {} buffered events of topic {} because the peer closed before its"
                     + " subscriber had finished; make the handler faster, or raise"
-                    + " kaiku.streams.close.handlers",
+                    + " kaiku.streams.shutdown-timeout",
                 dropped,
                 subscription.topic());
       }

@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class ActorCrashTest {
   /** The echo substream never ends, so closing its server must not wait for it. */
-  private static final String NO_FLUSH = "kaiku.node.shutdown.flush = 100ms";
+  private static final String NO_FLUSH = "kaiku.node.shutdown.flush-timeout = 100ms";
 
   private ActorSystem<Void> system;
   private EventBus alice;

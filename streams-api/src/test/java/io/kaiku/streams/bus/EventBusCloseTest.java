@@ -100,7 +100,7 @@ class EventBusCloseTest {
   @Test
   void stuckHandlerIsAbandonedAfterTheTimeout() {
     CountDownLatch never = new CountDownLatch(1);
-    EventBus bus = builder().config("kaiku.streams.close.handlers = 100ms").startBlocking();
+    EventBus bus = builder().config("kaiku.streams.shutdown-timeout = 100ms").startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
     var subscription = topic.subscribe(event -> never.await());
     FIVE.forEach(event -> Poll.done(topic.publish(event)));
@@ -165,7 +165,8 @@ class EventBusCloseTest {
   /** The stage completes when the wait for the subscriber's data centre times out. */
   @Test
   void aPublishCallbackThatWaitedForPeerMetadataRunsOnAVirtualThreadAndMayClose() {
-    EventBus bus = builder().config("kaiku.streams.publish.labels = 200ms").startBlocking();
+    EventBus bus =
+        builder().config("kaiku.streams.publish.data-centre-timeout = 200ms").startBlocking();
     NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
     PeerHandle silent = startSubscriberThatSendsNoMetadata(transports);
     try {

@@ -158,7 +158,7 @@ class EventBusTest {
     // The two queued events never leave, so the close must not wait for them.
     String small =
         "kaiku.gossipsub.publish.max-waiting = 2, kaiku.streams { publish.max-block = 0,"
-            + " close.handlers = 0 }";
+            + " shutdown-timeout = 0 }";
     try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         EventBus busy =
             TestBuses.start(system, "eu", small, "127.0.0.1:" + silent.getLocalPort())) {
@@ -287,7 +287,10 @@ class EventBusTest {
   @Test
   void publishThatAwaitsADataCentreCompletesWhenTheBusStops() throws Exception {
     EventBus shortLived =
-        bus("eu", "kaiku.streams.publish.labels = 1h, kaiku.node.shutdown.flush = 100ms");
+        bus(
+            "eu",
+            "kaiku.streams.publish.data-centre-timeout = 1h, kaiku.node.shutdown.flush-timeout ="
+                + " 100ms");
     CountDownLatch acknowledged = new CountDownLatch(1);
     String ackProtocol = "/kaiku/meshsub/1.1.0";
     Map<String, HostilePeer.StreamHandler> handlers =

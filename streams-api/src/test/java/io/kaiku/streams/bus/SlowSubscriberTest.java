@@ -43,7 +43,7 @@ class SlowSubscriberTest {
         TestBuses.start(
             system,
             "us",
-            "kaiku.streams.subscription.max-held = 400000",
+            "kaiku.streams.subscription.max-spill-bytes = 400000",
             TestBuses.hostAndPort(writer));
   }
 

@@ -35,7 +35,7 @@ class AdmissionHardeningTest {
 
   @BeforeAll
   static void start() {
-    fixture = HardeningFixture.start("kaiku.swarm.limits.prefix.free = []");
+    fixture = HardeningFixture.start("kaiku.swarm.limits.prefix.exempt = []");
   }
 
   @AfterAll
@@ -79,7 +79,7 @@ class AdmissionHardeningTest {
   /** One address reaches its connection limit, and then keeps reconnecting. */
   @Test
   void addressOverItsLimitsIsRejectedBeforeTheHandshakeAndLogged() throws IOException {
-    String limits = "{ connections = 20, per-second = 0.01, free = [\"127.0.0.0/24\"] }";
+    String limits = "{ connections = 20, per-second = 0.01, exempt = [\"127.0.0.0/24\"] }";
     try (CapturedLog logged = new CapturedLog();
         HardeningFixture small = HardeningFixture.start("kaiku.swarm.limits.prefix " + limits)) {
       KamonCounters counters = small.newCounters();

@@ -74,7 +74,7 @@ class ConnectionHardeningTest {
   @Test
   void silentConnectionsAreEvictedOrTimeOut() throws IOException {
     try (HardeningFixture shortTimeout =
-        HardeningFixture.start(SETTINGS + "kaiku.netty.deadlines.upgrade = 3s")) {
+        HardeningFixture.start(SETTINGS + "kaiku.netty.timeouts.upgrade = 3s")) {
       KamonCounters counters = shortTimeout.newCounters();
       long files = openFiles();
       List<RawSocket> wires = new ArrayList<>();
@@ -192,7 +192,7 @@ class ConnectionHardeningTest {
   @Test
   void unresponsiveConnectionIsClosed() throws IOException {
     try (HardeningFixture shortTimeout =
-        HardeningFixture.start(SETTINGS + "kaiku.netty.deadlines.keep-alive = 2s")) {
+        HardeningFixture.start(SETTINGS + "kaiku.netty.timeouts.keep-alive = 2s")) {
       KamonCounters counters = shortTimeout.newCounters();
       try (HostilePeer attacker = shortTimeout.connectAttacker()) {
         HardeningFixture.assertPingWorks(attacker);

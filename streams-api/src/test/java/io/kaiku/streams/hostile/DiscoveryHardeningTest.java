@@ -49,7 +49,7 @@ class DiscoveryHardeningTest {
                 + MAX_PEERS
                 + "\nkaiku.node.network = kaiku"
                 + "\nkaiku.peers.max-known = 50"
-                + "\nkaiku.swarm.dial.names.allow-private = false"
+                + "\nkaiku.swarm.dial.dns.allow-private = false"
                 + "\nkaiku.netty.dns.servers = [\"127.0.0.1:"
                 + DNS.port()
                 + "\"]");
@@ -222,7 +222,7 @@ class DiscoveryHardeningTest {
       }
       Poll.until("the peer has disconnected", () -> !isConnected(remote));
       assertThatThrownBy(() -> Poll.done(fixture.victim.connect(remote.peerId())))
-          .hasMessageContaining("kaiku.swarm.dial.names.allow-private");
+          .hasMessageContaining("kaiku.swarm.dial.dns.allow-private");
       assertThat(listener.accepted()).isZero();
       assertConnectFails(named);
       Poll.until("the application's own dial connects", () -> listener.accepted() > 0);

@@ -373,7 +373,7 @@ class GossipsubHardeningTest {
   void slowReaderIsDisconnected() throws Exception {
     try (HardeningFixture shortTimeout =
         HardeningFixture.start(
-            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.keep-alive = 2s")) {
+            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.timeouts.keep-alive = 2s")) {
       KamonCounters counters = shortTimeout.newCounters();
       try (HostilePeer slow = stalledSubscriber(shortTimeout)) {
         publishLargeEvents(shortTimeout);

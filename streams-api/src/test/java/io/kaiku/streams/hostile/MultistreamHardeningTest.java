@@ -120,7 +120,7 @@ class MultistreamHardeningTest {
   void slowConnectionNegotiationTimesOut() throws IOException {
     try (HardeningFixture shortTimeout =
         HardeningFixture.start(
-            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.upgrade = 3s")) {
+            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.timeouts.upgrade = 3s")) {
       KamonCounters counters = shortTimeout.newCounters();
       try (RawSocket silent = RawSocket.dial(shortTimeout.address());
           RawSocket dripping = RawSocket.dial(shortTimeout.address())) {
@@ -154,7 +154,7 @@ class MultistreamHardeningTest {
   void slowSubstreamNegotiationTimesOut() throws IOException {
     try (HardeningFixture shortTimeout =
         HardeningFixture.start(
-            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.negotiation = 2s")) {
+            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.timeouts.negotiation = 2s")) {
       KamonCounters counters = shortTimeout.newCounters();
       try (HostilePeer attacker = shortTimeout.connectAttacker()) {
         HostileStream[] streams = new HostileStream[100];

@@ -104,7 +104,7 @@ class NoiseHardeningTest {
   void incompleteMessagesTimeOut() throws IOException {
     try (HardeningFixture shortTimeout =
         HardeningFixture.start(
-            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.deadlines.upgrade = 3s")) {
+            HardeningFixture.NO_TIMEOUTS + "kaiku.netty.timeouts.upgrade = 3s")) {
       KamonCounters counters = shortTimeout.newCounters();
       RawSocket[] wires = sendIncompleteMessages(shortTimeout);
       shortTimeout.during(

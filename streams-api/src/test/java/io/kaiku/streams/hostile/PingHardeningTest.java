@@ -39,7 +39,7 @@ class PingHardeningTest {
   static void start() {
     fixture =
         HardeningFixture.start(
-            HardeningFixture.NO_TIMEOUTS + "kaiku.ping { deadline = 1s, serve.idle = 3m }");
+            HardeningFixture.NO_TIMEOUTS + "kaiku.ping { timeout = 1s, serve.idle-timeout = 3m }");
   }
 
   @AfterAll
@@ -139,7 +139,8 @@ class PingHardeningTest {
   @Test
   void idleSubstreamIsReset() throws IOException {
     try (HardeningFixture shortTimeout =
-        HardeningFixture.start(HardeningFixture.NO_TIMEOUTS + "kaiku.ping.serve.idle = 2s")) {
+        HardeningFixture.start(
+            HardeningFixture.NO_TIMEOUTS + "kaiku.ping.serve.idle-timeout = 2s")) {
       try (HostilePeer attacker = shortTimeout.connectAttacker()) {
         HostileStream silent = attacker.open(HardeningFixture.PING);
         silent.write(new byte[5]);

@@ -60,7 +60,7 @@ class SmallHeapTest {
                 "-cp",
                 System.getProperty("java.class.path"),
                 SmallHeapPeer.class.getName(),
-                "kaiku.netty.deadlines { linger = 200ms, keep-alive = 3m }")
+                "kaiku.netty.timeouts { linger = 200ms, keep-alive = 3m }")
             .redirectError(Redirect.INHERIT)
             .start();
     victimOutput =

@@ -75,6 +75,6 @@ class BuilderConfigTest {
   }
 
   private Config resolved() {
-    return config.merged().resolve();
+    return config.sources().stream().reduce(Config::withFallback).orElseThrow().resolve();
   }
 }

@@ -23,6 +23,6 @@ public record DnsConfig(List<InetSocketAddress> servers, long timeoutMs, int max
     servers = List.copyOf(servers);
     NettyConfig.require(
         timeoutMs >= 1 && timeoutMs <= 600_000, "dns timeout must be 1 ms to 10 min");
-    NettyConfig.require(maxTextBytes >= 512, "dns max-text must be at least 512 bytes");
+    NettyConfig.require(maxTextBytes >= 512, "dns max-txt-bytes must be at least 512 bytes");
   }
 }

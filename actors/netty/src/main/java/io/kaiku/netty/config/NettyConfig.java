@@ -197,7 +197,7 @@ public record NettyConfig(
     public SubstreamConfig {
       require(maxNegotiating >= 1, "max-negotiating must be at least 1");
       require(maxWaitingOpens >= 0, "max-waiting-opens must not be negative");
-      require(maxBufferedBytes >= 1 << 20, "max-held must be at least 1 MiB");
+      require(maxBufferedBytes >= 1 << 20, "max-buffered-bytes must be at least 1 MiB");
     }
   }
 

@@ -10,6 +10,7 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
+import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
@@ -173,15 +174,18 @@ public final class Requests<M> implements Carrier<M> {
   public record Bounds(long deadlineMs, PeerQuota.Bounds served) {
 
     /**
-     * Reads the settings {@code deadline}, {@code serve.max-per-peer} and {@code serve.max-total}.
+     * Reads the settings {@code timeout}, {@code serve.max-per-peer} and {@code serve.max-total}.
+     * The key {@code deadline} is an alias of {@code timeout}, and takes precedence so that it
+     * overrides a default.
      *
      * @param section the path of {@code config}, for error messages
      * @throws IllegalArgumentException if a value is out of range
      */
     public static Bounds parse(Config config, String section) {
-      long deadlineMs = config.getDuration("deadline").toMillis();
+      String key = DeprecatedSettings.timeoutKey(config);
+      long deadlineMs = config.getDuration(key).toMillis();
       if (deadlineMs < 1) {
-        throw new IllegalArgumentException(section + ".deadline must be positive");
+        throw new IllegalArgumentException(section + "." + key + " must be positive");
       }
       return new Bounds(deadlineMs, PeerQuota.Bounds.parse(config, section));
     }

@@ -40,17 +40,17 @@ public final class TransportConfigParser {
             ConfigValues.bytes(netty, KEY, "sockets.write-low-water"),
             ConfigValues.bytes(netty, KEY, "sockets.write-high-water")),
         new TimeoutConfig(
-            millis(netty, "deadlines.connect"),
-            millis(netty, "deadlines.upgrade"),
-            millis(netty, "deadlines.negotiation"),
-            millis(netty, "deadlines.linger"),
-            millis(netty, "deadlines.keep-alive")),
+            millis(netty, "timeouts.connect"),
+            millis(netty, "timeouts.upgrade"),
+            millis(netty, "timeouts.negotiation"),
+            millis(netty, "timeouts.linger"),
+            millis(netty, "timeouts.keep-alive")),
         new SubstreamConfig(
             netty.getInt("substreams.max-negotiating"),
             netty.getInt("substreams.max-waiting-opens"),
-            netty.getString("substreams.max-held").equals("auto")
+            netty.getString("substreams.max-buffered-bytes").equals("auto")
                 ? SubstreamConfig.maxBufferedBytesFor(Runtime.getRuntime().maxMemory())
-                : netty.getBytes("substreams.max-held")),
+                : netty.getBytes("substreams.max-buffered-bytes")),
         new YamuxConfig(
             YamuxConfig.Sending.defaults(),
             new YamuxConfig.Windows(
@@ -75,8 +75,8 @@ public final class TransportConfigParser {
   public static DnsConfig names(Config netty) {
     return new DnsConfig(
         netty.getStringList("dns.servers").stream().map(TransportConfigParser::server).toList(),
-        millis(netty, "dns.deadline"),
-        ConfigValues.bytes(netty, KEY, "dns.max-text"));
+        millis(netty, "dns.timeout"),
+        ConfigValues.bytes(netty, KEY, "dns.max-txt-bytes"));
   }
 
   private static Security security(String name) {

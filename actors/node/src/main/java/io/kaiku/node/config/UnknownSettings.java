@@ -42,7 +42,7 @@ public final class UnknownSettings {
   /**
    * The prefix of an additional, user-named DHT, which has the same settings as the default one.
    */
-  private static final Pattern NAMED_DHT = Pattern.compile("^dht\\.more\\.[^.]+\\.");
+  private static final Pattern NAMED_DHT = Pattern.compile("^dht\\.instances\\.[^.]+\\.");
 
   private UnknownSettings() {}
 
@@ -55,7 +55,9 @@ public final class UnknownSettings {
   public static void reject(Config settings) {
     ClassLoader loader = UnknownSettings.class.getClassLoader();
     Set<String> known =
-        keys(ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath(ROOT).resolve());
+        keys(
+            DeprecatedSettings.strip(
+                ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath(ROOT).resolve()));
     Set<String> sections =
         known.stream().map(UnknownSettings::section).collect(Collectors.toCollection(TreeSet::new));
     for (String given : keys(settings)) {

@@ -66,7 +66,8 @@ public final class MetricNames {
   public static final String MEMORY_HELD = "kaiku.memory.held";
 
   /**
-   * Gauge of the limit on {@link #MEMORY_HELD}, {@code kaiku.netty.substreams.max-held}; same tag.
+   * Gauge of the limit on {@link #MEMORY_HELD}, {@code kaiku.netty.substreams.max-buffered-bytes};
+   * same tag.
    */
   public static final String MEMORY_MAX = "kaiku.memory.max";
 

@@ -67,7 +67,8 @@ public interface ProtocolModule<X> {
   /**
    * Returns the message that is sent to the actor when a graceful shutdown begins. The actor may
    * then send its last messages, and must run {@code flushed} once they are written. The peer waits
-   * for that for at most {@code kaiku.node.shutdown.flush} before it closes its connections.
+   * for that for at most {@code kaiku.node.shutdown.flush-timeout} before it closes its
+   * connections.
    *
    * @param flushed may be run on any thread
    * @return the message, or empty if the module has nothing to flush

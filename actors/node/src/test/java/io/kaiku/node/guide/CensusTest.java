@@ -43,7 +43,7 @@ class CensusTest {
   void countsRealPeers() throws InterruptedException {
     BlockingQueue<Integer> counted = new LinkedBlockingQueue<>();
     CensusModule census = new CensusModule(counted::add);
-    try (Peers peers = new Peers("kaiku.node.identify-deadline = 20ms")) {
+    try (Peers peers = new Peers("kaiku.node.identify-timeout = 20ms")) {
       var alice = peers.start(Keys.of(1), census);
       var bob = peers.start(Keys.of(2), new CensusModule(peersFound -> {}));
       var carol = peers.start(Keys.of(3), new CensusModule(peersFound -> {}));

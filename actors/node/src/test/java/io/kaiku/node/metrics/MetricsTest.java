@@ -55,7 +55,8 @@ class MetricsTest {
   void transportsExportTheConfiguredMemoryLimit() {
     List<TagSet> before = tags(MetricNames.MEMORY_MAX);
     NodeTransports transports =
-        NodeTransports.start(ConfigFactory.parseString("kaiku.netty.substreams.max-held = 3 MiB"));
+        NodeTransports.start(
+            ConfigFactory.parseString("kaiku.netty.substreams.max-buffered-bytes = 3 MiB"));
     List<TagSet> added = tags(MetricNames.MEMORY_MAX);
     added.removeAll(before);
     assertThat(added).hasSize(1);

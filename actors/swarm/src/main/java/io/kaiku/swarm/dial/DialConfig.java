@@ -80,14 +80,14 @@ public record DialConfig(
    */
   public record BackOff(Duration first, Duration step, Duration longest, int maxAddresses) {
     public BackOff {
-      require(first.isPositive(), "back-off.first", "positive", first);
-      require(!step.isNegative(), "back-off.step", "not negative", step);
+      require(first.isPositive(), "min-backoff", "positive", first);
+      require(!step.isNegative(), "backoff-step", "not negative", step);
       require(
           longest.compareTo(first) >= 0 && longest.compareTo(Duration.ofDays(1)) <= 0,
-          "back-off.longest",
-          "back-off.first to 1 day",
+          "max-backoff",
+          "min-backoff to 1 day",
           longest);
-      require(maxAddresses > 0, "back-off.max-addresses", "positive", maxAddresses);
+      require(maxAddresses > 0, "max-backoff-entries", "positive", maxAddresses);
     }
   }
 
@@ -102,7 +102,7 @@ public record DialConfig(
   public record Names(int maxAddresses, int maxDepth, boolean allowPrivate) {
     public Names {
       require(maxAddresses > 0, "max-addresses", "positive", maxAddresses);
-      require(maxDepth > 0 && maxDepth <= 32, "names.max-depth", "1 to 32", maxDepth);
+      require(maxDepth > 0 && maxDepth <= 32, "dns.max-depth", "1 to 32", maxDepth);
     }
   }
 

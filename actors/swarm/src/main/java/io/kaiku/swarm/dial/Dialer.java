@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialEvent> {
   private static final String PRIVATE_ADDRESS_REFUSED =
       "this name came from a remote peer and resolves only to private addresses;"
-          + " set kaiku.swarm.dial.names.allow-private to allow that";
+          + " set kaiku.swarm.dial.dns.allow-private to allow that";
 
   /** Addresses per dial whose ranking is recorded for diagnostics ({@code kaiku peers --why}). */
   private static final int MAX_EXPLAINED_ADDRESSES = 8;

@@ -16,7 +16,7 @@ public record PrunerConfig(int low, int high, Duration grace, Duration silence) 
   public PrunerConfig {
     require(low >= 0 && low <= high, "low", "0 to high", low);
     require(!grace.isNegative(), "grace", "not negative", grace);
-    require(silence.isPositive(), "silence", "positive", silence);
+    require(silence.isPositive(), "prune-interval", "positive", silence);
   }
 
   /**

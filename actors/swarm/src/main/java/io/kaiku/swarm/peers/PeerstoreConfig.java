@@ -68,8 +68,8 @@ public record PeerstoreConfig(int maxPeers, long maxBytes, PerPeer perPeer, Ttls
 
     public Ttls {
       require(unsigned.isPositive(), "ttl.unsigned", "positive", unsigned);
-      require(claimed.isPositive(), "ttl.claimed", "positive", claimed);
-      require(met.isPositive(), "ttl.met", "positive", met);
+      require(claimed.isPositive(), "ttl.self-reported", "positive", claimed);
+      require(met.isPositive(), "ttl.recently-connected", "positive", met);
     }
 
     long ofMs(Provenance provenance) {

@@ -147,7 +147,7 @@ class DialerDnsTest {
         new Resolved(driver.last(Resolve.class).lookupId(), List.of(address(privateAddress))));
     assertThat(driver.eventsOf(StartAttempt.class)).isEmpty();
     assertThat(driver.last(Failed.class).failure().message())
-        .contains("kaiku.swarm.dial.names.allow-private");
+        .contains("kaiku.swarm.dial.dns.allow-private");
 
     DialerDriver direct = new DialerDriver();
     direct.command(Dial.peer(1, BOB, List.of(address(privateAddress))));

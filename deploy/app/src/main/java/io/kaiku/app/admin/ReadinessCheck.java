@@ -83,13 +83,13 @@ final class ReadinessCheck {
     if (!settings.getList("kaiku.rendezvous.points").isEmpty()) {
       return Optional.of("no rendezvous point or other peer is connected");
     }
-    if (!settings.getList("kaiku.relay.via").isEmpty()) {
+    if (!settings.getList("kaiku.relay.static-relays").isEmpty()) {
       return Optional.of("no relay or other peer is connected");
     }
     if (!settings.getList("kaiku.gossipsub.direct").isEmpty()) {
       return Optional.of("no direct peer or other peer is connected");
     }
-    return settings.getBoolean("kaiku.mdns.mode")
+    return settings.getBoolean("kaiku.mdns.enabled")
         ? Optional.of("no peer has been found on the local network")
         : Optional.empty();
   }

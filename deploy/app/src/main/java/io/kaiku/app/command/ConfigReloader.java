@@ -6,6 +6,7 @@ import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.Peer;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
@@ -73,6 +74,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
    */
   synchronized List<String> settings() {
     var all = new TreeMap<>(peer.settings());
+    DeprecatedSettings.keys().forEach(all::remove);
     effective.forEach(
         (name, value) -> {
           if (value != null) {

@@ -43,11 +43,11 @@ public final class RelayCommand extends NodeCommand {
               0,
               "max-bytes",
               0,
-              "reservations",
+              "max-reservations",
               4_096,
-              "reservations-per-address",
+              "max-reservations-per-ip",
               4_096,
-              "circuits-per-peer",
+              "max-circuits-per-peer",
               256));
     }
     if (!trusted.isEmpty()) {

@@ -59,7 +59,7 @@ class ReadinessCheckTest {
   @Test
   void mdnsNeedsAConnection() {
     var defaults = ConfigFactory.load();
-    var lan = ConfigFactory.parseString("kaiku.mdns.mode = on").withFallback(defaults);
+    var lan = ConfigFactory.parseString("kaiku.mdns.enabled = on").withFallback(defaults);
 
     assertThat(ReadinessCheck.discoveryFailure(defaults)).isEmpty();
     assertThat(ReadinessCheck.discoveryFailure(lan).orElseThrow()).contains("local network");

@@ -75,7 +75,7 @@ class OptionDefaultsTest {
     "node.announce=[],              kaiku.node.announce",
     "kaiku.noode.listen=[],         kaiku.node.listen",
     "kaiku.options.seeds=[],        kaiku.options.seed",
-    "kaiku.streems.close.handlers=1, kaiku.streams.close.handlers",
+    "kaiku.streems.shutdown-timeout=1, kaiku.streams.shutdown-timeout",
   })
   void rejectsUnknownSettings(String line, String suggestion) throws IOException {
     var file = file(line);

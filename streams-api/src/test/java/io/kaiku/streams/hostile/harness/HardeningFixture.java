@@ -49,9 +49,9 @@ public final class HardeningFixture implements AutoCloseable {
    */
   public static final String NO_TIMEOUTS =
       """
-      kaiku.netty.deadlines { upgrade = 3m, negotiation = 3m, linger = 200ms, keep-alive = 3m }
+      kaiku.netty.timeouts { upgrade = 3m, negotiation = 3m, linger = 200ms, keep-alive = 3m }
       kaiku.netty.threads.count = 2
-      kaiku.node.identify-deadline = 2s
+      kaiku.node.identify-timeout = 2s
       """;
 
   private static final int ECHO_BYTES = 4_096;

@@ -27,6 +27,6 @@ public record MdnsSettings(boolean enabled, String service) {
    * @throws com.typesafe.config.ConfigException if a value is missing
    */
   public static MdnsSettings parse(Config mdns) {
-    return new MdnsSettings(mdns.getBoolean("mode"), mdns.getString("service"));
+    return new MdnsSettings(mdns.getBoolean("enabled"), mdns.getString("service"));
   }
 }

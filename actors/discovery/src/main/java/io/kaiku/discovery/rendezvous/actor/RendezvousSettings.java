@@ -40,7 +40,7 @@ public record RendezvousSettings(
     }
     if (bounds.perPeer() < 1 || bounds.total() < bounds.perPeer() || bounds.ttlSeconds() < 60) {
       throw new IllegalArgumentException(
-          "kaiku.rendezvous.serve needs 1 <= registrations-per-peer <= registrations,"
+          "kaiku.rendezvous.serve needs 1 <= max-registrations-per-peer <= max-registrations,"
               + " and max-ttl of a minute or more");
     }
   }
@@ -64,10 +64,10 @@ public record RendezvousSettings(
     return new RendezvousSettings(
         points,
         rendezvous.getString("namespace"),
-        serve.getBoolean("mode"),
+        serve.getBoolean("enabled"),
         new Rendezvous.Bounds(
-            serve.getInt("registrations-per-peer"),
-            serve.getInt("registrations"),
+            serve.getInt("max-registrations-per-peer"),
+            serve.getInt("max-registrations"),
             serve.getBytes("max-bytes"),
             serve.getDuration("max-ttl").toSeconds()),
         Requests.Bounds.parse(rendezvous, "kaiku.rendezvous"));

@@ -69,7 +69,7 @@ class PeerExchangeModuleTest {
     var config =
         PeerConfig.parse(
             ConfigFactory.parseString(
-                    "kaiku.node { identify-deadline = 1ms, network = \"" + name + "\" }")
+                    "kaiku.node { identify-timeout = 1ms, network = \"" + name + "\" }")
                 .withFallback(ConfigFactory.load()));
     var seed = Bytes.wrap(ByteBuffer.allocate(32).putInt(number).array());
     var settings =
@@ -218,7 +218,7 @@ class PeerExchangeModuleTest {
             "data-centre = \"a\\nb\"",
             "target-degree = 0",
             "max-known = 7",
-            "deadline = 0s",
+            "timeout = 0s",
             "serve.max-per-peer = 0")) {
       var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> PeerExchangeSettings.parse(config))

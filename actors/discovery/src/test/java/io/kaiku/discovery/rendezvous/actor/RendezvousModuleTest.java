@@ -80,7 +80,7 @@ class RendezvousModuleTest {
 
   @Test
   void peersOfOneNamespaceConnectThroughAPoint() {
-    var point = start("", "serve.mode = on");
+    var point = start("", "serve.enabled = on");
     var address = point.self().listenAddresses().getFirst().withPeerId(point.id());
     var clientConfig = "points = [\"" + address + "\"]";
     var alice = start("acme", clientConfig);
@@ -110,8 +110,8 @@ class RendezvousModuleTest {
             "points = [\"/ip4/127.0.0.1/tcp/1\"]",
             "points = [\"localhost:4001\"]",
             "namespace = " + "x".repeat(256),
-            "deadline = 0s",
-            "serve.registrations = 0",
+            "timeout = 0s",
+            "serve.max-registrations = 0",
             "serve.max-ttl = 1s")) {
       var config = ConfigFactory.parseString(invalid).withFallback(reference);
       assertThatThrownBy(() -> RendezvousSettings.parse(config))

@@ -21,8 +21,8 @@ public record AutonatSettings(
         || rateLimits.perMinutePerPeer() < 1
         || rateLimits.concurrentPerPeer() < 1) {
       throw new IllegalArgumentException(
-          "kaiku.autonat.serve: dials-per-minute, dials-per-minute-and-peer and dials-at-once must"
-              + " be positive");
+          "kaiku.autonat.serve: dials-per-minute, dials-per-minute-per-peer and"
+              + " max-concurrent-dials-per-peer must be positive");
     }
   }
 
@@ -35,13 +35,13 @@ public record AutonatSettings(
   public static AutonatSettings parse(Config autonat) {
     Config serve = autonat.getConfig("serve");
     return new AutonatSettings(
-        autonat.getBoolean("mode"),
-        serve.getBoolean("mode"),
+        autonat.getBoolean("client.enabled"),
+        serve.getBoolean("enabled"),
         autonat.getBoolean("private-addresses"),
         new AutonatServer.RateLimits(
             serve.getInt("dials-per-minute"),
-            serve.getInt("dials-per-minute-and-peer"),
-            serve.getInt("dials-at-once")),
+            serve.getInt("dials-per-minute-per-peer"),
+            serve.getInt("max-concurrent-dials-per-peer")),
         Requests.Bounds.parse(autonat, "kaiku.autonat"));
   }
 }

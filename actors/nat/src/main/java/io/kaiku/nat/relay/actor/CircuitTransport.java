@@ -180,7 +180,7 @@ final class CircuitTransport implements Transport {
       return switch (status) {
         case NO_RESERVATION ->
             "the relay has no reservation for that peer; add the relay to that peer's"
-                + " kaiku.relay.via";
+                + " kaiku.relay.static-relays";
         case CONNECTION_FAILED -> "the relay could not connect to that peer";
         case RESOURCE_LIMIT_EXCEEDED ->
             "one of the two peers has reached the relay's circuit limit";

@@ -30,12 +30,14 @@ public record RelaySettings(
   public RelaySettings {
     staticRelays = List.copyOf(staticRelays);
     if (autoRelays < 0 || autoRelays > 8) {
-      throw new IllegalArgumentException("kaiku.relay.find must be 0 to 8, not " + autoRelays);
+      throw new IllegalArgumentException(
+          "kaiku.relay.auto-relays must be 0 to 8, not " + autoRelays);
     }
     for (Multiaddr relay : staticRelays) {
       if (relay.peerId().isEmpty()) {
         throw new IllegalArgumentException(
-            "kaiku.relay.via must end in /p2p/ and the PeerId of the relay, but is " + relay);
+            "kaiku.relay.static-relays must end in /p2p/ and the PeerId of the relay, but is "
+                + relay);
       }
     }
     if (resources.maxReservations() < 1
@@ -43,8 +45,8 @@ public record RelaySettings(
         || resources.maxCircuitsPerPeer() < 1
         || resources.ttlSeconds() < 60) {
       throw new IllegalArgumentException(
-          "kaiku.relay.serve: reservations, reservations-per-address and circuits-per-peer must be"
-              + " positive, and ttl must be at least one minute");
+          "kaiku.relay.serve: max-reservations, max-reservations-per-ip and max-circuits-per-peer"
+              + " must be positive, and reservation-ttl must be at least one minute");
     }
     if (resources.ipv6PrefixLength() < 1 || resources.ipv6PrefixLength() > 128) {
       throw new IllegalArgumentException(
@@ -63,7 +65,7 @@ public record RelaySettings(
     Config serve = relay.getConfig("serve");
     try {
       List<Multiaddr> staticRelays = new ArrayList<>();
-      for (String text : relay.getStringList("via")) {
+      for (String text : relay.getStringList("static-relays")) {
         staticRelays.add(Multiaddr.parse(text));
       }
       Set<PeerId> trusted = new LinkedHashSet<>();
@@ -75,14 +77,14 @@ public record RelaySettings(
               serve.getDuration("max-duration").toSeconds(), serve.getBytes("max-bytes"));
       return new RelaySettings(
           staticRelays,
-          relay.getInt("find"),
-          serve.getBoolean("mode"),
+          relay.getInt("auto-relays"),
+          serve.getBoolean("enabled"),
           new CircuitRelay.Resources(
-              serve.getInt("reservations"),
-              serve.getInt("reservations-per-address"),
+              serve.getInt("max-reservations"),
+              serve.getInt("max-reservations-per-ip"),
               serve.getInt("ipv6-prefix-length"),
-              serve.getInt("circuits-per-peer"),
-              serve.getDuration("ttl").toSeconds(),
+              serve.getInt("max-circuits-per-peer"),
+              serve.getDuration("reservation-ttl").toSeconds(),
               limit,
               trusted),
           Requests.Bounds.parse(relay, "kaiku.relay"));

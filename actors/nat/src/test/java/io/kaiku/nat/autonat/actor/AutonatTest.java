@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class AutonatTest {
   /** These peers do not run identify, so they must not wait for it. */
   static final String OVERRIDES =
-      "kaiku.node.identify-deadline = 1ms\nkaiku.autonat.private-addresses = on\n";
+      "kaiku.node.identify-timeout = 1ms\nkaiku.autonat.private-addresses = on\n";
 
   private static final String OTHER_HOST = "127.0.0.2";
 

@@ -178,7 +178,7 @@ class RelayTest {
   @Test
   void aCrashedClientRestartsAloneAndReservesAgain() {
     PeerHandle upstream = relay("");
-    PeerHandle relay = relay("via = [\"" + address(upstream) + "\"]");
+    PeerHandle relay = relay("static-relays = [\"" + address(upstream) + "\"]");
     PeerHandle bob = reservedPeer(relay);
     PeerHandle alice = peer("");
 
@@ -191,7 +191,7 @@ class RelayTest {
   }
 
   private PeerHandle relay(String settings) {
-    return peer("serve.mode = on\n" + settings);
+    return peer("serve.enabled = on\n" + settings);
   }
 
   /** Starts a peer and waits until it has a reservation with a relay. */
@@ -200,7 +200,7 @@ class RelayTest {
   }
 
   private PeerHandle reservedPeer(PeerHandle relay, Identity identity) {
-    PeerHandle peer = peer("via = [\"" + address(relay) + "\"]", identity);
+    PeerHandle peer = peer("static-relays = [\"" + address(relay) + "\"]", identity);
     awaitReservation(peer);
     return peer;
   }
