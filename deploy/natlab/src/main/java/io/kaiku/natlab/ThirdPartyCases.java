@@ -29,7 +29,7 @@ final class ThirdPartyCases {
             "address-dependent", "symmetric NAT at .*",
             "sequential", "sequential symmetric NAT at .*",
             "random", "symmetric NAT at .*",
-            "no-udp", "no server answers.*");
+            "no-udp", "no STUN server responded.*");
 
     @Option(
         names = "--behind",
