@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.guide;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -14,6 +14,9 @@ import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import java.util.Locale;
@@ -22,15 +25,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Adds a protocol to peers, using only API types. */
+/** Adds a protocol to peers, using only API types. The manual quotes the first test. */
 class CustomProtocolTest {
   private static final String ID = "/example/uppercase/1.0.0";
 
   @Test
   void customProtocolRunsBetweenTwoPeers() {
     UppercaseModule module = new UppercaseModule("uppercase", ID);
+    PeerBuilder clientBuilder = Peer.builder().listen("127.0.0.1:0").protocol(module);
     try (Peer server = builder().protocol(new UppercaseModule("uppercase", ID)).startBlocking();
-        Peer client = builder().protocol(module).startBlocking()) {
+        Peer client = clientBuilder.startBlocking()) {
       Poll.done(client.connect(server.addresses().getFirst()));
       assertThat(Poll.done(client.identify(server.id())).protocols()).contains(ID);
 
