@@ -10,7 +10,6 @@ import io.kaiku.streams.codec.Codec;
 public final class Orders {
   private Orders() {}
 
-  // snippet
   record Order(String id, long cents) {}
 
   static EventBus sell(String dataCentre, String listen, String... seeds) {
@@ -28,8 +27,6 @@ public final class Orders {
                 System.out.println(failure == null ? published : failure.getMessage()));
     return bus;
   }
-
-  // end
 
   /**
    * Runs the service. The arguments are its data centre, its listen address as host:port, and any

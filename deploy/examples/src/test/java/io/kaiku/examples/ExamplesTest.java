@@ -2,6 +2,7 @@ package io.kaiku.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
@@ -10,6 +11,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -34,6 +36,74 @@ class ExamplesTest {
                   && printed.toString(StandardCharsets.UTF_8).contains("received by 1 peer in eu"));
     } finally {
       System.setOut(stdout);
+    }
+  }
+
+  @Test
+  void warehouseReceivesTheOrderOfTheShop() {
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    PrintStream stdout = System.out;
+    System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
+    try (EventBus warehouse = Warehouse.start("127.0.0.1:0")) {
+      Shop.main(new String[] {address(warehouse.peer())});
+      awaitCondition(
+          () -> printed.toString(StandardCharsets.UTF_8).contains("Order[id=42, cents=1999] from"));
+    } finally {
+      System.setOut(stdout);
+    }
+  }
+
+  @Test
+  void everyKindOfSubscriberReceivesOnlyValidOrders() {
+    List<BusRecipes.Order> handled = new CopyOnWriteArrayList<>();
+    try (EventBus subscriber = BusRecipes.start("127.0.0.1:0");
+        EventBus publisher = BusRecipes.start("127.0.0.1:0", address(subscriber.peer()))) {
+      var orders = BusRecipes.validated(subscriber);
+      var firstLine = BusRecipes.describe(orders).runWith(Sink.head(), subscriber.peer().system());
+      var plain = BusRecipes.subscribe(orders, handled::add);
+      var unused = BusRecipes.subscribeWithGaps(orders, handled::add, () -> {});
+      var unvalidated = publisher.topic("orders", Codec.json(BusRecipes.Order.class));
+      await(unvalidated.ready());
+      await(unvalidated.publish(new BusRecipes.Order("free", 0)));
+      await(publisher.topic("orders", Codec.utf8()).publish("not JSON"));
+
+      // The source subscribes asynchronously, and so may miss the first orders.
+      awaitCondition(
+          () -> await(BusRecipes.publish(publisher)) && firstLine.toCompletableFuture().isDone());
+      awaitCondition(() -> plain.counts().delivered() > 0 && handled.size() >= 2);
+
+      assertThat(await(firstLine)).isEqualTo("order 42");
+      assertThat(handled).containsOnly(new BusRecipes.Order("42", 1_999));
+    }
+  }
+
+  @Test
+  void busUsesTheGivenSettingsAndActorSystem() {
+    try (EventBus host = BusRecipes.configure().listen().startBlocking();
+        EventBus guest = BusRecipes.startIn(host.peer().system(), "127.0.0.1:0")) {
+      assertThat(host.peer().settings()).containsEntry("kaiku.node.name", "\"eu-1\"");
+      assertThat(guest.peer().system()).isSameAs(host.peer().system());
+    }
+  }
+
+  @Test
+  void registryLocatesAPeer() {
+    try (Peer server = Echo.serve("127.0.0.1:0");
+        Peer client = PeerRecipes.startWithRegistry(id -> server.addresses())) {
+      assertThat(await(client.connect(server.id()))).isEqualTo(server.id());
+    }
+  }
+
+  @Test
+  void dhtStoresValuesAndProviders() {
+    try (Peer first = PeerRecipes.startDhtServer("127.0.0.1:0");
+        Peer second = PeerRecipes.startDhtServer("127.0.0.1:0", address(first))) {
+      assertThat(await(PeerRecipes.putAndGet(second.dht()))).contains(Bytes.utf8("good morning"));
+      // The DHT does not acknowledge provider records, so the first lookup may be too early.
+      awaitCondition(
+          () ->
+              await(PeerRecipes.provideAndFind(second, first)).stream()
+                  .anyMatch(provider -> provider.peer().equals(second.id())));
     }
   }
 
