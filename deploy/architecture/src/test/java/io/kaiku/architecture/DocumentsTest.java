@@ -29,6 +29,11 @@ class DocumentsTest {
   }
 
   @Test
+  void namedSettingsExist() {
+    assertNone(ManualSettingKeys.unknownKeys(MANUAL));
+  }
+
+  @Test
   void noPageIsEmpty() {
     assertThat(MANUAL.pages()).isNotEmpty();
     assertNone(links.emptyPages());

@@ -36,6 +36,7 @@ class ManualFaultsTest {
     return Stream.of(
         "[a](README.md#the-kaiku-manual-part-1) [b](README.md#use-1) [c](#here)\n# Here",
         "[a](https://example.org/none#none) [b](../../module) `[c](none.md)` `RealTest`",
+        "`kaiku.node.network` `kaiku.swarm.gater` `kaiku.streams.topics.a` `kaiku.sim.seed`",
         block("java", "int a = 1;\nint b = 2;"),
         block("hocon", "kaiku.node.network = shop\nkaiku.options.topic = [a]"),
         block("hocon", "kaiku.node.members-file = /none/members\npekko.loglevel = INFO"),
@@ -67,6 +68,7 @@ class ManualFaultsTest {
         arguments("[a](README.md#use-2)", "no such heading"),
         arguments("[a](#use)", "no such heading"),
         arguments("`MissingTest`", "no such test"),
+        arguments("`kaiku.peers.network`", "no such setting"),
         arguments("    indented", "no language"),
         arguments(block("", "a"), "the language must be"),
         arguments(block("bash", "a"), "the language must be"),
@@ -118,6 +120,7 @@ class ManualFaultsTest {
             links.unreachablePages(),
             links.unknownTests(),
             links.emptyPages(),
+            ManualSettingKeys.unknownKeys(manual),
             new Snippets(manual, root).faults())
         .flatMap(List::stream)
         .toList();
