@@ -39,10 +39,11 @@ import org.jspecify.annotations.Nullable;
  * network.runForMs(10_000);
  * }</pre>
  *
- * <p>Messages on a link arrive in order. A peer keeps its machine during a {@link #partition}, but
- * gets a new one on {@link #restart} and {@link #relaunch}.
+ * <p>A link is a simulated connection between two peers. Messages on a link arrive in order. A peer
+ * keeps its state machine during a {@link #partition}, but gets a new one on {@link #restart} and
+ * {@link #relaunch}.
  *
- * <p>Not thread-safe. Machines and callbacks run on the calling thread. If one of them throws
+ * <p>Not thread-safe. State machines and callbacks run on the calling thread. If one of them throws
  * during a run, the run fails with an {@link AssertionError} that includes the seed and the virtual
  * time.
  */
@@ -90,8 +91,8 @@ public final class SimNetwork<C, M, T, E> {
       SimPeer<C, M, T, E> requester, Consumer<M> onResponse, Consumer<Reason> onFailure) {}
 
   /**
-   * Delivers timers and responses to one incarnation of a machine, and drops them once that machine
-   * has been replaced.
+   * Delivers timers and responses to one incarnation of a state machine, and drops them once that
+   * state machine has been replaced.
    */
   @FunctionalInterface
   private interface Incarnation<C, M, T> {
@@ -111,12 +112,12 @@ public final class SimNetwork<C, M, T, E> {
   /**
    * The counters of a simulation.
    *
-   * @param steps the inputs handled by all machines
+   * @param steps the inputs handled by all state machines
    * @param sent the messages sent over a link
    * @param lost the one-way messages that the loss model dropped
    * @param cut the messages that were in flight when their link closed
    * @param unroutable the messages addressed to a peer that was not connected
-   * @param drops the disconnects that machines requested
+   * @param drops the disconnects that state machines requested
    */
   public record Stats(long steps, long sent, long lost, long cut, long unroutable, long drops) {}
 
@@ -131,7 +132,7 @@ public final class SimNetwork<C, M, T, E> {
    * Creates a network without peers.
    *
    * @param seed determines all random choices
-   * @param spawn creates a peer's machine when the peer is added and whenever it restarts. It
+   * @param spawn creates a peer's state machine when the peer is added and whenever it restarts. It
    *     receives the peer's ID and the peer's own random generator.
    */
   public static <C, M, T, E> SimNetwork<C, M, T, E> seeded(
@@ -195,8 +196,8 @@ public final class SimNetwork<C, M, T, E> {
   }
 
   /**
-   * Sets the listener for the events that machines emit, replacing any previous one. It is called
-   * while the machine's effects are performed, in their order.
+   * Sets the listener for the events that state machines emit, replacing any previous one. It is
+   * called while the state machine's effects are performed, in their order.
    */
   public SimNetwork<C, M, T, E> told(BiConsumer<SimPeer<C, M, T, E>, E> listener) {
     eventListener = listener;
@@ -309,7 +310,9 @@ public final class SimNetwork<C, M, T, E> {
     peer.links.clear();
   }
 
-  /** Restarts a killed peer with a new machine, and reconnects it to its former neighbours. */
+  /**
+   * Restarts a killed peer with a new state machine, and reconnects it to its former neighbours.
+   */
   public void restart(SimPeer<C, M, T, E> peer) {
     if (!peer.alive()) {
       peer.machine = spawn.apply(peer.id(), peer.random);
@@ -319,9 +322,9 @@ public final class SimNetwork<C, M, T, E> {
   }
 
   /**
-   * Replaces the machine of a running peer, as a supervisor does after a crash. Its timers are
-   * discarded and its links stay open. The new machine receives {@link In.PeerUp} for each link,
-   * and each neighbour receives {@link In.PeerDown} followed by {@link In.PeerUp}.
+   * Replaces the state machine of a running peer, as a supervisor does after a crash. Its timers
+   * are discarded and its links stay open. The new state machine receives {@link In.PeerUp} for
+   * each link, and each neighbour receives {@link In.PeerDown} followed by {@link In.PeerUp}.
    */
   public void relaunch(SimPeer<C, M, T, E> peer) {
     peer.incarnation++;
@@ -363,15 +366,15 @@ public final class SimNetwork<C, M, T, E> {
     cutByPartition.clear();
   }
 
-  /** Schedules a command for a peer's machine at the current virtual time. */
+  /** Schedules a command for a peer's state machine at the current virtual time. */
   public void command(SimPeer<C, M, T, E> peer, C command) {
     after(0, () -> step(peer, 0, new In.Do<>(command)));
   }
 
   /**
-   * Runs an additional machine for a peer, like a child actor, until the peer's current machine is
-   * killed or replaced. The child sends messages and requests as that peer, but receives no
-   * connection events.
+   * Runs an additional state machine for a peer, like a child actor, until the peer's current state
+   * machine is killed or replaced. The child sends messages and requests as that peer, but receives
+   * no connection events.
    *
    * @param events receives the child's events, and returns false to stop the child
    * @return a consumer that passes commands to the child
@@ -495,7 +498,8 @@ public final class SimNetwork<C, M, T, E> {
   }
 
   /**
-   * Reports the loss of a link that the peer has not detected yet, because a new link replaces it.
+   * Notifies the local peer that its previous link to the remote peer is down, if it has not
+   * detected that yet. Called when a new link is about to replace that one.
    */
   private void replaceOldLink(SimPeer<C, M, T, E> local, SimPeer<C, M, T, E> remote) {
     Link<C, M, T, E> old = local.links.get(remote.id());

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** A peer in a {@link SimNetwork}, with its machine and its links. */
+/** A peer in a {@link SimNetwork}, with its state machine and its links. */
 public final class SimPeer<C, M, T, E> {
   private final int index;
   private final PeerId id;
@@ -34,11 +34,12 @@ public final class SimPeer<C, M, T, E> {
     /** Whether the link carries messages. */
     boolean up = true;
 
-    /** Whether the local machine has received {@code PeerUp} for this link. */
+    /** Whether the local state machine has received {@code PeerUp} for this link. */
     boolean upNotified;
 
     /**
-     * Whether the local machine has received {@code PeerDown} for this link, or no longer needs to.
+     * Whether the local state machine has received {@code PeerDown} for this link, or no longer
+     * needs to.
      */
     boolean downNotified;
 

@@ -15,8 +15,8 @@ import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.Opcodes;
 
 /**
- * Derives from the computed API what tells users about it: the last paragraph of each library's
- * {@code package-info.java}, and the files from which the Javadoc is generated.
+ * Generates the text that documents which types are API: the last paragraph of each library's
+ * {@code package-info.java}, and the list of files from which the Javadoc is generated.
  */
 final class ApiMarks {
   private static final String SOURCES = "/src/main/java/";
@@ -79,7 +79,10 @@ final class ApiMarks {
                 Collectors.joining(", ", "<b>Partly API:</b> ", ". All other types are internal."));
   }
 
-  /** Javadoc takes whole files, so it cannot show an API type that is nested in an internal one. */
+  /**
+   * Returns the source files to pass to Javadoc. Javadoc takes whole files, so it cannot show an
+   * API type that is nested in an internal one.
+   */
   private static List<String> documented(List<String> offered, boolean whole) {
     List<String> files = new ArrayList<>(offered);
     files.removeIf(name -> name.contains("."));

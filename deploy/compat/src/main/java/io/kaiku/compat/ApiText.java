@@ -81,7 +81,7 @@ final class ApiText {
     return types;
   }
 
-  /** ASM represents an absent attribute as null. */
+  /** Converts null, with which ASM represents an absent attribute, to an empty list. */
   static <T> List<T> orEmpty(@Nullable List<T> attribute) {
     return attribute == null ? List.of() : attribute;
   }

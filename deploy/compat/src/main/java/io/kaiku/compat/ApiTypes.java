@@ -23,7 +23,10 @@ import org.objectweb.asm.tree.MethodNode;
  * protected members.
  */
 final class ApiTypes {
-  /** Peer and EventBus, and the types that users need although no signature mentions them. */
+  /**
+   * The roots of the API: Peer and EventBus, and the types that users need although no signature
+   * mentions them.
+   */
   private static final List<String> ENTRY_POINTS =
       List.of(
           "io/kaiku/streams/Peer",
@@ -39,7 +42,10 @@ final class ApiTypes {
    */
   private static final Pattern WIRING = Pattern.compile(".*(/PubSub;|/internal/).*");
 
-  /** The code in the guides is copied from packages with these names, and tests compare the two. */
+  /**
+   * Matches the paths of the source files from which the code in the guides is copied. Tests check
+   * that the copies match.
+   */
   private static final Pattern GUIDE_SOURCE =
       Pattern.compile(".*/(src/main/java/io/kaiku/examples|src/test/java/.*/guide)/\\w+\\.java");
 
@@ -116,7 +122,10 @@ final class ApiTypes {
     }
   }
 
-  /** Returns what the guides' code imports, and what the pages that link to that code name. */
+  /**
+   * Returns the types that the guides' code imports, and the types that are named on the pages that
+   * link to that code.
+   */
   private static List<String> usedByGuides(Path source, Map<String, byte[]> classes)
       throws IOException {
     List<String> names = new ArrayList<>();

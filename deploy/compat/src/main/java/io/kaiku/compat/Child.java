@@ -70,7 +70,10 @@ final class Child implements AutoCloseable {
         .toList();
   }
 
-  /** Waits for the first line that starts with a word, and returns its rest. */
+  /**
+   * Waits for the first output line that starts with the given word, and returns the rest of that
+   * line.
+   */
   String await(String word) throws InterruptedException {
     if (!await(word, found -> !found.isEmpty(), TIMEOUT)) {
       throw failure("did not print '" + word + "'");
@@ -97,7 +100,10 @@ final class Child implements AutoCloseable {
     process.getOutputStream().flush();
   }
 
-  /** Ends its input, reads all its output, and requires it to exit successfully. */
+  /**
+   * Closes the process's standard input, reads all its output, and fails unless the process exits
+   * successfully.
+   */
   void finish() throws IOException, InterruptedException {
     process.getOutputStream().close();
     if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)

@@ -70,7 +70,10 @@ final class CliSurface implements Surface {
             });
   }
 
-  /** Requirements are the reverse of the other lines: they may be dropped, but not added. */
+  /**
+   * Reports removed commands and options, and arguments that have become required. A requirement
+   * may be dropped, but not added.
+   */
   @Override
   public Comparison compare(Build current) throws IOException, ReflectiveOperationException {
     List<String> offered = describe(current);

@@ -124,7 +124,10 @@ final class JavaSurface implements Surface {
         .collect(Collectors.joining(", ", "(", ")"));
   }
 
-  /** Adds what breaks record patterns and exhaustive switches, which japicmp does not report. */
+  /**
+   * Adds the changes that break record patterns and exhaustive switches, which japicmp does not
+   * report.
+   */
   private static void addPatternChanges(ClassNode old, ClassNode now, Collection<String> changes) {
     String name = old.name.replace('/', '.');
     if (old.recordComponents != null && !components(old).equals(components(now))) {

@@ -17,7 +17,10 @@ import javax.tools.ToolProvider;
  * IllegalStateException} with its output.
  */
 final class Programs {
-  /** Kaiku's libraries and their required dependencies. Other jars stay on the class path. */
+  /**
+   * Matches the jars for the module path: Kaiku's libraries and their required dependencies. Other
+   * jars stay on the class path.
+   */
   private static final Pattern MODULES =
       Pattern.compile(
           "kaiku-(?!app|compat)|netty-|pekko-(actor|stream|slf4j)|scala-library|config-|jackson-"

@@ -2,7 +2,10 @@ package io.kaiku.compat;
 
 import java.util.List;
 
-/** One kind of interface that users depend on. */
+/**
+ * A part of Kaiku that must stay backward compatible, such as the Java API, the CLI, the settings
+ * or the metrics.
+ */
 interface Surface {
 
   /** Returns all surfaces that are checked. */

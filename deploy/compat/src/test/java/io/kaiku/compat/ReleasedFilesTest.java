@@ -92,7 +92,10 @@ class ReleasedFilesTest {
         .listen("/memory/0");
   }
 
-  /** Copies the files with the permissions that git does not store, and returns the PeerIds. */
+  /**
+   * Copies a release's stored files and makes them owner-only, because git does not store that
+   * permission. Returns the PeerId of each key file, by file name.
+   */
   private Map<String, String> copyFiles(Release release) throws IOException {
     for (Path file : SourceTree.files(release.files())) {
       Path copy = files.resolve(release.files().relativize(file));

@@ -66,7 +66,8 @@ final class DhtCases {
         var reader = PeerProcess.foreignListener(language, joining(CLIENT, List.of(server)))) {
       writer.await("a connection", is("identified"));
       reader.await("a connection", is("identified"));
-      // go and js report success even if no server was reached, so writes are repeated, too.
+      // go-libp2p and js-libp2p report success even if no server was reached, so writes are
+      // repeated, too.
       retry(
           () -> {
             awaitForeignResult(writer, "dht-put /text/theirs from them", "ok", "true");

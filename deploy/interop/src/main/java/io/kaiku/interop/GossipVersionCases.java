@@ -29,7 +29,7 @@ import org.apache.pekko.stream.javadsl.Source;
 final class GossipVersionCases {
   private static final String TOPIC = "interop";
 
-  /** Large enough for IDONTWANT. */
+  /** Padding that makes a message large enough to trigger IDONTWANT. */
   private static final String PADDING = " ".repeat(1_100);
 
   private static final int BATCH = 100;

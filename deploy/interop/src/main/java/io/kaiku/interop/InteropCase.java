@@ -20,7 +20,7 @@ record InteropCase(String peer, String direction, String name, Supplier<String> 
    *
    * @param millis the duration, including process startup
    * @param detail the summary of a successful case
-   * @param skipped the reason why the case cannot run on this machine
+   * @param skipped the reason why the case cannot run on this host
    * @param error the reason why the case failed
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -34,7 +34,7 @@ record InteropCase(String peer, String direction, String name, Supplier<String> 
       @Nullable String skipped,
       @Nullable String error) {}
 
-  /** Thrown when this machine lacks something that a case requires. */
+  /** Thrown when this host lacks something that a case requires. */
   static final class SkippedException extends RuntimeException {
     SkippedException(String reason) {
       super(reason);

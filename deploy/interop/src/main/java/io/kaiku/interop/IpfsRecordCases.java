@@ -20,7 +20,8 @@ import java.util.List;
 /** IPNS records, CIDs and provider records, exchanged with go-libp2p-kad-dht. */
 final class IpfsRecordCases {
   /**
-   * At about 50 bytes each, this many providers exceed the size that Kaiku reads of one response.
+   * A number of providers that, at about 50 bytes each, exceeds Kaiku's size limit for reading one
+   * response.
    */
   private static final int MANY_PROVIDERS = 8_000;
 

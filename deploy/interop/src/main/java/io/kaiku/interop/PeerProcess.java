@@ -119,7 +119,8 @@ public final class PeerProcess implements AutoCloseable {
     var name = program + " " + String.join(" ", arguments);
     try {
       var peer = new PeerProcess(name, new ProcessBuilder(join(command, arguments)).start());
-      // Platform threads: a blocked pipe read holds its carrier and can starve all virtual threads.
+      // Platform threads: a blocked pipe read holds its carrier thread and can starve all virtual
+      // threads.
       Thread.ofPlatform().daemon().start(peer::readEvents);
       Thread.ofPlatform().daemon().start(peer::readLog);
       return peer;

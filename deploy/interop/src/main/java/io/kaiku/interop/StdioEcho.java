@@ -43,7 +43,8 @@ final class StdioEcho {
         process -> {
           var sent = sha256();
           var received = sha256();
-          // A platform thread: a blocked pipe write holds its carrier and can starve all virtual
+          // A platform thread: a blocked pipe write holds its carrier thread and can starve all
+          // virtual
           // threads.
           var sender =
               Thread.ofPlatform().daemon().start(() -> send(process.getOutputStream(), sent));

@@ -11,7 +11,10 @@ import java.util.Optional;
  * updates).
  */
 final class ScopeClassifier {
-  /** The first block that contains an address determines its scope. */
+  /**
+   * The special-purpose address blocks. The first block that contains an address determines its
+   * scope.
+   */
   private static final List<Block> BLOCKS =
       List.of(
           new Block("0.0.0.0/32", AddressScope.UNSPECIFIED),

@@ -40,7 +40,7 @@ public final class Beliefs {
   /** The approximate number of attempts that a subject remembers, regardless of their rate. */
   private static final double EFFECTIVE_SAMPLES = 32;
 
-  /** Keeps an inherited prior away from 0 and 1. */
+  /** The minimum distance from 0 and 1 of a prior that is taken from a more general subject. */
   private static final double MIN_PROBABILITY = 0.01;
 
   /**
@@ -82,7 +82,7 @@ public final class Beliefs {
     }
   }
 
-  /** Ordered by last update, oldest first. */
+  /** The outcome counts by subject name, least recently updated first. */
   private final LinkedHashMap<String, Count> counts = new LinkedHashMap<>();
 
   private final LinkedHashMap<PeerId, Deque<Decision>> decisions = new LinkedHashMap<>();

@@ -35,7 +35,10 @@ public enum Multibase {
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
   private static final int MAX_DIGITS = 8192;
 
-  /** The limit for bases that are not a power of two, which take quadratic time to decode. */
+  /**
+   * The maximum number of digits for bases that are not a power of two, which take quadratic time
+   * to decode.
+   */
   private static final int MAX_NUMBER_DIGITS = 1024;
 
   private final char prefix;

@@ -19,7 +19,7 @@ final class NativeEd25519 {
   private static final Bytes PRIVATE_PREFIX = Bytes.fromHex("302e020100300506032b657004220420");
   private static final String ED25519 = "Ed25519";
 
-  /** Corretto's provider throws on a longer message. */
+  /** The size of the longest message for the native provider. Corretto's throws on a longer one. */
   private static final int MAX_MESSAGE_BYTES = 1 << 20;
 
   private NativeEd25519() {}

@@ -24,8 +24,8 @@ public sealed interface In<C, M, T> {
   record Fired<C, M, T>(T timer) implements In<C, M, T> {}
 
   /**
-   * A peer that supports the protocol has connected. After a restart, the new machine receives this
-   * input for every such peer that is still connected.
+   * A peer that supports the protocol has connected. After a restart, the new state machine
+   * receives this input for every such peer that is still connected.
    */
   record PeerUp<C, M, T>(PeerId peer, PeerLink link) implements In<C, M, T> {}
 
@@ -36,10 +36,10 @@ public sealed interface In<C, M, T> {
   record Unreachable<C, M, T>(PeerId peer, Reason why) implements In<C, M, T> {}
 
   /**
-   * A request from a remote peer. The machine responds with {@link Out.Reply}.
+   * A request from a remote peer. The state machine responds with {@link Out.Reply}.
    *
    * @param from the authenticated sender
-   * @param exchange the request ID, chosen by the runtime, to pass to {@link Out.Reply}
+   * @param exchange the request ID, chosen by the actor or simulator, to pass to {@link Out.Reply}
    * @param question the request
    */
   record Asked<C, M, T>(PeerId from, long exchange, M question) implements In<C, M, T> {}
@@ -47,7 +47,7 @@ public sealed interface In<C, M, T> {
   /**
    * The response to a request that was sent with {@link Out.Ask}.
    *
-   * @param exchange the ID that the machine gave the request
+   * @param exchange the ID that the state machine gave the request
    * @param answer the response
    */
   record Answered<C, M, T>(long exchange, M answer) implements In<C, M, T> {}
@@ -57,13 +57,13 @@ public sealed interface In<C, M, T> {
    * peer was unreachable, rejected the request, timed out, disconnected or sent an invalid
    * response.
    *
-   * @param exchange the ID that the machine gave the request
+   * @param exchange the ID that the state machine gave the request
    * @param why the cause of the failure
    */
   record Failed<C, M, T>(long exchange, Reason why) implements In<C, M, T> {}
 
   /**
-   * Returns an exception to throw for an input that the machine can never receive, such as a
+   * Returns an exception to throw for an input that the state machine can never receive, such as a
    * response in a protocol that sends no requests. Intended for the {@code default} branch of a
    * switch.
    */

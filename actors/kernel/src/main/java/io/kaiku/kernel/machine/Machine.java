@@ -4,13 +4,13 @@ package io.kaiku.kernel.machine;
  * A protocol implemented as a deterministic state machine without I/O. It receives every event as
  * an {@link In}, and requests every effect by writing an {@link Out} to an {@link Outbox}.
  *
- * <p>A machine must not block, log, start threads or read a clock. It receives the time as an
+ * <p>A state machine must not block, log, start threads or read a clock. It receives the time as an
  * argument, and any random generator through its constructor. The same class can therefore run in
- * an actor in production and in the deterministic simulator in tests. The runtime never calls a
- * machine concurrently, so it needs no synchronization. If it throws, its supervisor replaces it
- * with a new instance.
+ * an actor in production and in the deterministic simulator in tests. The actor or simulator never
+ * calls a state machine concurrently, so the state machine needs no synchronization. If the state
+ * machine throws, its supervisor replaces it with a new instance.
  *
- * <p>This machine greets each peer that connects, and reports the greetings that it receives:
+ * <p>This state machine greets each peer that connects, and reports the greetings that it receives:
  *
  * <pre>{@code
  * Machine<Void, String, Void, String> greeter =
@@ -26,15 +26,15 @@ package io.kaiku.kernel.machine;
  *
  * @param <C> the commands that the local application gives
  * @param <M> the decoded messages exchanged with remote peers
- * @param <T> the timer values, which are returned to the machine on expiry. Timers cannot be
- *     cancelled; the machine recognizes an obsolete timer by its value and ignores it.
- * @param <E> the events that the machine emits to the local application
+ * @param <T> the timer values, which are returned to the state machine on expiry. Timers cannot be
+ *     cancelled; the state machine recognizes an obsolete timer by its value and ignores it.
+ * @param <E> the events that the state machine emits to the local application
  */
 @FunctionalInterface
 public interface Machine<C, M, T, E> {
   /**
-   * Handles one input and writes the resulting effects to {@code out}. The runtime performs them
-   * after this method has returned.
+   * Handles one input and writes the resulting effects to {@code out}. The calling actor or
+   * simulator performs them after this method has returned.
    *
    * @param nowMs the current time in milliseconds, from a monotonic clock with an arbitrary origin;
    *     compare two times by subtracting them

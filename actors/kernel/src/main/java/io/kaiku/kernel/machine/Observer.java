@@ -2,12 +2,12 @@ package io.kaiku.kernel.machine;
 
 /**
  * Observes each input of a {@link Machine} together with the effects that it caused. Metrics and
- * traces are implemented as observers, so that the machine contains no instrumentation.
+ * traces are implemented as observers, so that the state machine contains no instrumentation.
  */
 @FunctionalInterface
 public interface Observer<C, M, T, E> {
   /**
-   * Receives one input and its effects. Called on the machine's thread, after {@link
+   * Receives one input and its effects. Called on the state machine's thread, after {@link
    * Machine#handle} and before the effects are performed. {@code out} is valid only during this
    * call.
    */

@@ -3,12 +3,12 @@ package io.kaiku.kernel.machine;
 import io.kaiku.kernel.id.PeerId;
 
 /**
- * An effect that a protocol {@link Machine} requests from its runtime. Machines create effects with
- * the methods of {@link Outbox}.
+ * An effect that a protocol {@link Machine} requests from the actor or simulator that runs it.
+ * State machines create effects with the methods of {@link Outbox}.
  *
  * @param <M> the decoded messages exchanged with remote peers
  * @param <T> the timer values
- * @param <E> the events that the machine emits to the local application
+ * @param <E> the events that the state machine emits to the local application
  */
 public sealed interface Out<M, T, E> {
   /**
@@ -18,7 +18,7 @@ public sealed interface Out<M, T, E> {
   record Send<M, T, E>(PeerId to, M message) implements Out<M, T, E> {}
 
   /**
-   * Schedules a timer, which the machine receives as {@link In.Fired} after {@code delayMs}
+   * Schedules a timer, which the state machine receives as {@link In.Fired} after {@code delayMs}
    * milliseconds.
    */
   record After<M, T, E>(long delayMs, T timer) implements Out<M, T, E> {}
@@ -27,8 +27,8 @@ public sealed interface Out<M, T, E> {
   record Emit<M, T, E>(E event) implements Out<M, T, E> {}
 
   /**
-   * Connects to a peer, using the addresses that the runtime knows. The result is an {@link
-   * In.PeerUp} or an {@link In.Unreachable}.
+   * Connects to a peer, using its known addresses. The result is an {@link In.PeerUp} or an {@link
+   * In.Unreachable}.
    */
   record Dial<M, T, E>(PeerId peer) implements Out<M, T, E> {}
 
@@ -39,7 +39,8 @@ public sealed interface Out<M, T, E> {
    * Sends a request. The result is an {@link In.Answered} or an {@link In.Failed}.
    *
    * @param to the recipient
-   * @param exchange an ID that identifies the request in its result; the machine must not reuse it
+   * @param exchange an ID that identifies the request in its result; the state machine must not
+   *     reuse it
    * @param question the request
    */
   record Ask<M, T, E>(PeerId to, long exchange, M question) implements Out<M, T, E> {}

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Collects the effects of a {@link Machine}. The runtime performs and clears them after each input.
- * Not thread-safe.
+ * Collects the effects of a {@link Machine}. The actor or simulator that runs it performs and
+ * clears them after each input. Not thread-safe.
  */
 public final class Outbox<M, T, E> {
   private final List<Out<M, T, E>> effects = new ArrayList<>();

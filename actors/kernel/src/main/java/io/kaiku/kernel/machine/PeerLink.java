@@ -6,7 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
  * Describes the connection to a peer at the time of {@link In.PeerUp}.
  *
  * @param direction which side dialed
- * @param protocol the protocol ID that was negotiated for this machine
+ * @param protocol the protocol ID that was negotiated for this state machine
  * @param limited whether the connection is relayed with a limit on duration or bytes (circuit relay
  *     v2)
  * @param address the remote address of the connection

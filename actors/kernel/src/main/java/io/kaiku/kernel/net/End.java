@@ -15,11 +15,11 @@ public record End(By by, ErrorCode code, String detail) {
     /** Both sides of a substream finished writing, and all data was received. */
     BOTH,
     /**
-     * The local peer closed it, because the application requested that or the remote peer violated
-     * the protocol or a limit.
+     * The local peer closed the connection or substream, because the application requested that or
+     * the remote peer violated the protocol or a limit.
      */
     US,
-    /** The remote peer closed or reset it. */
+    /** The remote peer closed or reset the connection or substream. */
     PEER,
     /** The underlying connection was lost without either side closing it. */
     NETWORK

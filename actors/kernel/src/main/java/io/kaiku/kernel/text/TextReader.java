@@ -285,8 +285,9 @@ public final class TextReader implements Closeable {
     }
 
     /**
-     * Includes the invisible characters that come with text copied from a web page or with
-     * concatenated files: no-break spaces, the zero-width space and the byte order mark.
+     * Returns whether a character is white space. That includes the invisible characters that come
+     * with text copied from a web page or with concatenated files: no-break spaces, the zero-width
+     * space and the byte order mark.
      */
     private static boolean isPadding(char c) {
       return Character.isWhitespace(c) || Character.isSpaceChar(c) || c == 0x200B || c == 0xFEFF;

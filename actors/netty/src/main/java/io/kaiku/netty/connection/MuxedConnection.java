@@ -26,8 +26,9 @@ import org.jspecify.annotations.Nullable;
  * An upgraded connection on top of a {@link Muxer}. Its public methods may be called from any
  * thread; all work runs on the connection's event loop.
  *
- * <p>It queues substreams that cannot be negotiated yet. Inbound ones wait for a handler and for a
- * negotiation slot; outbound ones wait until the muxer can open another stream.
+ * <p>It queues substreams that cannot be negotiated yet. Inbound ones wait for a handler and until
+ * fewer than the maximum are being negotiated; outbound ones wait until the muxer can open another
+ * stream.
  */
 final class MuxedConnection implements Connection, SubstreamExecutor {
   private static final AtomicLong IDS = new AtomicLong();
@@ -184,7 +185,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     pendingProposals.add(substream);
   }
 
-  /** Frees the slot of an inbound negotiation that has succeeded or failed. */
+  /** Records that an inbound negotiation has succeeded or failed, so that another one can start. */
   void onNegotiationDone() {
     negotiating--;
     startInboundNegotiations();
@@ -205,7 +206,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     startInboundNegotiations();
   }
 
-  /** Opens waiting outbound substreams, now that the muxer has a free stream slot. */
+  /** Opens waiting outbound substreams, now that the muxer is below its stream limit. */
   void onCanOpen() {
     while (!pendingOutbound.isEmpty()) {
       OutboundNegotiation next = pendingOutbound.element();
@@ -273,7 +274,10 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     return failIfLoopTerminated(request.result());
   }
 
-  /** Opens or fails the requested substream. Returns false if it must wait for a stream slot. */
+  /**
+   * Opens or fails the requested substream. Returns false if it must wait because the muxer is at
+   * its stream limit.
+   */
   private boolean tryOpen(OutboundNegotiation request) {
     if (end != null) {
       request.fail(new TransportException.ConnectionClosed(end));

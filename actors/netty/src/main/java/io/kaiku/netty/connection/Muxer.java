@@ -19,7 +19,8 @@ interface Muxer {
    * Opens an outbound stream.
    *
    * @return the stream, or null if the stream limit is reached; {@link MuxedConnection#onCanOpen}
-   *     is called when a slot becomes free, unless {@link #canOpenStreams} has become false
+   *     is called when a stream can be opened again, unless {@link #canOpenStreams} has become
+   *     false
    */
   @Nullable MuxStream open();
 

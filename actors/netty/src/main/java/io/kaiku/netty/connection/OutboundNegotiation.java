@@ -17,8 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request to open a substream. It waits for a free stream slot and then runs the initiator side
- * of multistream-select.
+ * A request to open a substream. It waits until the muxer is below its stream limit, and then runs
+ * the initiator side of multistream-select.
  */
 final class OutboundNegotiation implements MuxStream.Receiver {
   private final MuxedConnection connection;

@@ -52,7 +52,8 @@ public final class QuicInternals {
   private static final int DONE = -1;
 
   /**
-   * A quiche timer due within this time is a retransmission timer; a later one is the idle timer.
+   * The longest delay of quiche's retransmission timer. A timer that is due later is taken to be
+   * the idle timer.
    */
   private static final long MAX_RETRANSMIT_NANOS = 2_000_000_000;
 
@@ -245,7 +246,10 @@ public final class QuicInternals {
                 MethodType.methodType(int.class, connection, ByteBuf.class)));
   }
 
-  /** Returns null for any version but the tested one; all packets then go through the codec. */
+  /**
+   * Finds quiche's native receive function. Returns null for any codec version but the tested one;
+   * all packets then go through the codec.
+   */
   static @Nullable MethodHandle findReceive(String codecVersion) {
     if (!codecVersion.equals(TESTED_VERSION)) {
       return null;

@@ -34,7 +34,10 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   /** Maximum bytes passed to the codec in one write. */
   private static final int MAX_WRITE_BYTES = 256 * 1024;
 
-  /** Limits chunks to 64 KiB, as {@link io.kaiku.kernel.net.Substream} requires. */
+  /**
+   * The read buffer allocator, which limits chunks to 64 KiB, as {@link
+   * io.kaiku.kernel.net.Substream} requires.
+   */
   private static final RecvByteBufAllocator READ_ALLOCATOR =
       new AdaptiveRecvByteBufAllocator(512, 4 * 1024, 64 * 1024);
 

@@ -85,7 +85,7 @@ public enum IoEngine {
             + "); nio works everywhere");
   }
 
-  /** Returns why this engine is unavailable on this machine, or null if it is available. */
+  /** Returns why this engine is unavailable on this host, or null if it is available. */
   public @Nullable Throwable unavailabilityCause() {
     return switch (this) {
       case EPOLL -> Epoll.unavailabilityCause();

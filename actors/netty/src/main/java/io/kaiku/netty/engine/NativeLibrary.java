@@ -9,9 +9,9 @@ import java.util.Set;
 
 /** Explains why one of Netty's native libraries could not be loaded. */
 public enum NativeLibrary {
-  /** quiche. */
+  /** The QUIC library, quiche. */
   QUIC("io.netty:netty-codec-native-quic"),
-  /** BoringSSL. */
+  /** The TLS library, BoringSSL. */
   TLS("io.netty:netty-tcnative-boringssl-static");
 
   private static final String WORKDIR =

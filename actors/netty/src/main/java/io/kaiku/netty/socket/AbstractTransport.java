@@ -139,7 +139,7 @@ abstract class AbstractTransport implements Transport {
     final Dial dial;
     final CompletableFuture<Connection> result = new CompletableFuture<>();
 
-    /** Null until the event loop is chosen. */
+    /** The event loop of this dial, or null until it is chosen. */
     volatile @Nullable EventLoop loop;
 
     AbstractDial(Dial dial) {

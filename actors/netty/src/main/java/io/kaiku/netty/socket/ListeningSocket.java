@@ -60,12 +60,15 @@ final class ListeningSocket {
     return !ephemeral && at.equals(wanted) && inbound.equals(receiver);
   }
 
-  /** Adds a listener's suffix. Returns false if another listener already has it. */
+  /**
+   * Registers the multiaddr suffix of a listener, such as {@code /ws}. Returns false if another
+   * listener on this socket already uses that suffix.
+   */
   boolean addSuffix(Multiaddr suffix) {
     return suffixes.add(suffix);
   }
 
-  /** Removes a listener's suffix. Returns true if it was the last one. */
+  /** Unregisters the multiaddr suffix of a listener. Returns true if no listener remains. */
   boolean removeSuffix(Multiaddr suffix) {
     return suffixes.remove(suffix) && suffixes.isEmpty();
   }
@@ -215,8 +218,8 @@ final class ListeningSocket {
    */
   private final class EncapsulationDetector extends ByteToMessageDecoder {
     /**
-     * Every supported protocol sends at least this many bytes first. In a private network they are
-     * random.
+     * The number of bytes that detection needs. Every supported protocol starts by sending at least
+     * this many. In a private network they are random.
      */
     private static final int DETECTION_BYTES = 6;
 

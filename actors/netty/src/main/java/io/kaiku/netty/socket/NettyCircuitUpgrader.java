@@ -31,7 +31,10 @@ public final class NettyCircuitUpgrader implements Circuits {
   private final Supplier<EventLoopContext> newContext;
   private final Map<EventLoop, EventLoopContext> contexts = new ConcurrentHashMap<>();
 
-  /** Stays empty: a circuit closes with the connection that carries it, so it needs no tracking. */
+  /**
+   * The registry of open channels, which stays empty: a circuit closes with the connection that
+   * carries it, so it needs no tracking.
+   */
   private final ChannelRegistry channels = new ChannelRegistry();
 
   /**

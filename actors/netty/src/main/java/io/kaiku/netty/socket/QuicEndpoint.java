@@ -83,8 +83,8 @@ final class QuicEndpoint extends ChannelDuplexHandler
   private static final int VERSION_1 = 1;
 
   /**
-   * New clients must validate their address with a Retry once this many handshakes are in progress,
-   * or have started in the current second without succeeding.
+   * The handshake count at which address validation starts. New clients are sent a Retry once this
+   * many handshakes are in progress, or have started in the current second without succeeding.
    */
   private static final int RETRY_THRESHOLD = 64;
 

@@ -74,7 +74,8 @@ public final class QuicTransport extends AbstractTransport {
   private static final int MAX_DATAGRAMS_PER_READ = 16;
 
   /**
-   * Far above the codec's flush threshold, because at the high water mark it sends tiny batches.
+   * The write buffer water marks. They are far above the codec's flush threshold, because the codec
+   * sends tiny batches once the high water mark is reached.
    */
   private static final WriteBufferWaterMark WRITE_WATER_MARK =
       new WriteBufferWaterMark(512 << 10, 1 << 20);
@@ -207,7 +208,7 @@ public final class QuicTransport extends AbstractTransport {
     }
   }
 
-  /** Returns why QUIC is unavailable on this machine, or null if it is available. */
+  /** Returns why QUIC is unavailable on this host, or null if it is available. */
   private static @Nullable Throwable unavailabilityCause() {
     Optional<String> outdated = NettyVersion.quicProblem();
     if (outdated.isPresent()) {

@@ -63,7 +63,10 @@ public final class TlsProtocol implements SecurityProtocol {
   private final InstantSource clock;
   private final SecureRandom random;
 
-  /** Created lazily, because that is slow and many peers never use TLS. */
+  /**
+   * The TLS contexts. They are created on first use, because creating one is slow and many peers
+   * never use TLS.
+   */
   private final Map<ContextKey, SslContext> contexts = new HashMap<>();
 
   private @Nullable PeerCertificate certificate;

@@ -7,7 +7,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * An output of the {@link Dialer}: I/O for the runtime to perform, or the result of dial requests.
+ * An output of the {@link Dialer}: I/O for the dialer's actor to perform, or the result of dial
+ * requests.
  */
 public sealed interface DialEvent {
   /**
@@ -43,9 +44,10 @@ public sealed interface DialEvent {
   record CloseConnection(long attemptId) implements DialEvent {}
 
   /**
-   * Keep the connection of an attempt as an additional connection to the peer. Either it has higher
-   * merit than the winning one, or it raced with an inbound connection. In a simultaneous dial,
-   * both peers could lose their only connection if each closed its own.
+   * Keep the connection of an attempt as an additional connection to the peer. Either {@link
+   * DialPolicy#merit} prefers its address to that of the attempt that succeeded first, or it raced
+   * with an inbound connection. In a simultaneous dial, both peers could lose their only connection
+   * if each closed its own.
    */
   record KeepConnection(long attemptId, PeerId peer) implements DialEvent {}
 

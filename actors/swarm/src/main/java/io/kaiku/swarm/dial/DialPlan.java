@@ -71,8 +71,8 @@ public final class DialPlan {
     for (Step step : steps) {
       noneInTime *= step.delayMs < RELAY_DELAY_MS ? 1 - odds.apply(step.address).mean() : 1;
     }
-    // Wait less for local addresses: they respond sooner, and a relayed peer is usually on another
-    // network.
+    // If all direct addresses are local, relayed addresses get half the delay: local addresses
+    // respond sooner, and a peer that uses a relay is usually on another network, where they fail.
     boolean onlyLocal = steps.stream().map(Step::address).allMatch(DialPlan::isLocal);
     long relaysMs = noneInTime >= 0.25 ? 0 : onlyLocal ? RELAY_DELAY_MS / 2 : RELAY_DELAY_MS;
     steps.addAll(

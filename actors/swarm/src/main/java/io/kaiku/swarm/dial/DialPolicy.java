@@ -65,9 +65,9 @@ public interface DialPolicy {
 
   /**
    * Returns the preference for a connection to this address; higher is better. The first successful
-   * attempt completes the dial. Attempts with higher merit then continue, and the rest are
-   * cancelled. Among several direct connections, new substreams use the one with the highest merit.
-   * The default is 2 for local, 1 for public and 0 for relayed addresses.
+   * attempt completes the dial. Attempts with a higher preference then continue, and the rest are
+   * cancelled. Among several direct connections, new substreams use the one with the highest
+   * preference. The default is 2 for local, 1 for public and 0 for relayed addresses.
    */
   default int merit(Multiaddr address) {
     return address.scope() == AddressScope.RELAYED ? 0 : DialPlan.isLocal(address) ? 2 : 1;

@@ -27,7 +27,9 @@ final class DialSuccessEstimator {
   /** Weight, relative to a failure, of an attempt that was cancelled because a later one won. */
   private static final double OVERTAKEN_WEIGHT = 0.3;
 
-  /** A success within this time before an attempt shows that the local network was up. */
+  /**
+   * How long a successful dial counts as evidence that the local network is up for a later attempt.
+   */
   private static final long NETWORK_UP_MS = 5_000;
 
   /** A failed attempt and its start time. */

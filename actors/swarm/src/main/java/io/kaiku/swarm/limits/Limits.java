@@ -48,7 +48,10 @@ public final class Limits {
     final ScopeKind kind;
     final String name;
 
-    /** Inbound connections, outbound connections, inbound substreams, outbound substreams. */
+    /**
+     * The counts of inbound connections, outbound connections, inbound substreams and outbound
+     * substreams, in that order.
+     */
     final int[] held = new int[4];
 
     Scope(ScopeKind kind, String name) {

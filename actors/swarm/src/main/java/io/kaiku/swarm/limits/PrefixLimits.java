@@ -14,8 +14,8 @@ final class PrefixLimits {
   private static final int IP4_LENGTH = 32;
 
   /**
-   * The typical allocation to one site (RFC 6177), within which an attacker gets addresses for
-   * free.
+   * The length of the IPv6 prefix that counts as one source. It is the typical allocation to one
+   * site (RFC 6177), within which an attacker gets addresses for free.
    */
   private static final int IP6_LENGTH = 48;
 
@@ -24,7 +24,10 @@ final class PrefixLimits {
   private PrefixLimitsConfig config;
   private final Map<IpPrefix, Integer> open = new HashMap<>();
 
-  /** Bounded by evicting the least recently used bucket, which has refilled the most. */
+  /**
+   * The token bucket of each prefix. When the map is full, it evicts the least recently used
+   * bucket, which has had the most time to refill.
+   */
   private final Map<IpPrefix, TokenBucket> rateLimiters =
       new LinkedHashMap<>(16, 0.75f, true) {
         @Override

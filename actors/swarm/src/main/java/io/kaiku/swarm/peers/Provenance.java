@@ -2,19 +2,23 @@ package io.kaiku.swarm.peers;
 
 /** The source of an address, ordered from least to most trusted. */
 public enum Provenance {
-  /** A third party reported it, without the peer's signature. */
+  /** A third party reported the address, without the peer's signature. */
   PEER_EXCHANGE,
-  /** The peer reported it through identify. */
+  /** The peer reported the address through identify. */
   IDENTIFY,
-  /** It is in a peer record that the peer signed (libp2p RFC 0003), whichever peer forwarded it. */
+  /**
+   * The address is in a peer record that the peer signed (libp2p RFC 0003), whichever peer
+   * forwarded it.
+   */
   SIGNED_RECORD,
   /** The peer was dialed successfully at this address. */
   CONNECTION,
   /**
-   * It is a configured seed (bootstrap) address. It never expires, and its peer is never evicted.
+   * The address is a configured seed (bootstrap) address. It never expires, and its peer is never
+   * evicted.
    */
   SEED,
-  /** The local user supplied it. It never expires, and its peer is never evicted. */
+  /** The local user supplied the address. It never expires, and its peer is never evicted. */
   USER;
 
   /** Returns whether the address has a local source, and is therefore exempt from limits. */

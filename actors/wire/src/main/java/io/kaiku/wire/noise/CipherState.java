@@ -12,7 +12,7 @@ import javax.crypto.spec.SecretKeySpec;
  * <p>The nonce advances only after a successful encryption or decryption, and never wraps around.
  */
 final class CipherState {
-  /** 2<sup>64</sup>-1, which the specification reserves. */
+  /** The nonce 2<sup>64</sup>-1, which the specification reserves. */
   private static final long RESERVED_NONCE = -1;
 
   private final ChaChaPoly cipher;

@@ -23,7 +23,9 @@ final class X25519 {
 
   private static final String NAME = "XDH";
 
-  /** JCA providers accept keys only with the DER prefixes of RFC 8410. */
+  /**
+   * The DER prefix of a public key (RFC 8410). JCA providers accept keys only with such a prefix.
+   */
   private static final Bytes PUBLIC_PREFIX = Bytes.fromHex("302a300506032b656e032100");
 
   private static final Bytes PRIVATE_PREFIX = Bytes.fromHex("302e020100300506032b656e04220420");

@@ -72,7 +72,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
   private static final AlgorithmIdentifier ALGORITHM =
       new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
 
-  /** Backdates the validity period to allow for clock skew. */
+  /** How far the start of the validity period is backdated, to allow for clock skew. */
   private static final Duration VALID_BEFORE = Duration.ofDays(1);
 
   private static final Duration VALID_AFTER = Duration.ofDays(36_500);

@@ -36,7 +36,10 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
    *     KiB
    */
   public record Sending(int maxFramePayload, int streamQueueBytes, long connectionQueueBytes) {
-    /** Returns 65,507 bytes per frame, 256 KiB per substream and 16 MiB per connection. */
+    /**
+     * Returns the defaults: a frame payload of up to 65,507 bytes, and send queues of 256 KiB per
+     * substream and 16 MiB per connection.
+     */
     public static Sending defaults() {
       return new Sending(65_519 - FrameHeader.SIZE, 256 * KIB, 16L * MIB);
     }
@@ -91,8 +94,8 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
       int maxControlFrames,
       long maxUnreadBytes) {
     /**
-     * Returns a backlog of 256, 1,000 inbound and 512 outbound substreams, 8,192 control frames and
-     * 128 MiB unread.
+     * Returns the defaults: 256 unacknowledged substreams, 1,000 inbound and 512 outbound
+     * substreams, 8,192 queued control frames, and 128 MiB of unread data.
      */
     public static Limits defaults() {
       return new Limits(256, 1_000, 512, 8_192, 128L * MIB);

@@ -28,7 +28,7 @@ import picocli.CommandLine.Option;
 final class AdminClient {
   private static final int CONNECT_TIMEOUT_MS = 3_000;
 
-  /** Exceeds the 10 s between the keep-alive comments of the event stream. */
+  /** The read timeout. It exceeds the 10 s between the keep-alive comments of the event stream. */
   private static final int READ_TIMEOUT_MS = 30_000;
 
   private static final JsonMapper JSON =

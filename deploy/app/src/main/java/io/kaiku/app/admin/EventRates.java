@@ -49,7 +49,8 @@ final class EventRates {
       for (var topic : peer.topics()) {
         var counter = counter(peer, topic);
         var window = new ArrayList<>(samples.getOrDefault(counter, List.of()));
-        // Drops a repeated report, and what precedes a reset of the clock or of the counts.
+        // Drops a repeated report, and the samples that precede a reset of the clock or of the
+        // counts.
         window.removeIf(old -> old.atMs >= atMs || total(old.counts) > total(topic));
         while (window.size() > 1 && window.get(1).atMs <= atMs - WINDOW_MS) {
           window.removeFirst();

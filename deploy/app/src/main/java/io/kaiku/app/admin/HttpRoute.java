@@ -15,13 +15,13 @@ record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> end
 
   /** What a route exposes, from which {@link AccessPolicy} derives the token that it needs. */
   enum Scope {
-    /** Nothing about the network: health probes and the API description. */
+    /** Routes that reveal nothing about the network: health probes and the API description. */
     PUBLIC,
-    /** Counters, with the names of topics and data centres. */
+    /** Routes that expose counters, with the names of topics and data centres. */
     METRICS,
-    /** Peers, addresses and topics. */
+    /** Routes that expose peers, addresses and topics. */
     READ,
-    /** Changes to the node, and its settings and logs. */
+    /** Routes that change the node, or expose its settings and logs. */
     ADMIN
   }
 

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  * exports event traces.
  */
 final class Telemetry implements AutoCloseable {
-  /** Turns off Kamon's own HTTP server, because the admin server serves the metrics. */
+  /**
+   * The settings that turn off Kamon's own HTTP server, because the admin server serves the
+   * metrics.
+   */
   private static final Config SETTINGS =
       ConfigFactory.parseString(
           """

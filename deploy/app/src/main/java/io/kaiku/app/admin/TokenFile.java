@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  * effect as soon as it is written.
  *
  * <p>The token is the first line that is neither blank nor a comment. A generated token may itself
- * start with {@code #}, so a first line of one long word is the token unless such a word follows.
+ * start with {@code #}, so a first line that looks like a comment but is one long word counts as
+ * the token, unless the first non-comment line is also one long word.
  *
  * @param file the file, or null if no token is configured
  * @param option the option that names the file, for error messages

@@ -12,7 +12,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/** The propagation tree of one event, built from the arrivals that members have reported so far. */
+/**
+ * The propagation tree of one event, built from the reports of the members that have received it so
+ * far.
+ */
 record TraceTree(Overlay overlay, Overlay.Event event) {
 
   /** Returns whether the event has reached every subscriber that sends reports. */
@@ -86,7 +89,8 @@ record TraceTree(Overlay overlay, Overlay.Event event) {
     var drawn = new HashSet<String>();
     var text = new StringBuilder(label(event.publisher()) + " published it");
     appendSubtree(text, event.publisher(), "", sentBy, drawn);
-    var unreported = new TreeSet<>(sentBy.keySet()); // forwarders that reported no arrival
+    // The forwarders that did not report receiving the event.
+    var unreported = new TreeSet<>(sentBy.keySet());
     unreported.removeAll(reached());
     for (var peer : unreported) {
       text.append('\n').append(label(peer)).append(" forwarded it");

@@ -7,7 +7,10 @@ import java.util.List;
 
 /** Builds the command line of a child process that runs this program with this JVM's options. */
 public final class ChildJvm {
-  /** A string, because the package of that class depends on this one. */
+  /**
+   * The name of the main class. A class literal would create a dependency cycle between its package
+   * and this one.
+   */
   private static final String MAIN_CLASS = "io.kaiku.app.Main";
 
   private ChildJvm() {}

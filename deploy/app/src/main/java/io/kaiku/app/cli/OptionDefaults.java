@@ -244,7 +244,8 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   /**
-   * Excludes {@code --help} and {@code --version}; an image may well define {@code KAIKU_VERSION}.
+   * Returns whether the environment or the file may set an option. That excludes {@code --help} and
+   * {@code --version}, because a container image may well define {@code KAIKU_VERSION}.
    */
   private static boolean isSettable(OptionSpec option) {
     return !option.usageHelp() && !option.versionHelp();

@@ -16,7 +16,10 @@ import java.util.regex.Pattern;
 public final class Output {
   private static final int BUFFER = 64 << 10;
 
-  /** Control characters other than tab and line ends, and bidirectional overrides and isolates. */
+  /**
+   * Matches control characters other than tab and line ends, and bidirectional overrides and
+   * isolates.
+   */
   private static final Pattern CONTROLS =
       Pattern.compile("(?!\\r\\n)[\\p{Cc}\\u202A-\\u202E\\u2066-\\u2069&&[^\\t\\n]]");
 

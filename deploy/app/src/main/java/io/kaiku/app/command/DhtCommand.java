@@ -155,9 +155,10 @@ public final class DhtCommand implements Runnable {
   }
 
   /**
-   * The key of a value.
+   * The DHT key under which a value is stored.
    *
-   * @param unvalidated the key's namespace, or an empty list if this peer has a validator for it
+   * @param unvalidated the namespaces whose values this peer must accept without validation: the
+   *     key's own namespace, or none if this peer has a validator for it
    */
   record ValueKey(Bytes bytes, List<String> unvalidated) {}
 

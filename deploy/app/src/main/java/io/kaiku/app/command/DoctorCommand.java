@@ -57,8 +57,8 @@ public final class DoctorCommand implements Callable<Integer> {
   private static final long CHECK_TIMEOUT_S = 30;
 
   /**
-   * Exceeds the 5 s after which a dial that a NAT drops, or a request to an unresponsive gateway,
-   * times out.
+   * How long a check waits for its result, in seconds. It exceeds the 5 s timeout of a dial that a
+   * NAT drops, and of a request to an unresponsive gateway.
    */
   private static final long SETTLE_S = 9;
 

@@ -40,7 +40,7 @@ public final class PeersCommand implements Callable<Integer> {
   private static final long TIMEOUT_S = 10;
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /** Discovery is considered complete when the list of peers has not changed for this long. */
+  /** How long the list of peers must stay unchanged before discovery is considered complete. */
   private static final long QUIET_NANOS = TimeUnit.MILLISECONDS.toNanos(1_500);
 
   @Option(

@@ -163,7 +163,7 @@ public final class PubCommand implements Callable<Integer> {
       return new FileInputStream(FileDescriptor.in);
     }
     var lines = new ByteArrayOutputStream();
-    // The reader removes one byte order mark, so this one keeps the first argument intact.
+    // The reader removes one byte order mark, so one is added to keep the first argument intact.
     lines.writeBytes("\uFEFF".getBytes(StandardCharsets.UTF_8));
     for (int i = 0; i < events.size(); i++) {
       if (i > 0) {

@@ -217,7 +217,7 @@ public final class DemoCommand implements Callable<Integer> {
 
   /**
    * Waits until at most {@code limit} deliveries are outstanding, or none has arrived for {@link
-   * #STALL_TIMEOUT_NANOS}. This throttles publishing on a slow machine, so that events wait here
+   * #STALL_TIMEOUT_NANOS}. This throttles publishing on a slow host, so that events wait here
    * rather than in queues that drop them.
    */
   private void awaitDelivered(long limit, Runnable refresh) {
@@ -245,7 +245,10 @@ public final class DemoCommand implements Callable<Integer> {
     }
   }
 
-  /** Returns whether this process is shutting down or starts to within {@link #SIGNAL_DELAY_MS}. */
+  /**
+   * Returns whether this process is shutting down or starts shutting down within {@link
+   * #SIGNAL_DELAY_MS}.
+   */
   private boolean isShuttingDown() {
     try {
       return shuttingDown.await(SIGNAL_DELAY_MS, TimeUnit.MILLISECONDS);

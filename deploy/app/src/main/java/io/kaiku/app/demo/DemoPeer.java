@@ -17,8 +17,8 @@ import java.util.function.BiConsumer;
  */
 final class DemoPeer {
   /**
-   * Suppresses the warnings about lost connections when all peers exit together, and favours the
-   * start-up time of six JVMs over their peak speed.
+   * The JVM options of a peer's process. They suppress the warnings about lost connections when all
+   * peers exit together, and favour the start-up time of six JVMs over their peak speed.
    */
   private static final List<String> JVM_OPTIONS =
       List.of("-Dkaiku.log=ERROR", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");

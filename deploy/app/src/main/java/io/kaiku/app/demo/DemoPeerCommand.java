@@ -49,8 +49,8 @@ public final class DemoPeerCommand implements Callable<Integer> {
   private static final String TOPIC = "orders";
 
   /**
-   * Larger than the demo's limit on outstanding deliveries, so that only a slowed peer misses
-   * events.
+   * The subscriber's buffer. It is larger than the demo's limit on outstanding deliveries, so that
+   * only a slowed peer misses events.
    */
   private static final Buffer BUFFER =
       Buffer.of(Overflow.DROP_OLDEST).withEvents(256).withBytes(16L << 20).withoutOwn();
@@ -223,7 +223,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
     }
   }
 
-  /** Returns the wall-clock time, which is comparable across the processes of one machine. */
+  /** Returns the wall-clock time, which is comparable across the processes of one host. */
   private static long nowMicros() {
     return ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
   }

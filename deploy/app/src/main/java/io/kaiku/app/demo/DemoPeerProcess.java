@@ -21,7 +21,10 @@ final class DemoPeerProcess {
   private static final JsonMapper JSON = new JsonMapper();
   private static final long EXIT_TIMEOUT_S = 10;
 
-  /** A process that is killed by a signal exits with this value plus the signal number. */
+  /**
+   * The base of the exit codes for signals: a process that is killed by a signal exits with this
+   * value plus the signal number.
+   */
   private static final int SIGNALLED = 128;
 
   private final String name;
@@ -62,7 +65,8 @@ final class DemoPeerProcess {
     var process =
         new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
     var member = new DemoPeerProcess(name, process, faultRequests);
-    // A platform thread: a blocked pipe read holds its carrier and can starve all virtual threads.
+    // A platform thread: a blocked pipe read holds its carrier thread and can starve all virtual
+    // threads.
     Thread.ofPlatform().daemon().name("demo-" + name).start(member::read);
     return member;
   }

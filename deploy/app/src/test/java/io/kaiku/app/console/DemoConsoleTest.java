@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Timeout;
 /** Injects faults into a real demo through its web console, and checks that the mesh recovers. */
 @Tag("system")
 class DemoConsoleTest {
-  /** Large enough that only a few events fit into the pipe's buffer. */
+  /** An input line that is so large that only a few fit into the pipe's buffer. */
   private static final byte[] EVENT = ("x".repeat(4_000) + "\n").getBytes(UTF_8);
 
   @Test

@@ -21,7 +21,10 @@ public final class StoredFiles {
   /** The password of the files named {@code *.encrypted}. It is not ASCII, to pin its encoding. */
   public static final String PASSWORD = "pässword";
 
-  /** Where the peer with {@code ed25519.key} listened. The peer in {@code data} remembers it. */
+  /**
+   * The listen address of the peer with {@code ed25519.key}. It is stored in the other peer's data
+   * directory, {@code data}.
+   */
   public static final String REMEMBERED_ADDRESS = "/memory/7001";
 
   private StoredFiles() {}

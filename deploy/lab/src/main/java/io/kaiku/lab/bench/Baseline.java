@@ -38,7 +38,10 @@ final class Baseline {
     return List.of(uncached, uncached.withClassPath(Contender.BASELINE, classPath.orElseThrow()));
   }
 
-  /** Also accepts the layout of {@code deploy/compat/build-release}: classes/ beside lib/. */
+  /**
+   * Returns the class path of the build in a directory. Also accepts the layout of {@code
+   * deploy/compat/build-release}: classes/ beside lib/.
+   */
   private static Optional<String> classPath(Path directory) throws IOException {
     var entries = new ArrayList<String>();
     for (var parent : List.of(directory, directory.resolve("lib"))) {

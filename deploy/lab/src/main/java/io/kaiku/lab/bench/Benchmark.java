@@ -19,7 +19,10 @@ import picocli.CommandLine.Spec;
  * round.
  */
 abstract class Benchmark implements Callable<Integer> {
-  /** Long enough for the JIT compiler to show an improvement. */
+  /**
+   * The seconds without a speed-up after which the warm-up ends. The JIT compiler needs this long
+   * to show an improvement.
+   */
   private static final int STEADY_S = 20;
 
   private static final int MAX_WARM_UP_S = 3_600;

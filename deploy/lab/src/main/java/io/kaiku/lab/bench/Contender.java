@@ -27,12 +27,13 @@ record Contender(String name, List<String> command) {
   static final String BASELINE = "baseline";
 
   /**
-   * Plain Netty without libp2p. It is a reference for what the machine can do, not a competitor.
+   * Plain Netty without libp2p. It is a reference for what the hardware can do, not a competitor.
    */
   static final String FLOOR = "floor";
 
   /**
-   * More than any workload needs, because the other implementations run without a connection limit.
+   * Kaiku's connection limit in benchmarks. It exceeds what any workload needs, because the other
+   * implementations run without a connection limit.
    */
   private static final int MAX_CONNECTIONS = 100_000;
 
@@ -100,7 +101,7 @@ record Contender(String name, List<String> command) {
         name, List.of(program, name, "bench", "--security", security, "--listen", listen));
   }
 
-  /** Builds a foreign peer and returns the script that runs it. */
+  /** Builds the peer of another libp2p implementation and returns the script that runs it. */
   private static Path build(String name) {
     Path interop = Path.of(System.getProperty("kaiku.launcher", "")).resolveSibling("interop");
     if (!Files.isExecutable(interop.resolve("build"))) {

@@ -19,7 +19,10 @@ import java.util.concurrent.locks.LockSupport;
 final class DelayProxy {
   private static final int READ_BYTES = 256 << 10;
 
-  /** Up to 512 MiB with full reads, which is more than the flow-control window of any contender. */
+  /**
+   * The maximum number of delayed chunks. Full chunks add up to 512 MiB, which is more than the
+   * flow-control window of any contender.
+   */
   private static final int MAX_QUEUED_CHUNKS = 2_048;
 
   private DelayProxy() {}

@@ -53,7 +53,7 @@ public final class WorkerCommand implements Callable<Integer> {
 
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  /** Created on first use. */
+  /** The pool of dialing peers, which is created on first use. */
   private @Nullable DialerPool dialers;
 
   private @Nullable DhtCluster servers;

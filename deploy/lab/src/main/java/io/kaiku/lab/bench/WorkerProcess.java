@@ -120,7 +120,8 @@ final class WorkerProcess implements AutoCloseable {
   }
 
   private JsonNode next(long timeoutS) {
-    // A platform thread: a blocked pipe read holds its carrier and can starve all virtual threads.
+    // A platform thread: a blocked pipe read holds its carrier thread and can starve all virtual
+    // threads.
     var line = CompletableFuture.supplyAsync(this::readLine, Thread.ofPlatform().daemon()::start);
     var event = CommandFutures.await(line, "waiting for a benchmark process", timeoutS);
     if (event.path("event").asText().equals("error")) {

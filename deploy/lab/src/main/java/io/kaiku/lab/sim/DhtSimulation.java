@@ -115,8 +115,8 @@ final class DhtSimulation {
       new ArrayList<>();
 
   /**
-   * The peers' machines, created on first use. In a network of a million peers, most are never
-   * used.
+   * The peers' Kademlia state machines, created on first use. In a network of a million peers, most
+   * are never used.
    */
   private final Map<PeerId, Kademlia> machines = new HashMap<>();
 
@@ -153,7 +153,7 @@ final class DhtSimulation {
       sorted.add(new Contact(SimPeer.numbered(number), List.of()));
     }
     if (faults.sybils > 0 || faults.churn > 0) {
-      // // Few enough keys that their sybils are a tenth of all peers.
+      // Each key is attacked by 60 sybils, so one key per 600 peers limits them to a tenth.
       for (int number = 0; number < Math.clamp(peers / 600, 1, 100); number++) {
         keys.add(Bytes.utf8("/sim/" + seed + "/" + number));
       }
@@ -271,7 +271,7 @@ final class DhtSimulation {
     for (int shared = 0; to - from > 1; shared++) {
       int middle = from;
       int end = to;
-      while (middle < end) { // // binary search for the first key with this bit set
+      while (middle < end) { // binary search for the first key with this bit set
         int half = (middle + end) >>> 1;
         if (bit(sorted.get(half), shared)) {
           end = half;
@@ -337,7 +337,7 @@ final class DhtSimulation {
   private void runChurn() {
     int events = CHURN_HOURS * honest.size() * faults.churn / 100;
     if (events > 0) {
-      for (var peer : honest) { // // creates every peer's machine
+      for (var peer : honest) { // creates every peer's state machine
         network.command(
             peer, new Kademlia.Command.SetSelf(new Contact(peer.id(), List.of()), Bytes.EMPTY));
       }
@@ -441,7 +441,7 @@ final class DhtSimulation {
           endMs = network.nowMs();
         }
         default -> {
-          // // Other events do not affect the measurement.
+          // Other events do not affect the measurement.
         }
       }
       return true;

@@ -23,8 +23,8 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * The {@code kaiku sim} command, which runs the production protocol machines in a simulated network
- * with virtual time.
+ * The {@code kaiku sim} command, which runs the production protocol state machines in a simulated
+ * network with virtual time.
  */
 @Command(
     name = "sim",
@@ -40,7 +40,7 @@ import picocli.CommandLine.Option;
       "          kaiku sim dht --scenario healthy --peers 1000,10000,100000,1000000"
     })
 public final class SimCommand implements Callable<Integer> {
-  /** Each million peers need about 1 GiB of heap. */
+  /** The maximum size of a simulated network. Each million peers need about 1 GiB of heap. */
   private static final int MAX_PEERS = 10_000_000;
 
   private static final Map<String, List<Faults>> SCENARIOS = new LinkedHashMap<>();

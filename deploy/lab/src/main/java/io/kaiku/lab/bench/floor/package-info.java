@@ -1,4 +1,4 @@
-/** A plain Netty contender, which shows the throughput that the machine allows without libp2p. */
+/** A plain Netty contender, which shows the throughput that the hardware allows without libp2p. */
 @NullMarked
 package io.kaiku.lab.bench.floor;
 

@@ -24,13 +24,16 @@ import org.apache.pekko.pattern.Patterns;
 
 /**
  * Connects the processes of a distributed simulation with Pekko Cluster, which handles membership
- * and failure detection. The processes run in lockstep, so at most two exchanges per process are
- * queued here.
+ * and failure detection. The processes run in lockstep, so the data of at most two rounds per
+ * process is queued here.
  */
 final class SimCluster implements AutoCloseable {
   private static final String SYSTEM = "kaiku-sim";
 
-  /** Smaller than Pekko's maximum frame size. A shorter chunk is the last one of its exchange. */
+  /**
+   * The size of the chunks in which data is sent, which is below Pekko's maximum frame size. A
+   * shorter chunk marks the end of the data of one {@link #exchange}.
+   */
   private static final int CHUNK_BYTES = 200_000;
 
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
