@@ -1,5 +1,7 @@
 package io.kaiku.identify.actor;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import io.kaiku.identify.core.Ping;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
@@ -11,8 +13,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
@@ -23,12 +26,11 @@ import java.util.function.Consumer;
 final class PingCalls {
   private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-ping").factory();
 
-  /** Longer intervals are shortened, because the actor's scheduler rejects very long delays. */
-  private static final long MAX_INTERVAL_MS = Duration.ofDays(20).toMillis();
-
   private record Call(
       Ping.Command.Start start,
+      Duration interval,
       AtomicBoolean started,
+      AtomicInteger results,
       Consumer<PingModule.Result> listener,
       CompletableFuture<Void> done) {}
 
@@ -47,10 +49,11 @@ final class PingCalls {
     if (session == 1) { // covers calls made between the end of the actor and the end of the peer
       var unused = peer.stopped().whenComplete((stopped, failure) -> failAll());
     }
-    long intervalMs = Math.min(TimeUnit.MILLISECONDS.convert(interval), MAX_INTERVAL_MS);
-    var start = new Ping.Command.Start(session, remote, count, intervalMs);
+    var start = new Ping.Command.Start(session, remote, count);
     var done = new CompletableFuture<Void>();
-    calls.put(session, new Call(start, new AtomicBoolean(), listener, done));
+    calls.put(
+        session,
+        new Call(start, interval, new AtomicBoolean(), new AtomicInteger(), listener, done));
     actor.tell(start);
     var unused =
         done.whenComplete(
@@ -76,8 +79,12 @@ final class PingCalls {
     return call != null && !call.started.getAndSet(true);
   }
 
-  /** Passes a result to a call's listener, then runs {@code consumed} unless the listener threw. */
-  void deliver(long session, PingModule.Result result, Runnable consumed) {
+  /**
+   * Passes a result to a call's listener, waits for the interval if another ping follows, and runs
+   * {@code next} unless the call has ended. The wait is on the listener's thread, because the actor
+   * scheduler would round a short interval up to its tick.
+   */
+  void deliver(long session, PingModule.Result result, Runnable next) {
     Call call = calls.get(session);
     if (call != null) {
       THREADS
@@ -85,7 +92,10 @@ final class PingCalls {
               () -> {
                 try {
                   call.listener.accept(result);
-                  consumed.run();
+                  boolean isLast = call.results.incrementAndGet() == call.start.count();
+                  call.done.get(isLast ? 0 : NANOSECONDS.convert(call.interval), NANOSECONDS);
+                } catch (TimeoutException stillRunning) {
+                  next.run();
                 } catch (Throwable thrown) {
                   call.done.completeExceptionally(thrown);
                 }

@@ -80,8 +80,7 @@ public final class PingModule implements ProtocolModule<Ping.Command> {
     return Incarnation.behavior(Ping.Command.class, context, Shell::new);
   }
 
-  private final class Shell
-      extends ProtocolShell<Ping.Command, Ping.Rpc, Ping.Interval, Ping.Event> {
+  private final class Shell extends ProtocolShell<Ping.Command, Ping.Rpc, Void, Ping.Event> {
     Shell(Incarnation<Ping.Command, Ping.Rpc> incarnation) {
       super(incarnation);
       onStop(

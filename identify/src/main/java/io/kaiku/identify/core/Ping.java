@@ -20,13 +20,13 @@ import org.jspecify.annotations.Nullable;
  * payloads to one peer, one at a time and on one stream, and checks that each is echoed.
  *
  * <p>The sessions of one peer run in sequence, because a server accepts only two ping streams per
- * peer. After each result a session waits for {@link Command.Continue}, so a slow consumer slows
- * the pings down instead of accumulating results.
+ * peer. After each result a session waits for {@link Command.Continue}. The caller thereby sets the
+ * interval, and a slow caller slows the pings down instead of accumulating results.
  *
  * <p>The runtime keeps one stream per peer. It opens the stream for a request if there is none, and
  * discards it when a request fails or yields {@link Rpc.Closed}.
  */
-public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval, Ping.Event> {
+public final class Ping implements Machine<Ping.Command, Ping.Rpc, Void, Ping.Event> {
 
   /** The protocol ID. */
   public static final String PROTOCOL = "/ipfs/ping/1.0.0";
@@ -40,11 +40,10 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
      * Starts a session, or queues it behind the peer's other sessions.
      *
      * @param session an ID that was not used before
-     * @param intervalMs the time from {@link Continue} to the next ping
      */
-    record Start(long session, PeerId peer, int count, long intervalMs) implements Command {}
+    record Start(long session, PeerId peer, int count) implements Command {}
 
-    /** Confirms that the last result was consumed. */
+    /** Sends the next ping, or finishes the session if its last result has been reported. */
     record Continue(long session) implements Command {}
 
     /** Ends a session without further events. A ping in flight is awaited but not reported. */
@@ -65,9 +64,6 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
     /** A one-way message: closes the stream, or resets it if {@code code} is an error. */
     record Close(ErrorCode code) implements Rpc {}
   }
-
-  /** The timer that starts the next ping of a session. */
-  public record Interval(long session) {}
 
   /** The progress of a session. */
   public sealed interface Event {
@@ -114,24 +110,18 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
   }
 
   @Override
-  public void handle(In<Command, Rpc, Interval> in, long nowMs, Outbox<Rpc, Interval, Event> out) {
+  public void handle(In<Command, Rpc, Void> in, long nowMs, Outbox<Rpc, Void, Event> out) {
     switch (in) {
-      case In.Do<Command, Rpc, Interval>(Command command) -> onCommand(command, out);
-      case In.Fired<Command, Rpc, Interval>(Interval(long id)) -> {
-        Session session = sessions.get(id);
-        if (session != null) {
-          ping(session, out);
-        }
-      }
-      case In.Answered<Command, Rpc, Interval>(long exchange, Rpc response) ->
+      case In.Do<Command, Rpc, Void>(Command command) -> onCommand(command, out);
+      case In.Answered<Command, Rpc, Void>(long exchange, Rpc response) ->
           onResponse(exchange, response, "the remote peer closed the stream", out);
-      case In.Failed<Command, Rpc, Interval>(long exchange, Reason reason) ->
+      case In.Failed<Command, Rpc, Void>(long exchange, Reason reason) ->
           onResponse(exchange, null, reason.detail(), out);
       default -> throw in.unexpected();
     }
   }
 
-  private void onCommand(Command command, Outbox<Rpc, Interval, Event> out) {
+  private void onCommand(Command command, Outbox<Rpc, Void, Event> out) {
     switch (command) {
       case Command.Start start -> {
         var session = new Session(start);
@@ -145,7 +135,7 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
       case Command.Continue(long id) -> {
         Session session = sessions.get(id);
         if (session != null && session.remaining > 0) {
-          out.after(session.start.intervalMs, new Interval(id));
+          ping(session, out);
         } else if (session != null) {
           end(session, out);
           out.emit(new Event.Finished(id));
@@ -160,7 +150,7 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
     }
   }
 
-  private void ping(Session session, Outbox<Rpc, Interval, Event> out) {
+  private void ping(Session session, Outbox<Rpc, Void, Event> out) {
     byte[] payload = new byte[PAYLOAD_BYTES];
     random.nextBytes(payload);
     session.payload = Bytes.wrap(payload);
@@ -170,7 +160,7 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
 
   /** Ends a request. {@code failure} is the reason to report if there is no echo. */
   private void onResponse(
-      long exchange, @Nullable Rpc response, String failure, Outbox<Rpc, Interval, Event> out) {
+      long exchange, @Nullable Rpc response, String failure, Outbox<Rpc, Void, Event> out) {
     Session session = inFlight.remove(exchange);
     if (session == null) {
       return;
@@ -199,7 +189,7 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Ping.Interval
   }
 
   /** Removes a session, closes its stream and starts the peer's next session. */
-  private void end(Session session, Outbox<Rpc, Interval, Event> out) {
+  private void end(Session session, Outbox<Rpc, Void, Event> out) {
     PeerId peer = session.start.peer;
     sessions.remove(session.start.session);
     if (session.hasStream) {

@@ -2,6 +2,7 @@ package io.kaiku.identify.actor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
@@ -33,10 +34,19 @@ import org.assertj.core.api.Condition;
 final class LoopbackPeers implements AutoCloseable {
   private static final long TIMEOUT_SECONDS = 20;
 
-  private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
+  private final ActorTestKit kit;
   private final NettyTransports netty =
       NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
   private final List<PeerHandle> peers = new ArrayList<>();
+
+  LoopbackPeers() {
+    this(ConfigFactory.empty());
+  }
+
+  /** Creates the actor system with these settings in place of the defaults. */
+  LoopbackPeers(Config overrides) {
+    kit = ActorTestKit.create(overrides.withFallback(ConfigFactory.load()));
+  }
 
   /** Starts a peer with these modules and an identity derived from {@code number}. */
   PeerHandle start(int number, ProtocolModule<?>... modules) {

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.identify.core.Ping.Command;
 import io.kaiku.identify.core.Ping.Event;
-import io.kaiku.identify.core.Ping.Interval;
 import io.kaiku.identify.core.Ping.Rpc;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -47,25 +46,24 @@ class PingSimTest {
   }
 
   /** Returns a network whose servers respond as the function does, or not at all if it is null. */
-  private SimNetwork<Command, Rpc, Interval, Event> network(
+  private SimNetwork<Command, Rpc, Void, Event> network(
       long seed, int servers, Function<Bytes, Rpc> respond) {
-    Machine<Command, Rpc, Interval, Event> server =
+    Machine<Command, Rpc, Void, Event> server =
         (in, nowMs, out) -> {
           if (in
               instanceof
-              In.Asked<Command, Rpc, Interval>(var from, long exchange, Rpc.Request(var payload))) {
+              In.Asked<Command, Rpc, Void>(var from, long exchange, Rpc.Request(var payload))) {
             assertThat(payload.size()).isEqualTo(Ping.PAYLOAD_BYTES);
             assertThat(payloads.add(payload)).as("the payload is fresh").isTrue();
             requestsMs.add(nowMs - LATENCY_MS);
             Optional.ofNullable(respond.apply(payload))
                 .ifPresent(response -> out.reply(exchange, response));
-          } else if (in
-              instanceof In.Received<Command, Rpc, Interval>(var from, Rpc.Close(var code))) {
+          } else if (in instanceof In.Received<Command, Rpc, Void>(var from, Rpc.Close(var code))) {
             closes.add(code);
           }
         };
     var network =
-        SimNetwork.<Command, Rpc, Interval, Event>seeded(
+        SimNetwork.<Command, Rpc, Void, Event>seeded(
             seed, (id, random) -> id.equals(SimPeer.numbered(0)) ? client(random) : server);
     network.latency(Latency.constant(LATENCY_MS)).add(1 + servers);
     return network.told(
@@ -79,7 +77,7 @@ class PingSimTest {
   }
 
   /** Like its actor, hides connection events from the machine. */
-  private static Machine<Command, Rpc, Interval, Event> client(RandomGenerator random) {
+  private static Machine<Command, Rpc, Void, Event> client(RandomGenerator random) {
     var ping = new Ping(random);
     return (in, nowMs, out) -> {
       if (!(in instanceof In.PeerUp || in instanceof In.PeerDown)) {
@@ -97,21 +95,16 @@ class PingSimTest {
   }
 
   private static void start(
-      SimNetwork<Command, Rpc, Interval, Event> network,
-      long session,
-      int server,
-      int count,
-      long intervalMs) {
-    network.command(
-        network.peer(0), new Command.Start(session, network.peer(server).id(), count, intervalMs));
+      SimNetwork<Command, Rpc, Void, Event> network, long session, int server, int count) {
+    network.command(network.peer(0), new Command.Start(session, network.peer(server).id(), count));
   }
 
   @Test
-  void intervalStartsWhenTheResultWasConsumed() {
-    consumeMs = 300;
+  void nextPingWaitsForContinue() {
+    consumeMs = 1_300;
     var network = network(1, 1, PingSimTest::echo);
 
-    start(network, 1, 1, 3, 1_000);
+    start(network, 1, 1, 3);
     network.runForMs(60_000);
 
     var succeeded = new Event.Succeeded(1, ROUND_TRIP_NANOS);
@@ -125,7 +118,7 @@ class PingSimTest {
   void wrongEchoFailsThePingAndResetsTheStream() {
     var network = network(1, 1, payload -> echo(payload.concat(payload)));
 
-    start(network, 1, 1, 2, 0);
+    start(network, 1, 1, 2);
     network.runForMs(60_000);
 
     assertThat(events.get(1L))
@@ -138,7 +131,7 @@ class PingSimTest {
     var network =
         network(1, 1, payload -> requestsMs.size() == 1 ? echo(payload) : new Rpc.Closed());
 
-    start(network, 1, 1, 3, 0);
+    start(network, 1, 1, 3);
     network.runForMs(60_000);
 
     assertThat(events.get(1L))
@@ -151,10 +144,10 @@ class PingSimTest {
   void silentPeerDoesNotDelayOtherPeers() {
     var network = network(1, 2, payload -> requestsMs.size() == 1 ? null : echo(payload));
 
-    start(network, 1, 1, 1, 0);
+    start(network, 1, 1, 1);
     network.runForMs(100);
-    start(network, 2, 1, 1, 0);
-    start(network, 3, 2, 1, 0);
+    start(network, 2, 1, 1);
+    start(network, 3, 2, 1);
     network.runForMs(100);
 
     assertThat(events).containsOnlyKeys(3L);
@@ -170,7 +163,7 @@ class PingSimTest {
 
   private void runRandomSessions(long seed) {
     var random = new SplittableRandom(seed);
-    consumeMs = random.nextInt(50);
+    consumeMs = random.nextInt(150);
     var network =
         network(
             seed,
@@ -185,13 +178,13 @@ class PingSimTest {
     Map<Long, PeerId> inFlight = new HashMap<>();
     network.watch(
         (peer, in, effects, nowMs) -> {
-          if (in instanceof In.Answered<Command, Rpc, Interval> answered) {
+          if (in instanceof In.Answered<Command, Rpc, Void> answered) {
             inFlight.remove(answered.exchange());
-          } else if (in instanceof In.Failed<Command, Rpc, Interval> failed) {
+          } else if (in instanceof In.Failed<Command, Rpc, Void> failed) {
             inFlight.remove(failed.exchange());
           }
           for (var effect : effects) {
-            if (effect instanceof Out.Ask<Rpc, Interval, Event> ask) {
+            if (effect instanceof Out.Ask<Rpc, Void, Event> ask) {
               assertThat(inFlight).as("one ping per peer at a time").doesNotContainValue(ask.to());
               inFlight.put(ask.exchange(), ask.to());
             }
@@ -201,12 +194,7 @@ class PingSimTest {
     Map<Long, Integer> eventsAtCancel = new HashMap<>();
     for (long session = 1; session <= 30; session++) {
       expectedResults.put(session, random.nextInt(1, 5));
-      start(
-          network,
-          session,
-          random.nextInt(1, 4),
-          expectedResults.get(session),
-          random.nextInt(100));
+      start(network, session, random.nextInt(1, 4), expectedResults.get(session));
       network.runForMs(random.nextInt(200));
       if (random.nextInt(3) == 0) {
         long cancelled = random.nextLong(Math.max(1, session - 3), session + 1);
