@@ -25,6 +25,8 @@ import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.In;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -346,6 +348,32 @@ class GossipsubMessageTest {
     assertThat(router.events(GossipsubEvent.TopicChanged.class))
         .containsExactly(new GossipsubEvent.TopicChanged("t", 1, 0));
     assertThat(router.up(2).receive(2, sub("t")).sentTo(2)).isEmpty();
+  }
+
+  /** Compares the CPU time of the fastest rounds, which a busy host does not inflate. */
+  @Test
+  void theCostOfAPublishDoesNotGrowWithTheHeldMessages() {
+    TestRouter alone = TestRouter.with("limits.max-pending-bytes = 64MiB", "");
+    cpuNanosToPublish(alone, "t", 50_000);
+    long withFewHeld = Long.MAX_VALUE;
+    long withManyHeld = Long.MAX_VALUE;
+
+    for (int round = 0; round < 10; round++) {
+      withFewHeld = Math.min(withFewHeld, cpuNanosToPublish(alone, "new " + round, 200));
+      withManyHeld = Math.min(withManyHeld, cpuNanosToPublish(alone, "t", 200));
+    }
+
+    assertThat(alone.gossipsub.context.topics.get("t").held).hasSize(52_000);
+    assertThat(withManyHeld).isLessThanOrEqualTo(5 * withFewHeld);
+  }
+
+  private static long cpuNanosToPublish(TestRouter router, String topic, int count) {
+    ThreadMXBean threads = ManagementFactory.getThreadMXBean();
+    long startNanos = threads.getCurrentThreadCpuTime();
+    for (int token = 0; token < count; token++) {
+      router.publish(token, topic, DATA);
+    }
+    return threads.getCurrentThreadCpuTime() - startNanos;
   }
 
   @Test
