@@ -104,6 +104,16 @@ class ValidationReorderBufferTest {
   }
 
   @Test
+  void aCopyOfADroppedMessageAbandonsAHungValidationLikeANewMessage() {
+    receive(1, "a1", "a2", "a3", "a4", "a5", "a6");
+    complete(ValidationResult.ACCEPT, "a4", "a3", "a2");
+
+    receive(1, "a5");
+
+    assertThat(delivered).containsExactly("missed 1", "a2", "a3", "a4", "missed 2");
+  }
+
+  @Test
   void aSlowValidationSurvivesAQueueThatOthersHaveFilled() {
     receive(1, "a1", "a2");
     complete(ValidationResult.ACCEPT, "a2");
