@@ -37,6 +37,7 @@ final class EventSampler implements PubSub.Tracer {
   private final Deque<TraceEvent> recent = new ArrayDeque<>();
   private final Set<Consumer<TraceEvent>> listeners = new CopyOnWriteArraySet<>();
   private final LongSupplier clockMs;
+  private final Consumer<PubSub.@Nullable Tracer> setTracer;
 
   /**
    * When topics were last sampled. It has at most one entry per interval, and old ones are purged.
@@ -48,18 +49,27 @@ final class EventSampler implements PubSub.Tracer {
   /** The minimum time between two sampled events, or 0 if the overlay is not watched. */
   private volatile long intervalMs;
 
-  EventSampler(LongSupplier clockMs) {
+  /**
+   * Creates an idle sampler.
+   *
+   * @param setTracer installs the sampler in the router, and removes it while it is idle, so that
+   *     publishers do not contend for its lock
+   */
+  EventSampler(LongSupplier clockMs, Consumer<PubSub.@Nullable Tracer> setTracer) {
     this.clockMs = clockMs;
+    this.setTracer = setTracer;
   }
 
   /** Samples at most one event per interval from now on. */
   void start(long newIntervalMs) {
     intervalMs = newIntervalMs;
+    updateTracer();
   }
 
   /** Stops sampling for watchers, and discards the recorded events. */
   void stop() {
     intervalMs = 0;
+    updateTracer();
     synchronized (recent) {
       recent.clear();
     }
@@ -68,7 +78,15 @@ final class EventSampler implements PubSub.Tracer {
   /** Adds a listener, which is called in the router's actor. */
   Registration listen(Consumer<TraceEvent> listener) {
     listeners.add(listener);
-    return () -> listeners.remove(listener);
+    updateTracer();
+    return () -> {
+      listeners.remove(listener);
+      updateTracer();
+    };
+  }
+
+  private synchronized void updateTracer() {
+    setTracer.accept(intervalMs == 0 && listeners.isEmpty() ? null : this);
   }
 
   /** Discards the events before a time, and returns the others, oldest first. */
@@ -104,9 +122,6 @@ final class EventSampler implements PubSub.Tracer {
 
   @Override
   public void onDelivered(Delivered event) {
-    if (intervalMs == 0 && listeners.isEmpty()) {
-      return;
-    }
     TraceEvent trace =
         new TraceEvent(
             event.id().hex(),

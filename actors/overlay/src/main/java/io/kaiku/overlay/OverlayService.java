@@ -78,7 +78,7 @@ public final class OverlayService {
   private boolean stopped;
 
   /**
-   * Creates a service, which is inactive until {@link #start}.
+   * Creates an idle service.
    *
    * @param otherMembers estimates the number of other peers in the network
    */
@@ -87,13 +87,8 @@ public final class OverlayService {
     this.peer = peer;
     this.pubSub = pubSub;
     this.otherMembers = otherMembers;
-    this.sampler = new EventSampler(peer.tools().clock()::nowMs);
+    this.sampler = new EventSampler(peer.tools().clock()::nowMs, pubSub::setTracer);
     this.localStatus = new LocalStatus(peer, pubSub, sampler, labels);
-  }
-
-  /** Installs the tracer in the router. */
-  public void start() {
-    pubSub.setTracer(sampler);
   }
 
   /** Passes a new view to the consumer every second, on a virtual thread. */

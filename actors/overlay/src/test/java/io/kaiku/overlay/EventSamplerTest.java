@@ -3,11 +3,28 @@ package io.kaiku.overlay;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class EventSamplerTest {
   private long nowMs = 1_000_000;
-  private final EventSampler sampler = new EventSampler(() -> nowMs);
+  private final AtomicReference<PubSub.@Nullable Tracer> installed = new AtomicReference<>();
+  private final EventSampler sampler = new EventSampler(() -> nowMs, installed::set);
+
+  @Test
+  void isInstalledOnlyWhileThereIsAWatcherOrListener() {
+    var listener = sampler.listen(trace -> {});
+    assertThat(installed).hasValue(sampler);
+    listener.close();
+    assertThat(installed).hasNullValue();
+
+    sampler.start(100);
+    sampler.listen(trace -> {}).close();
+    assertThat(installed).hasValue(sampler);
+    sampler.stop();
+    assertThat(installed).hasNullValue();
+  }
 
   @Test
   void nothingIsTracedWithoutAWatcherOrListener() {

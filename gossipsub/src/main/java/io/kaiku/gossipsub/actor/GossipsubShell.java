@@ -324,7 +324,10 @@ final class GossipsubShell
     // Polled first, so that whatever was set before these publishes reaches the router before them.
     Publish publish = pubSub.publishQueue.poll();
     applyExpectedPeers();
-    topics.reconcileChanged();
+    List<String> changed = pubSub.topics.pollChanged();
+    if (!changed.isEmpty()) {
+      topics.reconcile(changed);
+    }
     if (publish != null) {
       driver.command(publish);
     }

@@ -309,8 +309,8 @@ public final class PubSub {
     return counters;
   }
 
-  /** Sets the tracer, replacing the previous one. */
-  public void setTracer(Tracer tracer) {
+  /** Replaces the tracer; null turns tracing off. */
+  public void setTracer(@Nullable Tracer tracer) {
     this.tracer = tracer;
   }
 

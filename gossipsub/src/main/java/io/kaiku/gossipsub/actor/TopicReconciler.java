@@ -62,11 +62,6 @@ final class TopicReconciler {
     reconcile(table.names());
   }
 
-  /** Applies the topics that have changed. */
-  void reconcileChanged() {
-    reconcile(table.pollChanged());
-  }
-
   /** Returns the topics that are configured or joined in the router. */
   Set<String> topics() {
     return applied.keySet();
@@ -84,7 +79,8 @@ final class TopicReconciler {
     applied.replaceAll((topic, state) -> new Desired(state.config(), false));
   }
 
-  private void reconcile(List<String> topics) {
+  /** Applies the desired state of these topics. */
+  void reconcile(List<String> topics) {
     topics.forEach(this::reconcile);
     if (pending.isEmpty() || batchScheduled) {
       return;

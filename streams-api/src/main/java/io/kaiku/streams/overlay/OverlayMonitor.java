@@ -46,7 +46,6 @@ public final class OverlayMonitor {
             PubSub.OVERLAY_TOPIC,
             TopicRules.signed().withMaxBytes(OverlayService.MAX_MESSAGE_BYTES));
     if (enabled) {
-      service.start();
       var unused = topic.subscribe(INBOX, new Inbox());
     }
   }
