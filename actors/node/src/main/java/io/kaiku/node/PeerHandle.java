@@ -180,7 +180,7 @@ public final class PeerHandle {
    *
    * @throws IllegalArgumentException if the peer was not started with that module
    */
-  @SuppressWarnings("unchecked") // each slot has the message type of its module
+  @SuppressWarnings("unchecked") // each actor reference has the message type of its module
   public <X> Slot<X> protocol(ProtocolModule<X> module) {
     Slot<?> slot = modules.get(module);
     if (slot == null) {

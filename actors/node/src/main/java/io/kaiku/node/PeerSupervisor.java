@@ -55,7 +55,10 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
 
   private static final Duration HOUSEKEEPING_INTERVAL = Duration.ofSeconds(5);
 
-  /** A longer pause of the process is logged, because remote peers drop messages by then. */
+  /**
+   * The longest pause of the process that is not logged. After a longer pause, remote peers may
+   * have dropped messages for this peer.
+   */
   private static final long MAX_PAUSE_MS = 5_000;
 
   /** The entry in {@link #unflushed} for the substreams that the application is serving. */
@@ -88,7 +91,8 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   private final AnchoredClock clock;
   private final Set<String> unflushed = new LinkedHashSet<>();
   private long lastHousekeepingMs;
-  private volatile boolean stopping; // the supervisors of groups read it too
+  // Volatile, because the supervisors of module groups read it too.
+  private volatile boolean stopping;
   private boolean awaitingReceipt;
   private boolean closing;
   private boolean finished;

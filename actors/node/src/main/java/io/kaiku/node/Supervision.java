@@ -74,7 +74,7 @@ final class Supervision<C> {
   /**
    * Spawns the actor of each module at its {@link ProtocolModule#actorPath}.
    *
-   * @return completes when the slots of all modules accept messages
+   * @return completes when the {@link Slot} of every module accepts messages
    */
   CompletionStage<Void> spawnModules(List<ProtocolModule<?>> modules) {
     Map<String, List<ProtocolModule<?>>> groups = new LinkedHashMap<>();

@@ -187,7 +187,7 @@ public final class KademliaModule
     }
   }
 
-  /** Reads a peer's addresses from the peerstore and passes them to the machine. */
+  /** Reads a peer's addresses from the peerstore and passes them to the state machine. */
   private CompletionStage<Void> resolve(
       PeerId peer,
       Life<Kademlia.Command, Message> incarnation,

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The Kademlia DHT state of one peer (libp2p specs, kad-dht/README.md). It maintains the routing
  * table, serves requests from the table and the {@link RecordStore}, and schedules the lookups that
- * refresh the table and republish provider records. Each {@link Lookup} is a separate machine,
- * which the runtime starts on {@link Event.StartLookup}.
+ * refresh the table and republish provider records. Each {@link Lookup} is a separate state
+ * machine, which the actor starts on {@link Event.StartLookup}.
  */
 public final class Kademlia
     implements Machine<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> {
@@ -58,10 +58,10 @@ public final class Kademlia
     record GetBuckets() implements Command {}
   }
 
-  /** A notification or a task for the runtime. */
+  /** An output of the state machine: a notification, or a task that its actor must perform. */
   public sealed interface Event {
     /**
-     * The runtime must start a lookup.
+     * The actor must start a lookup.
      *
      * @param networkSize the estimated number of servers, or 0 if it is unknown
      * @param localResults the matching records of the local store, to be reported first
@@ -74,16 +74,16 @@ public final class Kademlia
         List<Lookup.Event> localResults)
         implements Event {}
 
-    /** A server in the table has responded. The runtime must supply its current addresses. */
+    /** A server in the table has responded. The actor must supply its current addresses. */
     record ResolveServer(PeerId peer) implements Event {}
 
     /**
      * The target of a FIND_NODE request is connected but missing from the response, typically
-     * because it is a client. The runtime must supply its addresses.
+     * because it is a client. The actor must supply its addresses.
      */
     record ResolveTarget(long exchange, Message response, PeerId target) implements Event {}
 
-    /** A change of the state that the runtime persists. */
+    /** A change of the state that the actor persists. */
     sealed interface Change extends Event {}
 
     /** The addresses of a server in the routing table were set or refreshed. */
@@ -105,7 +105,7 @@ public final class Kademlia
     record Buckets(List<List<Contact>> buckets) implements Event {}
   }
 
-  /** The timers. Each is pending at most once. */
+  /** The timers of DHT maintenance. At most one timer of each kind is scheduled at a time. */
   public enum Timer {
     /** Refreshes the routing table. */
     REFRESH,
@@ -122,15 +122,21 @@ public final class Kademlia
   static final long PROBE_INTERVAL_MS = 60_000;
   static final long REPROVIDE_INTERVAL_MS = 22L * 3_600_000;
 
-  /** A server is probed when it has not responded for this long. */
+  /** How long a server may go without responding before it is probed. */
   static final long STALE_AFTER_MS = 30 * 60_000;
 
-  /** The lookups per interval that announce keys which were provided without an address. */
+  /**
+   * The maximum number of lookups per interval that announce keys which were provided while the
+   * local peer had no address.
+   */
   private static final int ANNOUNCE_BATCH = 8;
 
   private static final long ANNOUNCE_INTERVAL_MS = 1_000;
 
-  /** Deeper buckets get no refresh lookup, because the lookup of the local key fills them. */
+  /**
+   * The deepest bucket that gets a refresh lookup. The lookup of the local key fills the deeper
+   * ones.
+   */
   private static final int MAX_REFRESHED_BUCKET = 12;
 
   private static final Key ZERO = Key.at(Bytes.wrap(new byte[32]));
@@ -154,7 +160,7 @@ public final class Kademlia
   /** The connected servers, whether or not they are in the table. */
   private final Set<PeerId> connectedServers = new LinkedHashSet<>();
 
-  /** The targets of the probes in flight, by exchange number. */
+  /** The targets of the probes in flight, by request number. */
   private final Map<Long, Contact> probes = new LinkedHashMap<>();
 
   /**
@@ -172,7 +178,7 @@ public final class Kademlia
   private boolean isPeerRecordPending;
 
   /**
-   * Creates the machine.
+   * Creates the state machine.
    *
    * @param bucketSize k, which is also the replication factor
    * @param maxKeys the maximum number of keys with values, and separately with provider records

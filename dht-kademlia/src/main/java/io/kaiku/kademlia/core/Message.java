@@ -51,8 +51,8 @@ public record Message(
   public static final int MAX_BYTES = 64 << 10;
 
   /**
-   * Longer responses are truncated to this size. go-libp2p sends up to 4 MiB: first 20 closer peers
-   * of up to 8 KiB each, then every provider that fits.
+   * The maximum size of an inbound response; a longer one is truncated. go-libp2p sends up to 4
+   * MiB: first 20 closer peers of up to 8 KiB each, then every provider that fits.
    */
   public static final int MAX_RESPONSE_BYTES = 256 << 10;
 
@@ -74,7 +74,8 @@ public record Message(
   private static final int MAX_ADDRESSES = 64;
 
   /**
-   * Bounds the objects that parsing creates. The shortest useful field, an address, is 10 bytes.
+   * The maximum number of fields in a message, which bounds the objects that parsing creates. The
+   * shortest useful field, an address, is 10 bytes.
    */
   private static final int MAX_FIELDS = MAX_RESPONSE_BYTES / 8;
 

@@ -9,7 +9,10 @@ import java.util.List;
  * recent samples, so a few peers that report false neighbours have little effect.
  */
 final class NetworkSizeEstimator {
-  /** Older samples are dropped, so that the estimate follows a growing network. */
+  /**
+   * The number of recent samples that are kept. Older ones are dropped, so that the estimate
+   * follows a growing network.
+   */
   static final int MAX_SAMPLES = 16;
 
   private final int k;

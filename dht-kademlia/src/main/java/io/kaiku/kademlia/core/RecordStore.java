@@ -34,7 +34,7 @@ final class RecordStore {
   /** The maximum total size of the values, and separately of the provider records. */
   static final long MAX_BYTES = 64L << 20;
 
-  /** One peer may use a quarter of the capacity. */
+  /** The divisor that gives one peer's share of the capacity, which is a quarter. */
   private static final int PEER_QUOTA_DIVISOR = 4;
 
   /** The approximate memory overhead of one entry, in bytes. */

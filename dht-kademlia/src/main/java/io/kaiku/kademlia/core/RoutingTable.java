@@ -23,7 +23,10 @@ final class RoutingTable {
   private final Key self;
   private final int bucketSize;
 
-  /** The only index of the entries, because a simulation may hold 100,000 tables. */
+  /**
+   * The buckets, indexed by common prefix length. To save memory there is no second index, because
+   * a simulation may hold 100,000 tables.
+   */
   private final List<List<Entry>> buckets = new ArrayList<>();
 
   /** A server and the time of its last response. */
@@ -50,7 +53,7 @@ final class RoutingTable {
     return find(contact) != null;
   }
 
-  /** Returns whether the peer's bucket has a free slot. */
+  /** Returns whether the peer's bucket is not full. */
   boolean hasRoomFor(Contact contact) {
     int commonBits = self.commonPrefixLength(contact.key());
     return commonBits < self.bits()

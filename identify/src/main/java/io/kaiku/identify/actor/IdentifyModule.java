@@ -31,9 +31,9 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Runs the {@link Identify} machine in a peer, as the actor {@code identify/identify}, and passes
- * what it learns to the peerstore and the swarm. One instance serves one peer. The public methods
- * are thread-safe.
+ * Runs the {@link Identify} state machine in a peer, as the actor {@code identify/identify}, and
+ * passes what it learns to the peerstore and the swarm. One instance serves one peer. The public
+ * methods are thread-safe.
  */
 public final class IdentifyModule
     extends MachineModule<Identify.Command, IdentifyRpc, Identify.Timer, IdentifyEvent> {
@@ -72,7 +72,8 @@ public final class IdentifyModule
     var waiter = new Waiter(remote, new CompletableFuture<>());
     Consumer<String> fail =
         reason -> waiter.result.completeExceptionally(new FailedException(remote, reason));
-    long timeoutMs = 2 * settings.requests().deadlineMs(); // one to open the stream, one to respond
+    // One timeout for opening the stream, and one for the response.
+    long timeoutMs = 2 * settings.requests().deadlineMs();
     Registration timer =
         peer.tools()
             .alarms()

@@ -88,7 +88,11 @@ enum IdentifyProtocol implements Requests.Protocol<IdentifyRpc> {
     return decode(connection, frames);
   }
 
-  /** Sends a query outside the machine, and returns the observed address or an empty one. */
+  /**
+   * Sends an identify request on one connection, without involving the {@link Identify} state
+   * machine. Returns the local address that the remote peer observes, or an empty address if it
+   * reports none.
+   */
   static CompletionStage<Multiaddr> requestObservedAddress(
       Connection connection, Alarms alarms, long timeoutMs) {
     return connection

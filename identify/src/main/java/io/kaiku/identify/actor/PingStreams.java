@@ -18,7 +18,7 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** The outbound streams of the {@link Ping} machine, at most one per peer. */
+/** The outbound streams of the {@link Ping} state machine, at most one per peer. */
 final class PingStreams implements Carrier<Ping.Rpc> {
   private static final List<String> PROTOCOLS = List.of(Ping.PROTOCOL);
 

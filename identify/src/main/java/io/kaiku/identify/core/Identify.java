@@ -41,7 +41,7 @@ public final class Identify
     record Query(PeerId peer) implements Command {}
   }
 
-  /** The only timer, which pushes the accumulated local changes. */
+  /** The timer that pushes the accumulated local changes to remote peers. */
   public enum Timer {
     PUSH_DUE
   }
@@ -57,12 +57,12 @@ public final class Identify
   /** The {@code sentVersion} of a peer that may have received any version. */
   private static final int UNKNOWN = -1;
 
-  /** The exchange number that means that no request is in flight. */
+  /** The request number that means that no request is in flight. */
   private static final long NONE = 0;
 
   private final Map<PeerId, RemotePeer> peers = new LinkedHashMap<>();
 
-  /** The destinations of the queries and pushes in flight, by exchange number. */
+  /** The destinations of the queries and pushes in flight, by request number. */
   private final Map<Long, PeerId> pending = new LinkedHashMap<>();
 
   private long lastExchange;
@@ -70,8 +70,8 @@ public final class Identify
   private int selfVersion;
 
   /**
-   * Keeps outbound pushes below the rate limit of remote peers. They drop excess pushes, and would
-   * then miss the latest change.
+   * The rate limit that keeps outbound pushes below the limit of remote peers. They drop excess
+   * pushes, and would then miss the latest change.
    */
   private final TokenBucket outboundPushes = new TokenBucket(8, 1_000.0 / PUSH_PERIOD_MS, 0);
 
@@ -82,7 +82,7 @@ public final class Identify
   private boolean initialized;
 
   /**
-   * Creates the machine.
+   * Creates the state machine.
    *
    * @param self the local peer's identify message, without an observed address
    */
@@ -348,7 +348,7 @@ public final class Identify
      */
     int sentVersion;
 
-    /** The exchange numbers of the query and the push in flight, or {@code NONE}. */
+    /** The request numbers of the query and the push in flight, or {@code NONE}. */
     long queryExchange;
 
     long pushExchange;

@@ -6,7 +6,7 @@ import io.kaiku.kernel.record.SignedRecord;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** An event of the {@link Identify} machine. */
+/** An event of the {@link Identify} state machine. */
 public sealed interface IdentifyEvent {
   /** Returns the remote peer that the event concerns. */
   PeerId peer();

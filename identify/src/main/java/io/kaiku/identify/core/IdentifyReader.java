@@ -34,15 +34,15 @@ public final class IdentifyReader {
   /** The maximum number of protocols kept per peer. */
   public static final int MAX_PROTOCOLS = 1024;
 
-  /** Longer protocol IDs are dropped. */
+  /** The maximum size of a protocol ID. Longer ones are dropped. */
   private static final int MAX_PROTOCOL_BYTES = 256;
 
-  /** Longer agent and protocol versions are truncated. */
+  /** The maximum length of the agent and protocol versions. Longer ones are truncated. */
   private static final int MAX_VERSION_CODE_POINTS = 128;
 
   /**
-   * Allows duplicate and unknown fields, as protobuf does, so that an unusual field does not make a
-   * peer unidentifiable. The message size bounds all of them.
+   * The parsing limits. They allow duplicate and unknown fields, as protobuf does, so that an
+   * unusual field does not make a peer unidentifiable. The message size bounds all of them.
    */
   private static final ProtoLimits LIMITS =
       ProtoLimits.message("Identify")

@@ -4,7 +4,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** The requests and responses that the {@link Identify} machine sends and receives. */
+/** The requests and responses that the {@link Identify} state machine sends and receives. */
 public sealed interface IdentifyRpc {
   /**
    * An identify query. On the wire it is only the opening of a stream. The name of this record is

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * peer. After each result a session waits for {@link Command.Continue}. The caller thereby sets the
  * interval, and a slow caller slows the pings down instead of accumulating results.
  *
- * <p>The runtime keeps one stream per peer. It opens the stream for a request if there is none, and
+ * <p>The actor keeps one stream per peer. It opens the stream for a request if there is none, and
  * discards it when a request fails or yields {@link Rpc.Closed}.
  */
 public final class Ping implements Machine<Ping.Command, Ping.Rpc, Void, Ping.Event> {
@@ -50,15 +50,21 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Void, Ping.Ev
     record Cancel(long session) implements Command {}
   }
 
-  /** What the machine exchanges with the stream of a peer. */
+  /** The requests and responses between this state machine and the ping stream to a peer. */
   public sealed interface Rpc {
     /** The request: writes a payload and awaits its echo. */
     record Request(Bytes payload) implements Rpc {}
 
-    /** A response: the bytes that were read, and the time since the payload was written. */
+    /**
+     * The outcome of a {@link Request}: the bytes that were read back, and the time since the
+     * payload was written.
+     */
     record Response(Bytes payload, long roundTripNanos) implements Rpc {}
 
-    /** A response: the remote peer closed or reset the stream before the echo was complete. */
+    /**
+     * The outcome of a {@link Request} whose stream the remote peer closed or reset before the echo
+     * was complete.
+     */
     record Closed() implements Rpc {}
 
     /** A one-way message: closes the stream, or resets it if {@code code} is an error. */
@@ -99,12 +105,14 @@ public final class Ping implements Machine<Ping.Command, Ping.Rpc, Void, Ping.Ev
   /** The sessions of each peer. Only the first one is running. */
   private final Map<PeerId, Deque<Session>> queues = new LinkedHashMap<>();
 
-  /** The sessions with a request in flight, by exchange number. */
+  /** The sessions with a request in flight, by request number. */
   private final Map<Long, Session> inFlight = new LinkedHashMap<>();
 
   private long lastExchange;
 
-  /** Creates the machine. A server that can predict {@code random} can fake short round trips. */
+  /**
+   * Creates the state machine. A server that can predict {@code random} can fake short round trips.
+   */
   public Ping(RandomGenerator random) {
     this.random = random;
   }

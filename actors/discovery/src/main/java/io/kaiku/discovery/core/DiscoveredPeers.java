@@ -26,7 +26,10 @@ public final class DiscoveredPeers {
   /** The desired number of connections to discovered peers. */
   static final int TARGET_CONNECTIONS = 8;
 
-  /** At this limit, the least recently announced peer that is not connected is evicted. */
+  /**
+   * The maximum number of discovered peers. At this limit, the least recently announced peer that
+   * is not connected is evicted.
+   */
   static final int MAX_PEERS = 1_024;
 
   /** The number of most recently announced addresses that are kept per peer. */
@@ -38,14 +41,18 @@ public final class DiscoveredPeers {
   /** The longest back-off, which a peer that always rejects the connection reaches. */
   static final long MAX_BACKOFF_MS = 3_600_000;
 
-  /** A peer that was connected for this long is redialed as soon as it disconnects. */
+  /**
+   * The time after which a connection counts as stable. A peer whose connection was stable is
+   * redialed as soon as it disconnects.
+   */
   static final long STABLE_AFTER_MS = 60_000;
 
   /** How long a dial without a reported outcome counts as in progress. */
   private static final long DIAL_TIMEOUT_MS = 15_000;
 
   /**
-   * The burst and rate of dials, so that forged announcements cannot direct a flood at other hosts.
+   * The limit on dials, both in a burst and per minute. It prevents forged announcements from
+   * directing a flood of dials at other hosts.
    */
   private static final int DIALS_PER_MINUTE = 16;
 
@@ -62,7 +69,7 @@ public final class DiscoveredPeers {
   private final RandomGenerator random;
   private final TokenBucket dials = new TokenBucket(DIALS_PER_MINUTE, DIALS_PER_MINUTE / 60.0, 0);
 
-  /** Ordered from the least to the most recently announced. */
+  /** The discovered peers, ordered from the least to the most recently announced. */
   private final Map<PeerId, Candidate> peers = new LinkedHashMap<>();
 
   /** The evicted peers that {@link #expire} has yet to report. */

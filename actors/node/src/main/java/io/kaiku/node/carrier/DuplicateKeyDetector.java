@@ -8,9 +8,9 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects two processes that share a PeerId, from the substreams of one link. A peer reads one
- * substream per PeerId, so such processes keep displacing each other. A failover between
- * connections can show the same symptom once, so only a repetition is reported.
+ * Detects two processes that share a PeerId, by observing the substreams to and from one peer. A
+ * peer reads one substream per PeerId, so such processes keep displacing each other. A failover
+ * between connections can show the same symptom once, so only a repetition is reported.
  */
 final class DuplicateKeyDetector {
   private static final long REPEAT_WITHIN_MS = 30_000;

@@ -65,7 +65,8 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
   static final int OVERHEAD = 128;
 
   /**
-   * A message is copied out of a chunk that is this many times larger, to let the chunk be freed.
+   * The size ratio of a received chunk to a message in it, above which the message is copied. The
+   * copy allows the large chunk to be garbage collected.
    */
   private static final int COPY_RATIO = 4;
 
@@ -82,7 +83,7 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
   private volatile @Nullable Throwable failure;
   private volatile boolean cancelled;
 
-  // Accessed only in the drain loop.
+  // The following fields are accessed only in the drain loop.
   private boolean requested;
   private boolean needsInput = true;
   private boolean terminated;

@@ -24,8 +24,9 @@ public final class FrameWriter {
   }
 
   /**
-   * Messages are split into chunks of this size. A substream requests several chunks at a time, and
-   * a stalled one must not pull that many large messages out of the source.
+   * The maximum size of a written chunk; larger messages are split. A substream requests several
+   * chunks at a time, so without this limit a stalled substream would pull several large messages
+   * out of the source.
    */
   private static final int MAX_CHUNK_BYTES = 8 << 10;
 
@@ -36,7 +37,7 @@ public final class FrameWriter {
   private volatile boolean finishing;
   private volatile boolean cancelled;
 
-  // Accessed only in the drain loop, once it has started.
+  // The following fields are accessed only in the drain loop, once it has started.
   private Bytes remainder = Bytes.EMPTY;
   private boolean completed;
 

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class InboundLinks<M> implements Consumer<Substream> {
 
-  /** A peer is disconnected after this many malformed messages. */
+  /** The number of malformed messages after which a peer is disconnected. */
   private static final int MAX_VIOLATIONS = 3;
 
   private static final int MAX_TRACKED_VIOLATORS = 4_096;
@@ -47,7 +47,10 @@ final class InboundLinks<M> implements Consumer<Substream> {
   /** For each peer, the newer substream that has not delivered a message yet. */
   private final Map<PeerId, Receiver> standby = new ConcurrentHashMap<>();
 
-  /** Bounded, because {@link #forget} is not called for a peer that leaves before its PeerUp. */
+  /**
+   * The number of malformed messages from each peer. The map has a size limit, because {@link
+   * #forget} is not called for a peer that disconnects before its PeerUp.
+   */
   private final Map<PeerId, Integer> violations =
       Collections.synchronizedMap(
           new LinkedHashMap<>() {
@@ -127,7 +130,9 @@ final class InboundLinks<M> implements Consumer<Substream> {
 
   /** Returns an action that resets the substreams that a peer has open now, and no later ones. */
   Runnable resetterOf(PeerId peer) {
-    notified.remove(peer); // a later substream needs its own notification, after the caller's task
+    // A substream that opens later must notify the actor again, after the task that the caller
+    // submits.
+    notified.remove(peer);
     List<Receiver> current = receiversOf(peer);
     return () -> current.forEach(receiver -> receiver.reset(ErrorCode.NO_ERROR));
   }
@@ -185,7 +190,8 @@ final class InboundLinks<M> implements Consumer<Substream> {
         supplant(active.put(peer, this));
       }
       if (size == 0 && LinkCarrier.hasAcks(substream.protocol())) {
-        // The request passes through the mailbox, so the machine has received all earlier messages.
+        // The acknowledgement request passes through the actor's mailbox, so the state machine has
+        // received all earlier messages before they are acknowledged.
         host.step(
             () -> {
               reader.release(size);

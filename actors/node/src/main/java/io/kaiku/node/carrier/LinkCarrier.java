@@ -29,18 +29,20 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A carrier for one-way messages, with one long-lived substream for each peer and direction. This
- * is the stream model of libp2p pubsub (specs: pubsub/README.md).
+ * A protocol handler for one-way messages, with one long-lived substream for each peer and
+ * direction. The message stream to one peer, which continues on a new substream when the old one
+ * ends, is called a <em>link</em>. This is the stream model of libp2p pubsub (specs:
+ * pubsub/README.md).
  *
  * <p><b>Sending.</b> Each peer has a bounded priority queue, which its connection drains as flow
  * control allows. A slow peer loses its oldest messages of the lowest priority, and does not delay
  * other peers.
  *
- * <p><b>Receiving.</b> Only a bounded number of messages from each peer waits for the machine.
- * Beyond that, flow control stops the sender. Three malformed messages disconnect a peer.
+ * <p><b>Receiving.</b> Only a bounded number of messages from each peer waits for the state
+ * machine. Beyond that, flow control stops the sender. Three malformed messages disconnect a peer.
  *
  * <p><b>Recovery.</b> A substream that breaks is reopened with exponential back-off for as long as
- * the peer is connected, and the machine receives {@code PeerDown} and {@code PeerUp}. When a
+ * the peer is connected, and the state machine receives {@code PeerDown} and {@code PeerUp}. When a
  * direct connection is added to a relayed one, the link migrates to it. The old substream is closed
  * and read to its end first, which preserves the order of messages.
  *
@@ -51,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An instance belongs to one incarnation of an actor. Call its methods in that actor.
  *
- * @param <M> the machine's message type
+ * @param <M> the state machine's message type
  */
 public final class LinkCarrier<M> implements Carrier<M> {
 
@@ -69,7 +71,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private static final long DEFAULT_MIN_ACK_TIMEOUT_MS = 200;
 
   private final LinkCodec<M> codec;
-  private final Map<PeerId, OutboundLink> links = new ConcurrentHashMap<>(); // read by a gauge
+  // Concurrent, because a metrics gauge reads it.
+  private final Map<PeerId, OutboundLink> links = new ConcurrentHashMap<>();
   private final Set<Substream> openSubstreams = ConcurrentHashMap.newKeySet();
   private final Map<Executor, List<OutboundLink>> linksToWake = new HashMap<>();
   private volatile LinkConfig config;
@@ -79,12 +82,13 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private Registration handler = () -> {};
   private Runnable removeGauge = () -> {};
 
-  // The last encoding, which is reused when a message is sent to several peers.
+  // The message that was encoded last. Its encoding is reused when the same message is sent to
+  // several peers.
   private @Nullable M lastMessage;
   private String lastProtocol = "";
   private @Nullable Frame lastFrame;
 
-  /** Creates a carrier for one incarnation of an actor. */
+  /** Creates a protocol handler for one incarnation of an actor. */
   public LinkCarrier(LinkConfig config, LinkCodec<M> codec) {
     this.config = config;
     this.codec = codec;
@@ -159,7 +163,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   @Override
   public void send(PeerId to, M message) {
     OutboundLink link = links.get(to);
-    if (link == null) { // the peer is down, but the machine has not received PeerDown yet
+    if (link == null) { // the peer is down, but the state machine has not received PeerDown yet
       onDropped(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
     }
@@ -171,7 +175,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  @SuppressWarnings("ReferenceEquality") // fan-out sends one instance, and equals would be slower
+  // Fan-out sends the same instance to each peer, and equals would be slower.
+  @SuppressWarnings("ReferenceEquality")
   private Frame encode(M message, String protocol) {
     if (lastFrame == null || message != lastMessage || !protocol.equals(lastProtocol)) {
       lastFrame = codec.encode(message, protocol);
@@ -181,7 +186,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return lastFrame;
   }
 
-  /** Wakes the links that have new messages, with one task for each event loop. */
+  /** Starts writing to the peers that have new messages, with one task for each event loop. */
   @Override
   public void handOver() {
     if (!linksToWake.isEmpty()) {
@@ -206,7 +211,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /**
-   * Raises the size limits of all links to the byte limits of {@code larger}, without reopening
+   * Raises the size limits for all peers to the byte limits of {@code larger}, without reopening
    * their substreams. Call it after {@link #start}.
    */
   public void resize(LinkConfig larger) {
@@ -253,7 +258,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * Returns the acknowledgement timeout, in milliseconds, for a message that is sent to a peer now:
    * the minimum plus two round trips, limited to the larger of the minimum and one second.
    *
-   * @return 0 if the peer is down or already later than that timeout, and so not worth waiting for
+   * @return 0 if the peer is down or if its earlier messages have already waited longer than that
+   *     timeout, so that waiting is pointless
    */
   public long patienceMs(PeerId peer, long minAckTimeoutMs) {
     OutboundLink link = links.get(peer);
@@ -330,7 +336,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     links.values().forEach(link -> link.queue.clear(Cause.DISCONNECTED));
   }
 
-  // The remaining methods serve the links and are thread-safe.
+  // The remaining methods are called by OutboundLink and InboundLinks, and are thread-safe.
 
   /** Returns whether substreams of a protocol carry acknowledgements. */
   static boolean hasAcks(String protocol) {
@@ -338,7 +344,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /**
-   * Registers an outbound substream to be reset when the carrier stops, or now if it has stopped.
+   * Registers an outbound substream to be reset when the protocol handler stops, or now if it has
+   * stopped.
    */
   void track(Substream substream) {
     openSubstreams.add(substream);
@@ -378,11 +385,11 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   Host<M> host() {
-    return Objects.requireNonNull(host, "the carrier has not been started");
+    return Objects.requireNonNull(host, "LinkCarrier.start has not been called");
   }
 
   InboundLinks<M> inbound() {
-    return Objects.requireNonNull(inbound, "the carrier has not been started");
+    return Objects.requireNonNull(inbound, "LinkCarrier.start has not been called");
   }
 
   private long nowMs() {

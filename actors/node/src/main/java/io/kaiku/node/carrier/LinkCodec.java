@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Encodes and decodes the messages of a {@link LinkCarrier}.
  *
- * @param <M> the machine's message type
+ * @param <M> the state machine's message type
  */
 public interface LinkCodec<M> {
 
@@ -18,7 +18,7 @@ public interface LinkCodec<M> {
    *
    * @param protocol the protocol id that the substream has negotiated
    * @param message the message without its length prefix
-   * @return the message, or null to drop it without passing it to the machine
+   * @return the message, or null to drop it without passing it to the state machine
    * @throws MalformedException to reset the substream and count a violation against the peer
    */
   @Nullable M decode(PeerId from, String protocol, Bytes message) throws MalformedException;

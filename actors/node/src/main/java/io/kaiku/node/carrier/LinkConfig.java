@@ -8,7 +8,7 @@ import java.util.List;
  * @param protocols the protocol ids to propose and to accept, in order of preference
  * @param maxQueueBytes the capacity of each peer's send queue, in bytes
  * @param maxQueueFrames the capacity of each peer's send queue, in messages
- * @param inbound the limits on the received messages of one peer that wait for the machine
+ * @param inbound the limits on the received messages of one peer that wait for the state machine
  * @param maxInboundBytes the limit on the buffered inbound bytes of all peers together; a substream
  *     that would exceed it is reset
  */
@@ -29,7 +29,7 @@ public record LinkConfig(
     protocols = List.copyOf(protocols);
     if (protocols.isEmpty() || maxQueueBytes < 1 || maxQueueFrames < 1) {
       throw new IllegalArgumentException(
-          "a link needs at least one protocol id and positive queue limits");
+          "a LinkConfig needs at least one protocol id and positive queue limits");
     }
     if (maxInboundBytes < 2L * inbound.maxFrameBytes()) {
       throw new IllegalArgumentException(
@@ -41,9 +41,9 @@ public record LinkConfig(
    * Returns the default limits for a maximum message size.
    *
    * <p>Each send queue holds 4,096 messages and 1 MiB, or two messages of the maximum size if that
-   * is more. Each peer may have 64 messages or 256 KiB waiting for the machine. All peers together
-   * may buffer 64 MiB or an eighth of the heap, whichever is less, but at least four messages of
-   * the maximum size.
+   * is more. Each peer may have 64 messages or 256 KiB waiting for the state machine. All peers
+   * together may buffer 64 MiB or an eighth of the heap, whichever is less, but at least four
+   * messages of the maximum size.
    */
   public static LinkConfig of(List<String> protocols, int maxFrameBytes) {
     return new LinkConfig(

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LinkQueue {
 
-  /** A peer for which frames wait longer is slow. */
+  /** How long frames may wait in the queue before the peer counts as slow. */
   private static final long SLOW_MS = 1_000;
 
   /** How well a peer keeps up with its queue. */
@@ -36,7 +36,10 @@ final class LinkQueue {
   }
 
   private static final class Entry {
-    /** Null once the frame is dropped, so that the tombstone does not keep its bytes alive. */
+    /**
+     * The queued frame, or null once it was dropped, so that the entry does not keep its bytes in
+     * memory.
+     */
     @Nullable Frame frame;
 
     final long queuedAtMs;

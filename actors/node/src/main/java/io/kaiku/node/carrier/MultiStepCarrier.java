@@ -17,25 +17,28 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The base class for carriers whose streams continue after the first response, with more messages
- * or with raw bytes. The relay, DCUtR and AutoNAT need this; {@link Requests} closes a stream after
- * one response.
+ * The base class for protocol handlers whose streams continue after the first response, with more
+ * messages or with raw bytes. The relay, DCUtR and AutoNAT need this; {@link Requests} closes a
+ * stream after one response.
  *
  * <p>For an inbound stream, this class enforces the quota and the deadline, reads the first
- * message, and passes it to the machine as a request. The machine's response arrives at {@link
- * #respond} together with the stream, which the subclass then takes over. For outbound streams, a
- * subclass implements {@link #ask} with {@link #open}.
+ * message, and passes it to the state machine as a request. The state machine's response arrives at
+ * {@link #respond} together with the stream, which the subclass then takes over. For outbound
+ * streams, a subclass implements {@link #ask} with {@link #open}.
  *
  * <p>The final protected methods are thread-safe.
  *
- * @param <M> the machine's message type
+ * @param <M> the state machine's message type
  */
 public abstract class MultiStepCarrier<M> implements Carrier<M> {
 
-  /** A stream that waits for the machine; {@code released} completes when it no longer does. */
+  /**
+   * A stream that waits for the state machine's response. {@code released} completes when the
+   * stream is taken or ends.
+   */
   private record Pending(FramedStream stream, CompletableFuture<Void> released) {}
 
-  /** The actor that runs the machine. */
+  /** The actor that runs the state machine. */
   protected final Host<M> host;
 
   /** The services of the local peer. */
@@ -50,10 +53,10 @@ public abstract class MultiStepCarrier<M> implements Carrier<M> {
   private Registration handler = () -> {};
 
   /**
-   * Creates a carrier for one incarnation of an actor.
+   * Creates a protocol handler for one incarnation of an actor.
    *
    * @param bounds the timeout of a step, and the quota of inbound requests
-   * @param servedProtocols the protocol ids whose inbound streams this carrier accepts
+   * @param servedProtocols the protocol ids whose inbound streams this protocol handler accepts
    */
   protected MultiStepCarrier(
       Host<M> host, Requests.Bounds bounds, int maxMessageBytes, List<String> servedProtocols) {
@@ -72,21 +75,22 @@ public abstract class MultiStepCarrier<M> implements Carrier<M> {
    * @throws MalformedException to reset the stream and report a protocol violation
    */
   protected M decodeRequest(FramedStream stream, Bytes message) throws MalformedException {
-    throw new IllegalStateException("this carrier accepts no requests on " + stream.protocol());
+    throw new IllegalStateException(
+        getClass().getName() + " accepts no requests on " + stream.protocol());
   }
 
   /**
-   * Writes the machine's response and takes over the stream, on which no deadline is running.
+   * Writes the state machine's response and takes over the stream, on which no deadline is running.
    * Called in the actor, and not at all if the stream has already ended. Required unless {@link
    * #accept} is overridden.
    */
   protected void respond(long requestId, FramedStream stream, M response) {
-    throw new IllegalStateException("this carrier cannot send responses: " + response);
+    throw new IllegalStateException(getClass().getName() + " cannot send responses: " + response);
   }
 
   /**
    * Handles an inbound stream on the connection's event loop. Override it to handle the stream
-   * without the machine and without the quota.
+   * without the state machine and without the quota.
    */
   protected void accept(Substream substream) {
     PeerId peer = substream.connection().remotePeer();
@@ -94,7 +98,8 @@ public abstract class MultiStepCarrier<M> implements Carrier<M> {
       substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       return;
     }
-    // A request counts until it has left the mailbox, even if its stream is reset before that.
+    // A request counts against the quota until it has left the actor's mailbox, even if its stream
+    // is reset before that.
     CompletableFuture<Void> released = new CompletableFuture<>();
     CompletableFuture<Void> handled = new CompletableFuture<>();
     var unusedQuota = CompletableFuture.allOf(released, handled).thenRun(() -> quota.leave(peer));
@@ -144,18 +149,18 @@ public abstract class MultiStepCarrier<M> implements Carrier<M> {
   }
 
   /**
-   * Passes a follow-up request to the machine, whose response arrives at {@link #respond} with the
-   * same stream. The request does not count against the quota.
+   * Passes a follow-up request to the state machine, whose response arrives at {@link #respond}
+   * with the same stream. The request does not count against the quota.
    */
   protected final void continueWith(FramedStream stream, M request) {
     host.asked(stream.connection().remotePeer(), hold(stream), request, () -> {});
   }
 
   /**
-   * Keeps a stream until {@link #take} is called or the stream ends. It is reset if the carrier
-   * stops first.
+   * Keeps a stream until {@link #take} is called or the stream ends. It is reset if the protocol
+   * handler stops first.
    *
-   * @return the id by which the machine can refer to the stream
+   * @return the id by which the state machine can refer to the stream
    */
   protected final long hold(FramedStream stream) {
     return register(stream, new CompletableFuture<>());

@@ -35,10 +35,13 @@ final class OutboundLink {
   /** The empty message, which requests an acknowledgement of all earlier messages. */
   private static final Bytes ACK_REQUEST = Varint.delimited(Bytes.EMPTY);
 
-  /** A peer that acknowledges nothing for longer is stalled. */
+  /** How long a peer may acknowledge nothing before it counts as stalled. */
   private static final long STALL_MS = 1_000;
 
-  /** How a substream ended; {@code resetInbound} resets the peer's substreams of that time. */
+  /**
+   * The end of an outbound substream. {@code resetInbound} resets the inbound substreams that the
+   * peer had open at that moment.
+   */
   private record Ending(Connection connection, End end, Runnable resetInbound) {}
 
   final PeerId peer;
@@ -59,10 +62,16 @@ final class OutboundLink {
   private boolean pinged;
   private volatile @Nullable FrameWriter writer;
 
-  /** Null while no substream is open, or if its protocol has no acknowledgements. */
+  /**
+   * The acknowledgement state of the substream. Null while no substream is open, or if its protocol
+   * has no acknowledgements.
+   */
   private volatile @Nullable AckTracker<Frame> acks;
 
-  /** Whether queued frames are held back for the substream on a direct connection. */
+  /**
+   * Whether the stream is moving from a relayed to a direct connection. Queued frames are held back
+   * until the new substream is open.
+   */
   private volatile boolean migrating;
 
   /** Whether the event loop has taken a frame from the queue and not yet recorded it as sent. */
@@ -83,7 +92,7 @@ final class OutboundLink {
     perform(recovery.start());
   }
 
-  /** Ends the link, although the connection may stay open. */
+  /** Stops sending to the peer and drops the queued frames. The connection may stay open. */
   void close() {
     recovery.close();
     resetSubstream();
@@ -114,7 +123,8 @@ final class OutboundLink {
   }
 
   /**
-   * Runs on any thread. A substream that opens after the carrier has stopped must be reset here.
+   * Handles the result of opening a substream, on any thread. A substream that opens after the
+   * {@link LinkCarrier} has stopped must be reset here, because the actor may no longer run tasks.
    */
   private void onOpenCompleted(int attempt, @Nullable Substream opened, @Nullable Throwable cause) {
     if (opened == null) {
@@ -375,7 +385,7 @@ final class OutboundLink {
 
   // Queries.
 
-  /** Returns whether the link can continue on a new connection without losing frames. */
+  /** Returns whether sending can continue on a new connection without losing frames. */
   boolean isResumable() {
     return recovery.isResumable();
   }
@@ -419,7 +429,8 @@ final class OutboundLink {
   }
 
   /**
-   * Returns the acknowledgement timeout for a message sent now, or 0 if the peer is already late.
+   * Returns the acknowledgement timeout for a message sent now, or 0 if earlier messages have
+   * already waited longer than that.
    */
   long ackTimeoutMs(long minMs, long nowMs) {
     long timeoutMs = Math.max(minMs, AckTracker.MAX_TIMEOUT_MS);

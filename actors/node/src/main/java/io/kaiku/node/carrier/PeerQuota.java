@@ -18,8 +18,8 @@ public final class PeerQuota {
   /**
    * The limits of a quota.
    *
-   * @param maxPerPeer the number of slots that one peer may hold
-   * @param maxTotal the number of slots that all peers may hold together
+   * @param maxPerPeer the number of concurrent substreams or requests of one peer
+   * @param maxTotal the number of concurrent substreams or requests of all peers together
    */
   public record Bounds(int maxPerPeer, int maxTotal) {
     /**
@@ -43,12 +43,12 @@ public final class PeerQuota {
     }
   }
 
-  /** Creates a quota with all slots free. */
+  /** Creates a quota with no permit in use. */
   public PeerQuota(Bounds bounds) {
     this.bounds = bounds;
   }
 
-  /** Acquires a slot for a peer, or returns false if a limit is reached. Never blocks. */
+  /** Acquires a permit for a peer, or returns false if a limit is reached. Never blocks. */
   public boolean enter(PeerId peer) {
     if (total.incrementAndGet() > bounds.maxTotal()) {
       total.decrementAndGet();
@@ -61,7 +61,7 @@ public final class PeerQuota {
     return true;
   }
 
-  /** Releases a slot. Call it exactly once for each successful {@link #enter}. */
+  /** Releases a permit. Call it exactly once for each successful {@link #enter}. */
   public void leave(PeerId peer) {
     total.decrementAndGet();
     perPeer.computeIfPresent(peer, (id, count) -> count == 1 ? null : count - 1);

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * A {@link Requests.Protocol} with one length-prefixed message in each direction, built from an
  * encoder and a decoder. Configure it with the chained methods before it is used.
  *
- * @param <M> the machine's message type
+ * @param <M> the state machine's message type
  */
 public final class UnaryProtocol<M> implements Requests.Protocol<M> {
 
@@ -60,7 +60,8 @@ public final class UnaryProtocol<M> implements Requests.Protocol<M> {
   /**
    * Allows the responder to close the stream without a message, which is otherwise malformed.
    *
-   * @param value represents that outcome: it is encoded as no message, and decoded from none
+   * @param value the value that stands for a missing response. Sending it writes nothing, and a
+   *     stream that ends without a message yields it
    * @param oneWay selects the requests to which no other response is valid
    */
   public UnaryProtocol<M> emptyResponse(M value, Predicate<M> oneWay) {
@@ -87,7 +88,7 @@ public final class UnaryProtocol<M> implements Requests.Protocol<M> {
     return this;
   }
 
-  /** Returns a new carrier for this protocol alone. */
+  /** Returns a new protocol handler for this protocol alone. */
   public Requests<M> carrier(Requests.Bounds bounds) {
     return new Requests<>(bounds, List.of(this));
   }

@@ -9,12 +9,17 @@ import org.slf4j.MDC;
  * DrainLoop} that also isolates each callback from the next one.
  */
 public final class SerialExecutor {
-  /** How long callbacks may follow one another before other virtual threads get the carrier. */
+  /**
+   * How long callbacks may follow one another before other virtual threads may run on the carrier
+   * thread.
+   */
   private static final long SLICE_NANOS = 10_000_000;
 
   private static final long PAUSE_NANOS = 200_000;
 
-  /** A pause that takes this long was spent waiting behind another busy thread. */
+  /**
+   * The duration of a pause from which it is assumed that another busy thread ran in the meantime.
+   */
   private static final long CONTENDED_NANOS = 1_000_000;
 
   private final DrainLoop loop;
@@ -63,10 +68,10 @@ public final class SerialExecutor {
   }
 
   /**
-   * Lets other virtual threads run. On JDK 25 a carrier stays with one scheduler queue until that
-   * queue is empty, so {@link Thread#yield} lets no thread from another queue run. Parking empties
-   * the queue. Busy threads that take turns would keep it filled, so a thread that had to wait for
-   * its turn parks a second time.
+   * Lets other virtual threads run. On JDK 25 a carrier thread stays with one scheduler queue until
+   * that queue is empty, so {@link Thread#yield} lets no thread from another queue run. Parking
+   * empties the queue. Busy threads that take turns would keep it filled, so a thread that had to
+   * wait for its turn parks a second time.
    */
   private static void pause() {
     long startNanos = System.nanoTime();

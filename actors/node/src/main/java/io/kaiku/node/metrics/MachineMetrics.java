@@ -7,13 +7,13 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * An observer that counts the inputs and effects of a machine by their kind and payload type, such
- * as {@code in.received.Rpc} and {@code out.emit.Delivered}.
+ * An observer that counts the inputs and effects of a state machine by their kind and payload type,
+ * such as {@code in.received.Rpc} and {@code out.emit.Delivered}.
  *
- * @param <C> the machine's command type
- * @param <M> the machine's message type
- * @param <T> the machine's timer type
- * @param <E> the machine's event type
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
+ * @param <T> the state machine's timer type
+ * @param <E> the state machine's event type
  */
 public final class MachineMetrics<C, M, T, E> implements Observer<C, M, T, E> {
 

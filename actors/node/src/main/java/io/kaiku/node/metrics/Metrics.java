@@ -143,7 +143,10 @@ public final class Metrics {
     private static final int MAX_VALUES = 32;
     private static final Duration SAMPLING = Duration.ofSeconds(1);
 
-    /** Deletes an instrument from its metric by its tags; null if this version of Kamon differs. */
+    /**
+     * Kamon's internal method that deletes an instrument from a metric by its tags, or null if this
+     * version of Kamon does not have it.
+     */
     private static final @Nullable MethodHandle REMOVE = findRemove();
 
     private static volatile @Nullable ReporterCheck reporterCheck;
@@ -234,7 +237,8 @@ public final class Metrics {
     static Consumer<Map<String, Double>> gauges(
         String name, MeasurementUnit unit, Map<String, String> tags, String tag) {
       Map<String, Gauge> registered = new ConcurrentHashMap<>();
-      // Reporters keep a series after its gauge is removed, so the limit counts removed ones too.
+      // The tag values that have ever had a gauge. Reporters keep a series after its gauge is
+      // removed, so removed ones count against the limit too.
       Set<String> admitted = ConcurrentHashMap.newKeySet();
       Function<String, Gauge> add =
           value ->

@@ -45,7 +45,7 @@ public final class RateLimitedLog {
   private static final class Totals {
     int linesInInterval;
 
-    /** Suppressed events that no entry counts. */
+    /** The number of suppressed events that are not counted in the entry of any peer. */
     long suppressed;
 
     long suppressedSinceMs;
@@ -57,7 +57,10 @@ public final class RateLimitedLog {
   private final AnchoredClock clock;
   private final LinkedHashMap<Key, Line> entries = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** Bounded because class names come from code. */
+  /**
+   * The totals of each class of events. The map stays small, because the names of the classes are
+   * constants in the code.
+   */
   private final Map<EventClass, Totals> classes = new LinkedHashMap<>();
 
   private long intervalStartMs;

@@ -7,27 +7,27 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The protocol handler of a machine: it opens and accepts substreams, and encodes, sends and
- * receives the machine's messages on them.
+ * A protocol handler, which does the stream I/O of a protocol. It opens and accepts substreams, and
+ * encodes, sends and receives the messages of the protocol's state machine on them.
  *
- * <p>Most protocols use a ready-made carrier: {@link io.kaiku.node.carrier.Requests} for requests
- * and responses, or {@link io.kaiku.node.carrier.LinkCarrier} for a long-lived stream of one-way
- * messages. A machine that exchanges no messages uses {@code new Carrier<>() {}}.
+ * <p>Most protocols use a ready-made implementation: {@link io.kaiku.node.carrier.Requests} for
+ * requests and responses, or {@link io.kaiku.node.carrier.LinkCarrier} for a long-lived stream of
+ * one-way messages. A state machine that exchanges no messages uses {@code new Carrier<>() {}}.
  *
  * <p>An instance belongs to one incarnation of an actor. Its methods are called in that actor,
- * except {@link #ask}, and must not block. A carrier passes what happens on other threads to the
- * actor through its {@link Host}.
+ * except {@link #ask}, and must not block. A protocol handler passes what happens on other threads
+ * to the actor through its {@link Host}.
  *
- * @param <M> the machine's message type
+ * @param <M> the state machine's message type
  */
 public interface Carrier<M> {
 
-  /** Starts the carrier. Called once, before any other method. */
+  /** Starts the protocol handler. Called once, before any other method. */
   default void start(Host<M> host) {}
 
   /**
-   * Reports a connected peer that supports the protocol. Called before the machine receives {@code
-   * PeerUp}.
+   * Reports a connected peer that supports the protocol. Called before the state machine receives
+   * {@code PeerUp}.
    */
   default void peerUp(PeerId peer, PeerLink link) {}
 
@@ -35,10 +35,10 @@ public interface Carrier<M> {
   default void connectedAgain(PeerId peer) {}
 
   /**
-   * Returns whether this carrier can continue on a new connection without losing messages. Called
-   * when the last connection to a peer has failed or was supplanted. If the result is true, the
-   * actor redials the peer for up to 15 seconds, and the machine receives no {@code PeerDown}
-   * during that time.
+   * Returns whether this protocol handler can continue on a new connection without losing messages.
+   * Called when the last connection to a peer has failed or was supplanted. If the result is true,
+   * the actor redials the peer for up to 15 seconds, and the state machine receives no {@code
+   * PeerDown} during that time.
    */
   default boolean resumes(PeerId peer) {
     return false;
@@ -46,13 +46,13 @@ public interface Carrier<M> {
 
   /**
    * Reports a peer that has disconnected or no longer supports the protocol. Called before the
-   * machine receives {@code PeerDown}.
+   * state machine receives {@code PeerDown}.
    */
   default void peerDown(PeerId peer) {}
 
   /**
    * Runs {@code then} in the actor once all messages that a peer sent before {@link #peerDown} have
-   * been passed to the machine. The actor delays {@code PeerDown} until then, for at most 5
+   * been passed to the state machine. The actor delays {@code PeerDown} until then, for at most 5
    * seconds.
    */
   default void drained(PeerId peer, Runnable then) {
@@ -61,7 +61,7 @@ public interface Carrier<M> {
 
   /**
    * Reports a message from a peer that was {@linkplain Host#broken reported as broken}. Called
-   * after the machine has received {@code PeerUp} for that peer again.
+   * after the state machine has received {@code PeerUp} for that peer again.
    */
   default void heard(PeerId peer) {}
 
@@ -69,15 +69,16 @@ public interface Carrier<M> {
    * Sends a one-way message at best effort. Messages of the same priority to the same peer keep
    * their order.
    *
-   * @throws IllegalStateException if this carrier does not support one-way messages
+   * @throws IllegalStateException if this protocol handler does not support one-way messages
    */
   default void send(PeerId to, M message) {
-    throw new IllegalStateException("this carrier cannot send one-way messages: " + message);
+    throw new IllegalStateException(
+        getClass().getName() + " cannot send one-way messages: " + message);
   }
 
   /**
-   * Marks the end of a batch of {@link #send} calls. Called after each step of the machine, so that
-   * a carrier can wake its writers once per step.
+   * Marks the end of a batch of {@link #send} calls. Called after each step of the state machine,
+   * so that a protocol handler can wake its writers once per step.
    */
   default void handOver() {}
 
@@ -85,20 +86,20 @@ public interface Carrier<M> {
    * Sends a request. Must be thread-safe, because child actors call it too.
    *
    * @return the response; completes exceptionally if no valid response arrives
-   * @throws IllegalStateException if this carrier does not support requests
+   * @throws IllegalStateException if this protocol handler does not support requests
    */
   default CompletionStage<M> ask(PeerId to, M request) {
-    throw new IllegalStateException("this carrier cannot send requests: " + request);
+    throw new IllegalStateException(getClass().getName() + " cannot send requests: " + request);
   }
 
   /**
    * Sends the response to an inbound request.
    *
-   * @param requestId the id that this carrier passed to {@link Host#asked}
-   * @throws IllegalStateException if this carrier does not support requests
+   * @param requestId the id that this protocol handler passed to {@link Host#asked}
+   * @throws IllegalStateException if this protocol handler does not support requests
    */
   default void reply(long requestId, M response) {
-    throw new IllegalStateException("this carrier cannot send responses: " + response);
+    throw new IllegalStateException(getClass().getName() + " cannot send responses: " + response);
   }
 
   /** Runs {@code flushed} once every queued message has been written or dropped. */
@@ -106,14 +107,14 @@ public interface Carrier<M> {
     flushed.run();
   }
 
-  /** Stops the carrier: resets its substreams and drops queued messages. */
+  /** Stops the protocol handler: resets its substreams and drops queued messages. */
   default void stop() {}
 
   /**
-   * A view of a parent's carrier through which a child actor sends requests and one-way messages.
-   * The parent starts and stops the carrier and handles all inbound traffic.
+   * A view of a parent's protocol handler through which a child actor sends requests and one-way
+   * messages. The parent starts and stops the protocol handler and handles all inbound traffic.
    *
-   * @param carrier the parent's carrier
+   * @param carrier the parent's protocol handler
    * @param host the parent actor
    */
   record Shared<M>(Carrier<M> carrier, Host<M> host) implements Carrier<M> {
@@ -134,27 +135,28 @@ public interface Carrier<M> {
   }
 
   /**
-   * The interface through which a carrier calls its actor. Methods are thread-safe unless noted
-   * otherwise.
+   * The interface through which a protocol handler calls its actor. Methods are thread-safe unless
+   * noted otherwise.
    *
-   * @param <M> the machine's message type
+   * @param <M> the state machine's message type
    */
   interface Host<M> {
 
     /**
-     * Passes a one-way message to the machine.
+     * Passes a one-way message to the state machine.
      *
      * @param release returns the flow-control credit of the message to its sender; runs on any
-     *     thread once the machine has handled the message or the actor has dropped it
+     *     thread once the state machine has handled the message or the actor has dropped it
      */
     void received(PeerId from, M message, Runnable release);
 
     /**
-     * Passes an inbound request to the machine, whose response arrives at {@link Carrier#reply}.
+     * Passes an inbound request to the state machine, whose response arrives at {@link
+     * Carrier#reply}.
      *
-     * @param requestId identifies the request among those of this carrier
-     * @param handled runs in the actor once the machine has handled the request, or the actor has
-     *     dropped it because the peer is no longer up
+     * @param requestId identifies the request among those of this protocol handler
+     * @param handled runs in the actor once the state machine has handled the request, or the actor
+     *     has dropped it because the peer is no longer up
      */
     void asked(PeerId from, long requestId, M request, Runnable handled);
 
@@ -165,13 +167,13 @@ public interface Carrier<M> {
     void carried(PeerId peer, List<? extends CarrierEvent> events);
 
     /**
-     * Reports that messages cannot be sent to a peer although it is still connected. The machine
-     * receives {@code PeerDown}. Must be called in the actor.
+     * Reports that messages cannot be sent to a peer although it is still connected. The state
+     * machine receives {@code PeerDown}. Must be called in the actor.
      */
     void broken(PeerId peer);
 
     /**
-     * Reports a new substream to a peer that was {@linkplain #broken reported as broken}. The
+     * Reports a new substream to a peer that was {@linkplain #broken reported as broken}. The state
      * machine receives {@code PeerUp} and can send its state again. Has no effect for other peers.
      * Must be called in the actor.
      */

@@ -1,7 +1,8 @@
 package io.kaiku.node.protocol;
 
 /**
- * The delivery outcome of a message that was sent with a key. A carrier reports it at most once.
+ * The delivery outcome of a message that was sent with a key. A protocol handler reports it at most
+ * once.
  */
 public sealed interface CarrierEvent {
 

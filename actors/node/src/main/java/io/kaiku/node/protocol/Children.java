@@ -89,7 +89,7 @@ public final class Children {
 
   /**
    * Sends a last message to a child and removes the child from this set, which frees its name and
-   * its slot immediately. Does nothing if there is no such child.
+   * its place in the set immediately. Does nothing if there is no such child.
    *
    * @param stopMessage must make the child stop itself once it has finished its work
    */

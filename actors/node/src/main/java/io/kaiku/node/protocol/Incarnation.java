@@ -5,19 +5,21 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * One incarnation of a {@link MachineActor}, as it is passed to the constructor of its shell.
+ * One incarnation of a {@link MachineActor}, as it is passed to the constructor of its actor
+ * adapter.
  *
  * @param actor spawns children; use it only in the actor
  * @param host runs tasks in this incarnation
- * @param driver passes commands to the machine; not usable until the shell has been constructed
- * @param <C> the machine's command type
- * @param <M> the machine's message type
+ * @param driver passes commands to the state machine; not usable until the actor adapter has been
+ *     constructed
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
  */
 public record Incarnation<C, M>(
     ActorContext<?> actor, Carrier.Host<M> host, MachineActor.Driver<C> driver) {
 
   /**
-   * Returns the behavior of an actor that creates a new shell for each incarnation.
+   * Returns the behavior of an actor that creates a new actor adapter for each incarnation.
    *
    * @param messageType the type of the messages that local callers send to the actor
    */

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The actor that runs a {@link Machine}. It turns commands, messages, timers and peer changes into
- * {@link In} values, and performs each {@link Out} that the machine produces.
+ * {@link In} values, and performs each {@link Out} that the state machine produces.
  *
  * <p>Remote peers cannot grow the mailbox without bound: their messages are limited by the
  * flow-control credit of their substreams, and their connection changes are coalesced by a {@link
@@ -48,10 +48,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Most protocols extend {@link MachineModule} and use this class only for {@link #child}.
  *
  * @param <X> the type of the messages that local callers send to the actor
- * @param <C> the machine's command type
- * @param <M> the machine's message type
- * @param <T> the machine's timer type
- * @param <E> the machine's event type
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
+ * @param <T> the state machine's timer type
+ * @param <E> the state machine's event type
  */
 public final class MachineActor<X, C, M, T, E>
     extends AbstractMatchingBehavior<MachineActor.Message<X, M>> implements Carrier.Host<M> {
@@ -65,7 +65,9 @@ public final class MachineActor<X, C, M, T, E>
   /** A one-way message from a remote peer; {@code taken} releases its flow-control credit. */
   private record Incoming<X, M>(PeerId from, M message, Runnable taken) implements Message<X, M> {}
 
-  /** A task that runs only in the incarnation {@code life}, which submitted it. */
+  /**
+   * A task that runs only in the incarnation of the actor that submitted it, which is {@code life}.
+   */
   private record Step<X, M>(Object life, Runnable step) implements Message<X, M> {}
 
   /** Delivery outcomes, possibly of messages that an earlier incarnation sent. */
@@ -73,14 +75,14 @@ public final class MachineActor<X, C, M, T, E>
       implements Message<X, M> {}
 
   /**
-   * Passes commands to the machine. Use it only in the actor, and not before {@link
+   * Passes commands to the state machine. Use it only in the actor, and not before {@link
    * MachineShell#started}.
    */
   @FunctionalInterface
   public interface Driver<C> {
     /**
-     * Runs the machine on a command: immediately, or after the current step if the machine is
-     * running.
+     * Runs the state machine on a command: immediately, or after the current step if the state
+     * machine is running.
      */
     void command(C command);
   }
@@ -88,18 +90,24 @@ public final class MachineActor<X, C, M, T, E>
   /** How long PeerDown is delayed for the remaining messages of a disconnected peer. */
   private static final long DRAIN_TIMEOUT_MS = 5_000;
 
-  /** How long a disconnected peer stays up if the carrier {@linkplain Carrier#resumes resumes}. */
+  /**
+   * How long a disconnected peer stays up if the protocol handler {@linkplain Carrier#resumes
+   * resumes}.
+   */
   private static final long RESUME_TIMEOUT_MS = 15_000;
 
   private static final long REDIAL_INTERVAL_MS = 1_000;
 
-  /** A remote peer for which the machine has received PeerUp. */
+  /** A remote peer for which the state machine has received PeerUp. */
   private static final class ActivePeer {
     final PeerLink link;
     long epoch;
     long newestConnectionId;
 
-    /** Whether the carrier has reported the peer as broken, so that the machine sees it as down. */
+    /**
+     * Whether the protocol handler has reported the peer as broken, so that the state machine sees
+     * it as down.
+     */
     boolean broken;
 
     /** Whether the peer has lost its last connection and is being redialed. */
@@ -130,11 +138,11 @@ public final class MachineActor<X, C, M, T, E>
   private boolean running;
 
   /**
-   * Returns the behavior of an actor that runs a machine inside a custom shell.
+   * Returns the behavior of an actor that runs a state machine inside a custom actor adapter.
    *
    * @param messageType the type of the messages that local callers send to the actor
-   * @param factory creates the shell, and through it the machine and the carrier, for each
-   *     incarnation
+   * @param factory creates the actor adapter, and through it the state machine and the protocol
+   *     handler, for each incarnation
    */
   public static <X, C, M, T, E> Behavior<X> create(
       Class<X> messageType, ProtocolContext context, MachineShell.Factory<X, C, M, T, E> factory) {
@@ -158,15 +166,16 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   /**
-   * Returns the behavior of a {@linkplain Children child actor} that runs a machine of its own,
-   * such as one DHT lookup. The child sends through its parent's carrier and receives the responses
-   * to its own requests. It receives no inbound requests, {@code PeerUp} or {@code PeerDown}.
+   * Returns the behavior of a {@linkplain Children child actor} that runs a state machine of its
+   * own, such as one DHT lookup. The child sends through its parent's protocol handler and receives
+   * the responses to its own requests. It receives no inbound requests, {@code PeerUp} or {@code
+   * PeerDown}.
    *
    * @param commandType the type of the child's commands
-   * @param machine supplies a new machine for each incarnation
-   * @param parent the parent's carrier, usually {@link MachineModule.Life#shared}
-   * @param events called in the child for each event of the machine; returns false to stop the
-   *     child
+   * @param machine supplies a new state machine for each incarnation
+   * @param parent the parent's protocol handler, usually {@link MachineModule.Life#shared}
+   * @param events called in the child for each event of the state machine; returns false to stop
+   *     the child
    */
   public static <C, M, T, E> Behavior<C> child(
       Class<C> commandType,
@@ -204,7 +213,8 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   /**
-   * Returns the behavior of a child actor whose machine exchanges no messages with remote peers.
+   * Returns the behavior of a child actor whose state machine exchanges no messages with remote
+   * peers.
    */
   public static <C, T, E> Behavior<C> child(
       Class<C> commandType,
@@ -272,7 +282,8 @@ public final class MachineActor<X, C, M, T, E>
       release.run();
       return;
     }
-    if (sender.broken) { // it is evidently alive, so replies can be queued for it again
+    if (sender.broken) {
+      // The message shows that the peer is alive, so replies can be queued for it again.
       mended(from);
       carrier.heard(from);
     }
@@ -318,8 +329,8 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   /**
-   * Suspends a peer whose connection was lost, if the carrier can resume. A reconnected peer stays
-   * suspended until its protocols are known again.
+   * Suspends a peer whose connection was lost, if the protocol handler can resume. A reconnected
+   * peer stays suspended until its protocols are known again.
    *
    * @return whether the peer is suspended now
    */
@@ -328,7 +339,7 @@ public final class MachineActor<X, C, M, T, E>
     if (state.left().isPresent()) {
       boolean wasSuspended = active.suspended;
       End end = state.left().get();
-      // A peer that supplants a connection has another one, or expects to have one soon.
+      // A peer that closes a connection as SUPPLANTED has another one, or expects to have one soon.
       boolean temporary = end.by() == End.By.NETWORK || end.code().equals(ErrorCode.SUPPLANTED);
       active.suspended = temporary && carrier.resumes(peer);
       if (active.suspended && !wasSuspended) {
@@ -347,7 +358,8 @@ public final class MachineActor<X, C, M, T, E>
       return;
     }
     if (remainingMs > 0) {
-      // The original dialer goes first. Otherwise both sides would open a circuit on the relay.
+      // The side that dialed the lost connection redials first. Otherwise both sides would open a
+      // circuit on the relay.
       if (active.link.direction() == Direction.OUTBOUND
           || remainingMs <= RESUME_TIMEOUT_MS - 2 * REDIAL_INTERVAL_MS) {
         var unused = context.swarm().dial(peer);
@@ -382,7 +394,9 @@ public final class MachineActor<X, C, M, T, E>
     }
   }
 
-  /** Returns the protocol id to use with a connected peer, or empty if the machine ignores it. */
+  /**
+   * Returns the protocol id to use with a connected peer, or empty if the state machine ignores it.
+   */
   private Optional<String> selectProtocol(PeerState state) {
     if (shell.isForDirect() && state.connections().getFirst().relayed()) {
       return Optional.empty();
@@ -393,7 +407,9 @@ public final class MachineActor<X, C, M, T, E>
         .or(() -> shell.isForAll() ? ours.stream().findFirst() : Optional.empty());
   }
 
-  /** Removes a peer once the machine has received its remaining messages, or after a timeout. */
+  /**
+   * Removes a peer once the state machine has received its remaining messages, or after a timeout.
+   */
   private void startDraining(PeerId peer, ActivePeer active) {
     if (draining.putIfAbsent(peer, active) == null) {
       carrier.peerDown(peer);
@@ -418,7 +434,7 @@ public final class MachineActor<X, C, M, T, E>
     }
   }
 
-  /** Runs the machine on an input. Inputs that its effects cause are queued, never nested. */
+  /** Runs the state machine on an input. Inputs that its effects cause are queued, never nested. */
   private void run(In<C, M, T> in) {
     inputs.add(in);
     if (running) {
@@ -465,7 +481,7 @@ public final class MachineActor<X, C, M, T, E>
                 });
   }
 
-  /** Starts a timer under a unique key, because equal timers of a machine must all fire. */
+  /** Starts a timer under a unique key, because equal timers of a state machine must all fire. */
   private void schedule(long delayMs, Runnable task) {
     Duration delay = Duration.ofMillis(Math.max(0, delayMs));
     timers.startSingleTimer(new Object(), new Step<>(this, task), delay);

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The base class for a protocol that consists of a {@link Machine} and a {@link Carrier}. Messages
- * sent to the module's actor are passed to the machine as commands.
+ * sent to the module's actor are passed to the state machine as commands.
  *
  * {@snippet :
  * public final class CensusModule extends MachineModule<Count, Message, Void, Counted> {
@@ -31,15 +31,15 @@ import org.jspecify.annotations.Nullable;
  * }
  * }
  *
- * <p>The factory methods and callbacks run in the module's actor and must not block. If the machine
- * or a callback throws, the actor is restarted with a new machine and a new carrier, and the new
- * machine receives {@code PeerUp} for each connected peer that supports the protocol. The fields of
- * the module survive a restart.
+ * <p>The factory methods and callbacks run in the module's actor and must not block. If the state
+ * machine or a callback throws, the actor is restarted with a new state machine and a new protocol
+ * handler, and the new state machine receives {@code PeerUp} for each connected peer that supports
+ * the protocol. The fields of the module survive a restart.
  *
- * @param <C> the machine's command type
- * @param <M> the machine's message type
- * @param <T> the machine's timer type
- * @param <E> the machine's event type
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
+ * @param <T> the state machine's timer type
+ * @param <E> the state machine's event type
  */
 public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
 
@@ -51,9 +51,9 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
    * Creates a module.
    *
    * @param name see {@link ProtocolModule#name}
-   * @param commandType the type of the machine's commands
-   * @param protocols the protocol ids in order of preference; the machine receives {@code PeerUp}
-   *     with the first one that the remote peer supports
+   * @param commandType the type of the state machine's commands
+   * @param protocols the protocol ids in order of preference; the state machine receives {@code
+   *     PeerUp} with the first one that the remote peer supports
    */
   protected MachineModule(String name, Class<C> commandType, List<String> protocols) {
     this.name = name;
@@ -61,13 +61,16 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
     this.protocols = List.copyOf(protocols);
   }
 
-  /** Creates the machine. Called once for each incarnation of the actor. */
+  /** Creates the state machine. Called once for each incarnation of the actor. */
   protected abstract Machine<C, M, T, E> machine(ProtocolContext context);
 
-  /** Creates the carrier for the machine's messages. Called once for each incarnation. */
+  /**
+   * Creates the protocol handler for the state machine's messages. Called once for each
+   * incarnation.
+   */
   protected abstract Carrier<M> carrier();
 
-  /** Handles an event that the machine has emitted. */
+  /** Handles an event that the state machine has emitted. */
   protected abstract void happened(E event, Life<C, M> incarnation);
 
   /**
@@ -76,22 +79,23 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
    * @param context the services of the local peer
    * @param self accepts commands from any thread
    * @param children the child actors of this incarnation, of which there can be 1,024
-   * @param shared the carrier through which child actors send
+   * @param shared the protocol handler through which child actors send
    */
   public record Life<C, M>(
       ProtocolContext context, ActorRef<C> self, Children children, Carrier.Shared<M> shared) {}
 
   /**
-   * Returns a command for the machine, or null for none. Called once after the start, and after
-   * each change of the local peer's addresses or protocols.
+   * Returns a command for the state machine, or null for none. Called once after the start, and
+   * after each change of the local peer's addresses or protocols.
    */
   protected @Nullable C whenSelfChanges(ProtocolContext context) {
     return null;
   }
 
   /**
-   * Returns a command for the machine, or null for none. Called when a peer that is already up gets
-   * an additional connection, which can mean that the peer has restarted and lost its state.
+   * Returns a command for the state machine, or null for none. Called when a peer that is already
+   * up gets an additional connection, which can mean that the peer has restarted and lost its
+   * state.
    */
   protected @Nullable C whenConnectedAgain(PeerId peer) {
     return null;
@@ -106,22 +110,22 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
   }
 
   /**
-   * Returns whether the machine receives {@code PeerUp} for every connected peer, not only for
-   * those known to support the protocol. The default is false.
+   * Returns whether the state machine receives {@code PeerUp} for every connected peer, not only
+   * for those known to support the protocol. The default is false.
    */
   protected boolean isForAll() {
     return false;
   }
 
   /**
-   * Returns whether the machine ignores peers that are connected only through a relay. The default
-   * is false.
+   * Returns whether the state machine ignores peers that are connected only through a relay. The
+   * default is false.
    */
   protected boolean isForDirect() {
     return false;
   }
 
-  /** Initializes an incarnation. Called after the carrier has started. */
+  /** Initializes an incarnation. Called after the protocol handler has started. */
   protected void began(Life<C, M> incarnation) {}
 
   @Override

@@ -8,53 +8,56 @@ import java.util.List;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * The impure code around a machine: it supplies the machine and its carrier to a {@link
- * MachineActor}, translates the messages of local callers into commands, and acts on the machine's
- * events. Implement it only if {@link MachineModule} is not flexible enough.
+ * The adapter between a state machine and its actor, which holds the code with side effects. It
+ * supplies the state machine and its protocol handler to a {@link MachineActor}, translates the
+ * messages of local callers into commands, and acts on the state machine's events. Implement it
+ * only if {@link MachineModule} is not flexible enough.
  *
  * <p>An instance belongs to one incarnation of the actor. All methods are called in the actor and
  * must not block. An exception restarts the actor.
  *
  * @param <X> the type of the messages that local callers send to the actor
- * @param <C> the machine's command type
- * @param <M> the machine's message type
- * @param <T> the machine's timer type
- * @param <E> the machine's event type
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
+ * @param <T> the state machine's timer type
+ * @param <E> the state machine's event type
  */
 public interface MachineShell<X, C, M, T, E> {
 
-  /** Returns a new machine. Called once. */
+  /** Creates the protocol's state machine. Called once for each incarnation of the actor. */
   Machine<C, M, T, E> machine();
 
-  /** Returns a new carrier for the machine's messages. Called once. */
+  /**
+   * Creates the {@link Carrier} that sends and receives the state machine's messages. Called once.
+   */
   Carrier<M> carrier();
 
   /**
-   * Returns the protocol ids in order of preference. The machine receives {@code PeerUp} for each
-   * connected peer that supports one of them, and for no peer if the list is empty.
+   * Returns the protocol ids in order of preference. The state machine receives {@code PeerUp} for
+   * each connected peer that supports one of them, and for no peer if the list is empty.
    */
   List<String> protocols();
 
   /**
-   * Returns whether the machine receives {@code PeerUp} for every connected peer, not only for
-   * those known to support one of the {@link #protocols}.
+   * Returns whether the state machine receives {@code PeerUp} for every connected peer, not only
+   * for those known to support one of the {@link #protocols}.
    */
   default boolean isForAll() {
     return false;
   }
 
-  /** Returns whether the machine ignores peers that are connected only through a relay. */
+  /** Returns whether the state machine ignores peers that are connected only through a relay. */
   default boolean isForDirect() {
     return false;
   }
 
   /**
-   * Reports that the carrier has moved a peer's messages to a new substream without a {@code
-   * PeerDown}. The peer may have discarded the state that it received on the old substream.
+   * Reports that the protocol handler has moved a peer's messages to a new substream without a
+   * {@code PeerDown}. The peer may have discarded the state that it received on the old substream.
    */
   default void rerouted(PeerId peer) {}
 
-  /** Initializes the shell. Called once, after the carrier has started. */
+  /** Initializes this adapter. Called once, after {@link Carrier#start}. */
   default void started(Carrier.Host<M> host) {}
 
   /**
@@ -62,14 +65,14 @@ public interface MachineShell<X, C, M, T, E> {
    */
   void asked(X request);
 
-  /** Handles an event that the machine has emitted. */
+  /** Handles an event that the state machine has emitted. */
   void emitted(E event);
 
   /**
    * Wraps the handling of a one-way message from a remote peer. The default implementation runs
    * {@code handle} and then {@code release}.
    *
-   * @param handle runs the machine on the message
+   * @param handle runs the state machine on the message
    * @param release returns the message's flow-control credit to its sender. It must run exactly
    *     once, on any thread. Deferring it extends back-pressure to work that the message has caused
    */
@@ -90,7 +93,10 @@ public interface MachineShell<X, C, M, T, E> {
   /** Reports the delivery outcome of a message for which the codec requested one. */
   default void carried(PeerId peer, CarrierEvent event) {}
 
-  /** Reports a malformed message from a peer. The carrier has already dealt with the substream. */
+  /**
+   * Reports a malformed message from a peer. The protocol handler has already dealt with the
+   * substream.
+   */
   default void violated(PeerId peer, MalformedException cause) {}
 
   /** Returns whether the actor should stop. Checked after each message that the actor handles. */
@@ -99,27 +105,31 @@ public interface MachineShell<X, C, M, T, E> {
   }
 
   /**
-   * Returns an observer of the machine's inputs and effects, in addition to metrics. Called once.
+   * Returns an observer of the state machine's inputs and effects, in addition to metrics. Called
+   * once.
    */
   default Observer<C, M, T, E> observer() {
     return Observer.none();
   }
 
-  /** Releases resources. Called when the actor stops or restarts, after the carrier has stopped. */
+  /**
+   * Releases resources. Called when the actor stops or restarts, after the protocol handler has
+   * stopped.
+   */
   default void stopped() {}
 
   /**
-   * Creates the shell of each incarnation.
+   * Creates the actor adapter of each incarnation.
    *
    * @param <X> the type of the messages that local callers send to the actor
    */
   @FunctionalInterface
   interface Factory<X, C, M, T, E> {
     /**
-     * Creates a shell. Called in the actor.
+     * Creates an actor adapter. Called in the actor.
      *
      * @param actor spawns children; use it only in the actor
-     * @param driver passes commands to the machine, from {@link MachineShell#started} on
+     * @param driver passes commands to the state machine, from {@link MachineShell#started} on
      */
     MachineShell<X, C, M, T, E> create(ActorContext<?> actor, MachineActor.Driver<C> driver);
   }

@@ -7,18 +7,19 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * The base class for the shell of a machine whose commands are also the messages of its actor. An
- * instance holds the state of one incarnation, and releases it when that incarnation ends.
+ * The base class for the actor adapter of a state machine whose commands are also the messages of
+ * its actor. An instance holds the state of one incarnation, and releases it when that incarnation
+ * ends.
  *
  * <p>A subclass registers its listeners in its constructor, and implements {@link #machine} and
- * {@link #emitted}. By default it has no carrier and no protocol ids, so its machine exchanges no
- * messages and receives no {@code PeerUp}. Methods must be called in the actor unless noted
- * otherwise.
+ * {@link #emitted}. By default it has no protocol handler and no protocol ids, so its state machine
+ * exchanges no messages and receives no {@code PeerUp}. Methods must be called in the actor unless
+ * noted otherwise.
  *
- * @param <C> the machine's command type
- * @param <M> the machine's message type
- * @param <T> the machine's timer type
- * @param <E> the machine's event type
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
+ * @param <T> the state machine's timer type
+ * @param <E> the state machine's event type
  */
 public abstract class ProtocolShell<C, M, T, E> implements MachineShell<C, C, M, T, E> {
 
@@ -33,7 +34,7 @@ public abstract class ProtocolShell<C, M, T, E> implements MachineShell<C, C, M,
   private final List<Registration> resources = new ArrayList<>(0);
   private final List<Runnable> peerDrains = new ArrayList<>(0);
 
-  /** Creates the shell of an incarnation; see {@link Incarnation#behavior}. */
+  /** Creates the actor adapter of an incarnation; see {@link Incarnation#behavior}. */
   protected ProtocolShell(Incarnation<C, M> incarnation) {
     this.incarnation = incarnation;
     this.context = incarnation.host().context();
@@ -41,8 +42,8 @@ public abstract class ProtocolShell<C, M, T, E> implements MachineShell<C, C, M,
   }
 
   /**
-   * Registers an action that runs once the machine exists and the carrier has started. Call it in
-   * the constructor.
+   * Registers an action that runs once the state machine exists and the protocol handler has
+   * started. Call it in the constructor.
    */
   protected final void onStart(Runnable action) {
     startActions.add(action);
@@ -50,7 +51,7 @@ public abstract class ProtocolShell<C, M, T, E> implements MachineShell<C, C, M,
 
   /**
    * Registers a resource that is closed when the actor stops or restarts. Resources are closed in
-   * the order of registration, after the carrier has stopped.
+   * the order of registration, after the protocol handler has stopped.
    */
   protected final void onStop(Registration resource) {
     resources.add(resource);
@@ -87,14 +88,14 @@ public abstract class ProtocolShell<C, M, T, E> implements MachineShell<C, C, M,
   }
 
   /**
-   * Runs the machine on a command: immediately, or after the current step if the machine is
-   * running. Not usable in the constructor.
+   * Runs the state machine on a command: immediately, or after the current step if the state
+   * machine is running. Not usable in the constructor.
    */
   protected final void command(C command) {
     incarnation.driver().command(command);
   }
 
-  /** Passes a command to the machine from any thread, unless this incarnation ends first. */
+  /** Passes a command to the state machine from any thread, unless this incarnation ends first. */
   protected final void submit(C command) {
     execute(() -> command(command));
   }
@@ -109,7 +110,7 @@ public abstract class ProtocolShell<C, M, T, E> implements MachineShell<C, C, M,
     host().stepLater(delayMs, task);
   }
 
-  /** Returns the actor as a carrier needs it. Thread-safe. */
+  /** Returns the interface through which a {@link Carrier} calls this actor. Thread-safe. */
   protected final Carrier.Host<M> host() {
     return incarnation.host();
   }

@@ -2,14 +2,14 @@
  * The contract between a peer and the protocols that it runs.
  *
  * <p>A protocol has three parts. Its {@link io.kaiku.kernel.machine.Machine} holds the logic and
- * does no I/O. Its {@link io.kaiku.node.protocol.Carrier} sends and receives the machine's messages
- * on substreams. Its {@link io.kaiku.node.protocol.ProtocolModule} registers both with the peer,
- * which runs them in a supervised {@link io.kaiku.node.protocol.MachineActor}. To write a protocol,
- * start with {@link io.kaiku.node.protocol.MachineModule}.
+ * does no I/O. Its {@link io.kaiku.node.protocol.Carrier} sends and receives the state machine's
+ * messages on substreams. Its {@link io.kaiku.node.protocol.ProtocolModule} registers both with the
+ * peer, which runs them in a supervised {@link io.kaiku.node.protocol.MachineActor}. To write a
+ * protocol, start with {@link io.kaiku.node.protocol.MachineModule}.
  *
  * <p>An <em>incarnation</em> is one run of an actor, from its start or restart until it fails or
- * stops. Machines and carriers are created for each incarnation. Modules, and everything in the
- * {@link io.kaiku.node.protocol.ProtocolContext}, live as long as the peer.
+ * stops. State machines and protocol handlers are created for each incarnation. Modules, and
+ * everything in the {@link io.kaiku.node.protocol.ProtocolContext}, live as long as the peer.
  *
  * <p><b>Partly API:</b> {@code Alarms}, {@code Carrier}, {@code CarrierEvent}, {@code Children},
  * {@code MachineActor}, {@code MachineModule}, {@code MachineShell}, {@code Notes}, {@code

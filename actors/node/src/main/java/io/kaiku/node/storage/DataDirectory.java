@@ -47,7 +47,9 @@ public final class DataDirectory implements Notes.Book {
   private final AtomicBoolean writable = new AtomicBoolean();
   private volatile MVStore store;
 
-  /** Guarded by this. */
+  /**
+   * Whether a corrupt database may still be replaced, which happens at most once. Guarded by this.
+   */
   private boolean mayReplace = true;
 
   private DataDirectory(Path file) throws IOException {
@@ -84,7 +86,8 @@ public final class DataDirectory implements Notes.Book {
     }
     try {
       DataFormat.record(directory);
-    } catch (IOException e) { // harmless as long as a missing version means the current one
+    } catch (IOException e) {
+      // A missing version file is harmless as long as it implies the current version.
       LOG.warn("Cannot write the format version of {}: {}", directory, TextReader.describe(e));
     }
     return opened;

@@ -36,7 +36,7 @@ import java.util.function.Supplier;
  */
 public final class KeyFile {
 
-  /** Larger than an encrypted RSA key of 8,192 bits. */
+  /** The maximum size of a key file, which is larger than an encrypted RSA key of 8,192 bits. */
   private static final int MAX_BYTES = 64 << 10;
 
   private static final Set<PosixFilePermission> OWNER_ONLY =

@@ -66,7 +66,10 @@ public final class ConnectionAdmission implements Inbound {
   private final Consumer<Map<String, Double>> limitGauges;
   private final AtomicBoolean warnedOfOwnIdentity = new AtomicBoolean();
 
-  /** The policy of the start, whose membership files stay in use when the policy is reloaded. */
+  /**
+   * The policy with which the peer was started. Its membership files stay in use when the other
+   * rules are reloaded.
+   */
   private final AccessPolicy membership;
 
   private AccessPolicy policy;
@@ -147,7 +150,7 @@ public final class ConnectionAdmission implements Inbound {
   void updateGater(Consumer<Gater> change) {
     change.accept(gater);
     List<Connection> open;
-    synchronized (gater) { // see register
+    synchronized (gater) { // the comment in register() explains the lock
       open = connections.all();
     }
     for (Connection connection : open) {

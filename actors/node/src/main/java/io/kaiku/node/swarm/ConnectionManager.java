@@ -44,7 +44,8 @@ public final class ConnectionManager {
   private record Entry(Connection connection, int merit, long openedAtMs) {}
 
   /**
-   * Unlimited before limited, direct before relayed, then by the dial policy, then oldest first.
+   * The order of preference among the connections to a peer: unlimited before limited, direct
+   * before relayed, then by the dial policy, then oldest first.
    */
   private static final Comparator<Entry> PREFERENCE =
       Comparator.<Entry, Boolean>comparing(entry -> entry.connection().limited())
@@ -56,7 +57,7 @@ public final class ConnectionManager {
   private static final class RemotePeer {
     final long epoch;
 
-    /** Sorted by {@link #PREFERENCE}. */
+    /** The connections to the peer, sorted by {@link #PREFERENCE}. */
     final List<Entry> entries = new ArrayList<>(1);
 
     final Set<String> negotiated = new LinkedHashSet<>();
@@ -316,7 +317,10 @@ public final class ConnectionManager {
     }
   }
 
-  /** Runs the listeners. Call it without the lock, which a notified subscriber needs at once. */
+  /**
+   * Runs the listeners of feeds. Call it without holding the lock, because a notified subscriber
+   * takes the lock immediately.
+   */
   private void notifyFeeds() {
     for (Feed feed : feeds) {
       feed.notifyListener();
@@ -327,7 +331,10 @@ public final class ConnectionManager {
   private final class Feed implements PeerFeed {
     private final Runnable listener;
 
-    /** The changed peers. The value is present if the peer disconnected, even if it is back. */
+    /**
+     * The peers that have changed since the last drain. The value is the end of the peer's last
+     * connection if it disconnected, even if it has reconnected since.
+     */
     private final Map<PeerId, Optional<End>> changed = new LinkedHashMap<>();
 
     /** The peers that the subscriber last saw as connected. */

@@ -22,12 +22,15 @@ import org.jspecify.annotations.Nullable;
  * The table from protocol ids to the handlers of inbound substreams. Thread-safe.
  *
  * <p>The ids of a module stay supported for as long as the peer runs. Substreams that arrive while
- * the module's actor restarts are parked for its next incarnation, because a remote peer would take
+ * the module's actor restarts are queued for its next incarnation, because a remote peer would take
  * the multistream-select response {@code na} to mean that the protocol is not supported at all.
  */
 public final class InboundProtocols {
 
-  /** The limit on parked substreams per protocol id. Further ones are reset. */
+  /**
+   * The maximum number of substreams per protocol id that are queued while its actor restarts.
+   * Further ones are reset.
+   */
   private static final int MAX_PARKED = 256;
 
   private final Map<String, Binding> bindings = new ConcurrentHashMap<>();
@@ -35,7 +38,10 @@ public final class InboundProtocols {
   private final Tools tools;
   private final Runnable onChanged;
 
-  /** The inbound substreams that the application is serving, plus one until {@link #drain}. */
+  /**
+   * The number of inbound substreams that the application is serving, plus one until {@link #drain}
+   * is called.
+   */
   private final AtomicInteger served = new AtomicInteger(1);
 
   private final CompletableFuture<Void> drained = new CompletableFuture<>();
@@ -148,7 +154,7 @@ public final class InboundProtocols {
     }
   }
 
-  /** Resets all parked substreams. */
+  /** Resets all substreams that are queued for a handler. */
   public void close() {
     for (Binding binding : bindings.values()) {
       synchronized (binding) {
@@ -197,8 +203,8 @@ public final class InboundProtocols {
   }
 
   /**
-   * Parks a substream in place of any older one from its connection. Returns false if there is no
-   * room.
+   * Queues a substream until a handler is installed, replacing any older one from the same
+   * connection. Returns false if the queue is full.
    */
   private boolean park(Substream substream, Deque<Substream> parked) {
     long connection = substream.connection().id();
@@ -226,7 +232,7 @@ public final class InboundProtocols {
       this.reserved = reserved;
     }
 
-    /** Replaces the handler, and removes and returns the parked substreams. */
+    /** Replaces the handler, and removes and returns the substreams that were queued for one. */
     synchronized List<Substream> setHandler(@Nullable Consumer<Substream> next) {
       handler = next;
       List<Substream> waiting = List.copyOf(parked);

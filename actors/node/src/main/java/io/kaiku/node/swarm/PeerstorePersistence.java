@@ -20,7 +20,8 @@ import java.util.Map;
  */
 public final class PeerstorePersistence {
   /**
-   * The last-seen time of a connected peer is rounded to this, because each change causes a write.
+   * The granularity of the stored last-seen time of a connected peer. It is coarse, because each
+   * change causes a write.
    */
   private static final long HOUR_MS = 3_600_000;
 

@@ -45,7 +45,8 @@ final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Com
   private record ProbeCompleted(boolean abort) implements Command {}
 
   /**
-   * The time is up for the ping of an older connection, which had received {@code bytesIn} before.
+   * The timeout of the ping on an older connection. {@code bytesIn} is the number of bytes that the
+   * connection had received when the ping was sent.
    */
   private record PingTimeout(
       Connection older, long bytesIn, CompletableFuture<?> pong, Connection newer)

@@ -80,7 +80,10 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     }
   }
 
-  /** A task that runs only in the given incarnation, because a later one reuses the same ids. */
+  /**
+   * A task that runs only in the given incarnation of the actor, because a later incarnation reuses
+   * the same dial and attempt ids.
+   */
   private record Task(SwarmActor incarnation, Runnable action) implements Command {}
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmActor.class);
@@ -454,7 +457,10 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     }
   }
 
-  /** Removes a result before it is completed, so that a failure is not taken for a cancellation. */
+  /**
+   * Removes and returns the future of a dial request. It is removed before it is completed, so that
+   * its failure is not mistaken for a cancellation by the caller.
+   */
   private CompletableFuture<Connection> takeResult(long ticket) {
     CompletableFuture<Connection> result = results.remove(ticket);
     return result == null ? new CompletableFuture<>() : result;

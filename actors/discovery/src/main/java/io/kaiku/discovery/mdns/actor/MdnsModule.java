@@ -22,11 +22,14 @@ import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.Behavior;
 
 /**
- * Runs the {@link Mdns} machine in a peer, on {@link MulticastSockets}. One instance serves one
- * peer. The public methods are thread-safe.
+ * Runs the {@link Mdns} state machine in a peer, on {@link MulticastSockets}. One instance serves
+ * one peer. The public methods are thread-safe.
  */
 public final class MdnsModule implements ProtocolModule<Mdns.Command> {
-  /** How long a socket waits for the actor, which drops the packet if it is restarted. */
+  /**
+   * How long a socket's reader thread waits for the actor to take a packet. The wait needs a limit,
+   * because an actor that restarts never takes the packet.
+   */
   private static final long HANDOFF_TIMEOUT_SECONDS = 5;
 
   private final MdnsSettings settings;
@@ -85,7 +88,8 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
     }
 
     /**
-     * Returns a placeholder that no peer supports. With {@link #isForAll}, every peer is reported.
+     * Returns a placeholder protocol ID. No peer supports it, but with {@link #isForAll} it makes
+     * the actor report every connected peer to the state machine.
      */
     @Override
     public List<String> protocols() {
@@ -127,7 +131,8 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
             discovered.remove(peer);
         case Mdns.Event.PeerUpdated(PeerId peer, var addresses) -> {
           discovered.put(peer, addresses);
-          // Self-reported like those of identify, so a newer signed record replaces them.
+          // Like the addresses from identify, these are reported by the peer itself, so a newer
+          // signed record replaces them.
           context
               .peerstore()
               .update((store, nowMs) -> store.add(peer, addresses, Provenance.IDENTIFY, nowMs));
@@ -136,7 +141,8 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
     }
 
     /**
-     * Announces on each link only its own addresses. The rest are unreachable there, or private.
+     * Announces on each network interface only the addresses of that interface. Other addresses
+     * would be unreachable from its network, or should not be disclosed there.
      */
     private void announce(int ttlSeconds) {
       List<Multiaddr> listening = context.self().listenAddresses();

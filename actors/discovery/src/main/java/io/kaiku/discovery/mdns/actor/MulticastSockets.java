@@ -52,7 +52,8 @@ final class MulticastSockets implements AutoCloseable {
   private static final int MULTICAST_TTL = 255;
 
   /**
-   * A snapshot of an interface with a LAN address. If its addresses change, it is a new link.
+   * A snapshot of an interface with a LAN address. An interface whose addresses change counts as a
+   * new link.
    *
    * @param localAddresses all addresses of the interface
    * @param subnets the subnets of its addresses in this IP version
@@ -72,7 +73,10 @@ final class MulticastSockets implements AutoCloseable {
   private final Set<Link> failed = new HashSet<>();
   private boolean closed;
 
-  /** Runs everything except reads, and is the only thread that accesses the fields above. */
+  /**
+   * The thread that does all work except reading from the sockets. No other thread accesses the
+   * fields above.
+   */
   private final ScheduledExecutorService worker =
       Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().name("kaiku-mdns").factory());
 
@@ -120,7 +124,7 @@ final class MulticastSockets implements AutoCloseable {
     try {
       socket.channel().send(message.asByteBuffer(), socket.group());
     } catch (IOException e) {
-      close(socket); // the next scan reopens it if the link still exists
+      close(socket); // the next scan reopens the socket if the interface still exists
     }
   }
 

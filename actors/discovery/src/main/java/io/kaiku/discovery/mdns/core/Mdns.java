@@ -27,7 +27,9 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
   /** The longest query interval. Three responses can be lost before a peer expires. */
   static final long MAX_QUERY_INTERVAL_MS = 1_000L * TTL_SECONDS / 4;
 
-  /** A query is sent after this long even if other peers' queries would suppress it. */
+  /**
+   * The longest time for which the queries of other peers can suppress the local peer's own query.
+   */
   static final long MAX_SUPPRESSION_MS = 10 * MAX_QUERY_INTERVAL_MS;
 
   /** The minimum interval between responses (RFC 6762, section 6). */
@@ -37,7 +39,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
   private static final long MIN_TTL_SECONDS = 60;
   private static final long MAX_TTL_SECONDS = 3_600;
 
-  /** An input from the runtime. */
+  /** An input that the actor passes to the state machine. */
   public sealed interface Command {
     /** A socket was opened on a new link. */
     record LinkAdded() implements Command {}
@@ -49,7 +51,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
     record PacketReceived(MdnsPacket packet) implements Command {}
   }
 
-  /** The timers. Each is pending at most once. */
+  /** The timers of mDNS discovery. At most one timer of each kind is scheduled at a time. */
   public enum Timer {
     /** Expires peers, dials and sends a query if one is due. */
     TICK,
@@ -57,12 +59,12 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
     RESPOND
   }
 
-  /** A notification or a task for the runtime. */
+  /** An output of the state machine: a notification, or a task that its actor must perform. */
   public sealed interface Event {
-    /** The runtime must multicast a query with this DNS message ID. */
+    /** The actor must multicast a query with this DNS message ID. */
     record SendQuery(int queryId) implements Event {}
 
-    /** The runtime must multicast the local peer's addresses. */
+    /** The actor must multicast the local peer's addresses. */
     record SendResponse() implements Event {}
 
     /** The announced addresses of a peer have changed. An empty list means that it has left. */
@@ -84,7 +86,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
   private long lastRemoteQueryMs;
   private long lastResponseMs;
 
-  /** Creates the machine. {@code random} adds jitter and chooses which peers to dial. */
+  /** Creates the state machine. {@code random} adds jitter and chooses which peers to dial. */
   public Mdns(PeerId self, RandomGenerator random, long nowMs) {
     this.self = self;
     this.random = random;

@@ -14,7 +14,10 @@ import java.util.List;
  */
 public record MdnsAnnouncement(PeerId peer, List<Multiaddr> addresses, long ttlSeconds) {
 
-  /** Browsers cannot receive mDNS, so their transports are not announced (as in go-libp2p 0.46). */
+  /**
+   * The transports for browsers. Browsers cannot receive mDNS, so these transports are not
+   * announced (as in go-libp2p 0.46).
+   */
   private static final List<Protocol> BROWSER_TRANSPORTS =
       List.of(
           Protocol.WS,

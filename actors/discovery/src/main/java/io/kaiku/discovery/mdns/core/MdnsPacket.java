@@ -36,7 +36,9 @@ public record MdnsPacket(int id, boolean isQuery, List<MdnsAnnouncement> announc
   /** The longest string in a TXT record (RFC 1035 section 3.3). */
   static final int MAX_STRING = 255;
 
-  /** Records beyond this number are ignored. */
+  /**
+   * The maximum number of DNS records that are read from a message. Further records are ignored.
+   */
   static final int MAX_RECORDS = 256;
 
   private static final int MAX_NAME = 255;

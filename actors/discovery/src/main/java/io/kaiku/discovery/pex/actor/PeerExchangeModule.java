@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SplittableRandom;
 
-/** Runs the {@link PeerExchange} machine in a peer. One instance serves one peer. */
+/** Runs the {@link PeerExchange} state machine in a peer. One instance serves one peer. */
 public final class PeerExchangeModule
     extends MachineModule<
         PeerExchange.SetSelf, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
@@ -29,7 +29,8 @@ public final class PeerExchangeModule
   private final PeerDirectory directory;
 
   /**
-   * Signed only when necessary, because the whole network verifies and forwards each new version.
+   * The signed envelope of the local {@link PeerMetadata}. It is signed again only when necessary,
+   * because the whole network verifies and forwards each new version.
    */
   private Bytes signedMetadata = Bytes.EMPTY;
 

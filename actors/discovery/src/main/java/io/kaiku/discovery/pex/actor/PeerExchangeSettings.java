@@ -10,7 +10,7 @@ import io.kaiku.node.carrier.Requests;
  *
  * @param exchange the connection target and the limit on known peers
  * @param dataCentre the local data centre label
- * @param requests the timeout and concurrency limits of exchanges
+ * @param requests the timeout and concurrency limits of peer exchange requests
  */
 public record PeerExchangeSettings(
     PeerExchangeConfig exchange, String dataCentre, Requests.Bounds requests) {

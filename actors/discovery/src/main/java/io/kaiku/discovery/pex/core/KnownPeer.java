@@ -29,7 +29,10 @@ public record KnownPeer(PeerMetadata metadata, SignedRecord signed, PexEntry ent
     return byMetadata >= 0 && byRecord >= 0 && byMetadata + byRecord > 0;
   }
 
-  /** Returns whether this entry would keep other peers from accepting {@code current}. */
+  /**
+   * Returns whether this entry has a sequence number that would keep other peers from accepting
+   * {@code current}.
+   */
   boolean outranks(KnownPeer current) {
     return !entry.equals(current.entry) && !current.supersedes(this);
   }
@@ -43,7 +46,8 @@ public record KnownPeer(PeerMetadata metadata, SignedRecord signed, PexEntry ent
   public static KnownPeer decode(Bytes bytes) throws MalformedException {
     List<PexEntry> entries = PexMessage.decode(bytes).entries();
     if (entries.isEmpty()) {
-      throw new MalformedException("the stored message has no entry");
+      throw new MalformedException(
+          "the peer exchange message in the datastore contains no peer entry");
     }
     return verify(entries.getFirst());
   }

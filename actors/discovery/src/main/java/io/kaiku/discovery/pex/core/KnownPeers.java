@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class KnownPeers {
   private final PeerExchangeConfig config;
 
-  /** Ordered from the least to the most recently seen or advertised. */
+  /** The known peers, ordered from the least to the most recently seen or advertised. */
   private final Map<PeerId, State> states = new LinkedHashMap<>();
 
   private final Map<Bytes, PeerId> byMetadata = new LinkedHashMap<>();
@@ -211,8 +211,8 @@ final class KnownPeers {
     KnownPeer peer;
 
     /**
-     * The first peer that advertised it. Repeating an entry must not move it to another dial
-     * budget.
+     * The remote peer that first advertised this peer. Dials are charged to its budget. It never
+     * changes, so that advertising an entry again cannot move it to another budget.
      */
     final PeerId source;
 
@@ -246,7 +246,10 @@ final class KnownPeers {
       return peer.metadata().dataCentre();
     }
 
-    /** Returns the number of never-connected peers from its source; 0 if it was ever connected. */
+    /**
+     * Returns the number of never-connected peers that this peer's source has advertised, or 0 if
+     * this peer was ever connected.
+     */
     int evictionPriority(Map<PeerId, Integer> bySource) {
       return everConnected ? 0 : bySource.getOrDefault(source, 0);
     }

@@ -29,7 +29,7 @@ public final class PeerExchange
   /** The only command: sets the local peer's entry. The first one also starts the periodic tick. */
   public record SetSelf(PexEntry entry) {}
 
-  /** The timers. Each is pending at most once. */
+  /** The timers of peer exchange. At most one timer of each kind is scheduled at a time. */
   public enum Timer {
     /** Expires peers, sends the periodic announcements and dials. */
     TICK,
@@ -37,9 +37,12 @@ public final class PeerExchange
     ANNOUNCE
   }
 
-  /** A notification or a task for the runtime. */
+  /** An output of the state machine: a notification, or a task that its actor must perform. */
   public sealed interface Event {
-    /** A peer of the local network name is new, or has a newer record or metadata. */
+    /**
+     * A peer with the same network name as the local peer is new, or has a newer record or
+     * metadata.
+     */
     record PeerUpdated(KnownPeer peer) implements Event {}
 
     /** A disconnected peer expired or was evicted. */
@@ -78,7 +81,7 @@ public final class PeerExchange
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private final DialBudgets budgets = new DialBudgets(neighbours);
 
-  /** The destinations of the announcements in flight, by exchange number. */
+  /** The destinations of the announcements in flight, by request number. */
   private final Map<Long, PeerId> inFlight = new LinkedHashMap<>();
 
   private final TokenBucket renumberings =
@@ -92,7 +95,7 @@ public final class PeerExchange
   private boolean announcePending;
 
   /**
-   * Creates the machine.
+   * Creates the state machine.
    *
    * @param self the local peer's ID, network name and data centre
    * @param selfEntry the local peer's signed entry
@@ -400,7 +403,7 @@ public final class PeerExchange
     long announcedMs;
     boolean needsUpdate;
 
-    /** The exchange number of the announcement in flight, or 0. */
+    /** The request number of the announcement in flight, or 0. */
     long pendingExchange;
 
     Neighbour(long nowMs) {

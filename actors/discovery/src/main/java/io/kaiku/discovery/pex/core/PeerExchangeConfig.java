@@ -49,10 +49,16 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
   /** The sustained rate of entries that are verified for one sender. */
   static final double VERIFY_PER_SECOND = 16;
 
-  /** Conflicting entries that wait to be sent to one neighbour; further ones are dropped. */
+  /**
+   * The maximum number of conflicting entries that wait to be sent to one neighbour. Further ones
+   * are dropped.
+   */
   static final int MAX_CONFLICTS = 4;
 
-  /** Times the local entry is renumbered in a burst; after that, once per announcement interval. */
+  /**
+   * How many times in a burst the local entry may be reissued with higher sequence numbers. After
+   * that, it is reissued at most once per announcement interval.
+   */
   static final int RENUMBER_BURST = 2;
 
   public PeerExchangeConfig {

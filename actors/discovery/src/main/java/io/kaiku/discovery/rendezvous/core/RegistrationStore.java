@@ -27,7 +27,10 @@ final class RegistrationStore {
   /** The TTL for a request that specifies none. */
   static final long DEFAULT_TTL_SECONDS = 7_200;
 
-  /** A request for a longer TTL is rejected, as the spec recommends. */
+  /**
+   * The longest TTL that a client may request. A request for a longer one is rejected, as the spec
+   * recommends.
+   */
   static final long MAX_TTL_SECONDS = 72 * 3_600;
 
   /** The approximate memory overhead of one registration, in bytes. */
@@ -46,7 +49,7 @@ final class RegistrationStore {
 
   private final Rendezvous.Bounds bounds;
 
-  /** Ordered from the least to the most recently renewed. */
+  /** The registrations, ordered from the least to the most recently renewed. */
   private final Map<Key, Entry> entries = new LinkedHashMap<>();
 
   private final Map<PeerId, Integer> perPeer = new LinkedHashMap<>();

@@ -44,7 +44,8 @@ public final class Rendezvous
   static final long MIN_BACKOFF_MS = 5_000;
 
   /**
-   * The longest interval. Little is missed, because a new peer discovers the existing ones itself.
+   * The longest interval between requests to a rendezvous point. A long interval misses little,
+   * because a new peer discovers the existing ones itself.
    */
   static final long MAX_BACKOFF_MS = 60_000;
 
@@ -52,7 +53,7 @@ public final class Rendezvous
   private static final long EXPIRY_INTERVAL_MS = 60_000;
 
   /**
-   * The configuration of the machine.
+   * The configuration of the state machine.
    *
    * @param namespace the namespace in which the client registers and discovers
    * @param points the rendezvous points that the client uses
@@ -84,13 +85,16 @@ public final class Rendezvous
     record Shutdown() implements Command {}
   }
 
-  /** The only timer, which is pending at most once. */
+  /**
+   * The timer that triggers the periodic work of the client and the server. It is scheduled again
+   * each time it fires.
+   */
   public enum Timer {
     /** Expires registrations, dials and sends the requests that are due. */
     TICK
   }
 
-  /** A notification for the runtime. */
+  /** A notification from the state machine to its actor. */
   public sealed interface Event {
     /** A point returned a peer record with new addresses. */
     record PeerDiscovered(PeerId point, SignedRecord record) implements Event {}
@@ -139,7 +143,7 @@ public final class Rendezvous
   private boolean shuttingDown;
 
   /**
-   * Creates the machine.
+   * Creates the state machine.
    *
    * @param lastSeq a number above all registration sequence numbers of earlier runs
    * @param random adds jitter and chooses which peers to dial
@@ -176,7 +180,7 @@ public final class Rendezvous
         discovered.connected(peer, nowMs);
         points.stream()
             .filter(point -> point.peer.equals(peer))
-            .forEach(point -> point.renewMs = nowMs); // it may have restarted
+            .forEach(point -> point.renewMs = nowMs); // the rendezvous point may have restarted
       }
       case In.PeerDown<Command, RendezvousRpc, Timer>(PeerId peer) -> {
         connected.remove(peer);

@@ -17,16 +17,25 @@ import java.util.List;
  */
 public final class AckTracker<F> {
 
-  /** Round trips do not raise the acknowledgement timeout beyond this value. */
+  /**
+   * The upper limit of the acknowledgement timeout, however long the round trips are. Only a higher
+   * configured minimum exceeds it.
+   */
   public static final long MAX_TIMEOUT_MS = 1_000;
 
-  /** While the sender is busy, it requests an acknowledgement after this many messages. */
+  /** The number of messages after which a busy sender requests an acknowledgement. */
   private static final int MESSAGES_PER_REQUEST = 64;
 
-  /** How often a request follows messages that need no acknowledgement, to detect a dead link. */
+  /**
+   * The interval between acknowledgement requests while the sent messages need no acknowledgement.
+   * These requests detect a peer that has stopped reading.
+   */
   private static final long LIVENESS_INTERVAL_MS = 1_000;
 
-  /** Older requests expire, which bounds the state for a peer that reads but never responds. */
+  /**
+   * The age at which an unanswered request is forgotten. This bounds the state that is kept for a
+   * peer that reads but never responds.
+   */
   private static final long REQUEST_EXPIRY_MS = 10_000;
 
   /** An outstanding request, with the keys and the retained frames that it covers. */
@@ -37,7 +46,7 @@ public final class AckTracker<F> {
   private final Deque<F> retained = new ArrayDeque<>(0);
   private long retainedBytes;
 
-  // What was sent since the last request.
+  // The keys, messages, frames and bytes that were sent since the last request.
   private List<Object> newKeys = new ArrayList<>();
   private int newMessages;
   private int newFrames;
@@ -49,7 +58,9 @@ public final class AckTracker<F> {
   /** The number of expired requests, whose responses must be skipped. */
   private long expired;
 
-  /** The round-trip time of a request on an otherwise idle link, or -1 before the first sample. */
+  /**
+   * The round-trip time of a request on an otherwise idle substream, or -1 before the first sample.
+   */
   private long roundTripMs = -1;
 
   /**

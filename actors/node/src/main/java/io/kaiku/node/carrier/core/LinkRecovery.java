@@ -52,7 +52,10 @@ public final class LinkRecovery<F> {
     RETRANSMIT,
     /** Renew the time to live of queued frames, and notify the protocol of the new substream. */
     REPORT_RESUMED,
-    /** Stop waiting for acknowledgements, and mark the peer's substreams of that time as stale. */
+    /**
+     * Stop waiting for acknowledgements, and mark as stale the inbound substreams that the peer had
+     * open when the outbound one ended.
+     */
     BREAK,
     /** Record that so many attempts have failed that the peer counts as unreachable. */
     REPORT_UNREACHABLE,
@@ -66,16 +69,22 @@ public final class LinkRecovery<F> {
     REPORT_UP
   }
 
-  /** Consecutive failures beyond which the peer is reported down. Retries continue. */
+  /**
+   * The number of consecutive failures beyond which the peer is reported as down. Retries continue
+   * afterwards.
+   */
   private static final int MAX_FAILURES = 6;
 
   private static final long MIN_BACKOFF_MS = 100;
   private static final long MAX_BACKOFF_MS = 5_000;
 
-  /** A substream that has lasted this long resets the back-off. */
+  /** How long a substream must have been open for its end to reset the back-off. */
   private static final long STABLE_MS = 10_000;
 
-  /** A quarter of a relay's default data limit, so that most frames are acknowledged within it. */
+  /**
+   * The retransmission window on a limited relay connection. It is a quarter of a relay's default
+   * data limit, so that most frames are acknowledged before the relay closes the circuit.
+   */
   private static final int LIMITED_WINDOW_BYTES = 32 << 10;
 
   private int attempt;
@@ -83,7 +92,10 @@ public final class LinkRecovery<F> {
   private long openedAtMs;
   private int windowBytes;
 
-  /** Whether the link is parked or unreachable, so that activity of the peer starts an attempt. */
+  /**
+   * Whether the peer is disconnected or counts as unreachable. In that state, any activity of the
+   * peer starts a new attempt at once.
+   */
   private boolean idle = true;
 
   private boolean openOnRelay;
@@ -112,7 +124,7 @@ public final class LinkRecovery<F> {
     return open(new ArrayList<>());
   }
 
-  /** Ends the link. No attempt is current afterwards. */
+  /** Stops the recovery for good. The results and timers of all attempts are ignored afterwards. */
   public void close() {
     idle = false;
     attempt++;
@@ -147,7 +159,7 @@ public final class LinkRecovery<F> {
    * Handles a substream that could not be opened.
    *
    * @param connected whether there is any connection to the peer
-   * @return no action if the link is resuming and only has to wait for a connection
+   * @return no action if frames wait for retransmission and only a connection is missing
    */
   public List<Action> onOpenFailed(boolean connected) {
     if (resuming && !connected) {
@@ -190,7 +202,10 @@ public final class LinkRecovery<F> {
     return open(reportPendingDown(new ArrayList<>()));
   }
 
-  /** Handles the timer of {@link Action#MIGRATE}: js-libp2p never closes a stream it has read. */
+  /**
+   * Handles the timer of {@link Action#MIGRATE}. The timer is needed because js-libp2p does not
+   * close a stream after reading it to its end.
+   */
   public List<Action> onMigrationTimer() {
     return migrating ? List.of(Action.RESET) : List.of();
   }
@@ -256,7 +271,7 @@ public final class LinkRecovery<F> {
     return idle;
   }
 
-  /** Returns whether the link holds frames to resume with, but cannot open a substream. */
+  /** Returns whether frames wait for retransmission, but no substream can be opened. */
   public boolean isSuspended() {
     return resuming && idle;
   }

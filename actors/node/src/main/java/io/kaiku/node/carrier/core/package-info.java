@@ -1,5 +1,6 @@
 /**
- * The pure logic of a link: acknowledgements, retransmission and recovery from failures.
+ * The pure logic of a long-lived message stream to a peer: acknowledgements, retransmission and
+ * recovery from failures.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */
