@@ -1,6 +1,6 @@
 /**
- * The interface between a protocol's state machine and the runtime that executes it. Start with
- * {@link io.kaiku.kernel.machine.Machine}.
+ * The interface between a protocol's state machine and the actor or simulator that runs it. Start
+ * with {@link io.kaiku.kernel.machine.Machine}.
  *
  * <p><b>API.</b> Later releases keep these types compatible.
  */

@@ -133,8 +133,8 @@ public record NettyConfig(
    *
    * @param connectMs for establishing a raw connection
    * @param upgradeMs for the whole upgrade of a raw connection, inbound or outbound
-   * @param negotiationMs for negotiating a substream's protocol, including the wait for a free
-   *     stream slot
+   * @param negotiationMs for negotiating a substream's protocol, including the wait at the muxer's
+   *     stream limit
    * @param lingerMs how long a locally closed connection waits for the remote peer to close too
    * @param keepAliveMs idle time after which the remote peer is pinged; the connection is closed if
    *     the same time passes again without a response
@@ -171,8 +171,8 @@ public record NettyConfig(
    *
    * @param maxNegotiating inbound substreams that one connection negotiates concurrently; further
    *     ones wait, unacknowledged, in the muxer's backlog
-   * @param maxWaitingOpens outbound substreams of one connection that may wait for a free stream
-   *     slot; further opens fail
+   * @param maxWaitingOpens outbound substreams of one connection that may wait at the muxer's
+   *     stream limit; further opens fail
    * @param maxBufferedBytes memory budget of all connections together; it covers unread data,
    *     receive window growth, and data queued for sending
    */

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * tries a limited number of addresses at a time in the order that a {@link DialPolicy} gives.
  * Failed addresses are backed off, and losing attempts are cancelled.
  *
- * <p>It performs no I/O. The runtime executes each {@link DialEvent} and reports the result as a
+ * <p>It performs no I/O. Its actor executes each {@link DialEvent} and reports the result as a
  * {@link DialCommand}. An {@link In.PeerUp} for a connection that no relay limits completes all
  * requests for that peer.
  */
@@ -44,7 +44,10 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       "this name came from a remote peer and resolves only to private addresses;"
           + " set kaiku.swarm.dial.dns.allow-private to allow that";
 
-  /** Addresses per dial whose ranking is recorded for diagnostics ({@code kaiku peers --why}). */
+  /**
+   * The maximum number of addresses per dial whose ranking is recorded for diagnostics ({@code
+   * kaiku peers --why}).
+   */
   private static final int MAX_EXPLAINED_ADDRESSES = 8;
 
   private final PeerId self;
@@ -281,8 +284,9 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   }
 
   /**
-   * Records the winning attempt, and detaches attempts with higher merit so that they continue. A
-   * losing attempt counts against its address only if it started before the winner.
+   * Records the winning attempt, and detaches the attempts whose addresses {@link DialPolicy#merit}
+   * prefers, so that they continue. A losing attempt counts against its address only if it started
+   * before the winner.
    */
   private void onWinner(Attempt winner, PeerId peer) {
     ActiveDial dial = winner.dial;

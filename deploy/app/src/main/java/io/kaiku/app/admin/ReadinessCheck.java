@@ -21,8 +21,9 @@ import java.util.stream.Collectors;
  */
 final class ReadinessCheck {
   /**
-   * How long a node that only has peers from its data directory waits for one of them. It may be
-   * the seed of all of them, and they may not start, or not be routed to it, until it is ready.
+   * How long a node that only has peers from its data directory waits for one of them. The wait is
+   * limited because this node may be their seed, and they may be unable to start or to reach it
+   * until it is ready.
    */
   static final Duration REJOIN_TIMEOUT = Duration.ofSeconds(30);
 
@@ -78,7 +79,10 @@ final class ReadinessCheck {
         : ifAlone;
   }
 
-  /** Returns what to report while no peer is connected, or empty if none has to be. */
+  /**
+   * Returns the failure to report while no peer is connected, or empty if the settings require no
+   * connection.
+   */
   static Optional<String> discoveryFailure(Config settings) {
     if (!settings.getList("kaiku.rendezvous.points").isEmpty()) {
       return Optional.of("no rendezvous point or other peer is connected");

@@ -117,7 +117,8 @@ public final class ConfigFile {
         }
       }
     } catch (ConfigException.NotResolved e) {
-      // An object that is merged with a substitution cannot be listed, so its own line is reported.
+      // The entries of an object with an unresolved substitution cannot be iterated, so the error
+      // below names the line of the object instead of the line of the invalid entry.
     }
     var origin = value.origin();
     var line = origin.lineNumber() < 0 ? key : "line " + origin.lineNumber();
