@@ -43,6 +43,9 @@ public final class DeprecatedNames {
           Map.entry("io.kaiku.traversal.relay", "io.kaiku.nat.relay"),
           Map.entry("io.kaiku.traversal.udp", "io.kaiku.nat.udp"));
 
+  /** The package that contained the overlay protocol, and still contains the rest of the API. */
+  static final String STREAMS = "io.kaiku.streams";
+
   private DeprecatedNames() {}
 
   /** Returns the old name of an option, if it has one. */
@@ -82,9 +85,13 @@ public final class DeprecatedNames {
 
   /**
    * Returns the current logger for a name in a package that has moved. The name of a class maps to
-   * the whole new package, because the class may have been renamed too.
+   * the whole new package, because the class may have been renamed too. {@link #STREAMS} maps to
+   * the part that has left it.
    */
   static Optional<String> currentLogger(String name) {
+    if (name.equals(STREAMS)) {
+      return currentLogger(STREAMS + ".overlay");
+    }
     return PACKAGES.keySet().stream()
         .filter(oldPackage -> (name + ".").startsWith(oldPackage + "."))
         .max(Comparator.comparingInt(String::length))

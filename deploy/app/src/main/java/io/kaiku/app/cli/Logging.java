@@ -9,6 +9,7 @@ import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.Context;
 import ch.qos.logback.core.encoder.Encoder;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -80,7 +81,10 @@ public final class Logging extends ContextAwareBase implements Configurator {
     CONFIGURED.forEach(logger -> context().getLogger(logger).setLevel(null));
     CONFIGURED.clear();
     context().getLogger(Logger.ROOT_LOGGER_NAME).setLevel(rootLevel);
-    for (var entry : levels) {
+    // The level of STREAMS extends to the overlay package, whose own entry must override it.
+    var streamsFirst =
+        Comparator.comparing((String entry) -> !entry.startsWith(DeprecatedNames.STREAMS + "="));
+    for (var entry : levels.stream().sorted(streamsFirst).toList()) {
       var logger = entry.substring(0, Math.max(0, entry.indexOf('=')));
       setLevel(
           logger.isEmpty() ? Logger.ROOT_LOGGER_NAME : logger,

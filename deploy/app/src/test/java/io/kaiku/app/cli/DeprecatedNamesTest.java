@@ -98,6 +98,9 @@ class DeprecatedNamesTest {
     "io.kaiku.traversal.mapping,           io.kaiku.nat.portmap.actor.A,   true",
     "io.kaiku.traversal.mapping,           io.kaiku.nat.relay.actor.A,     false",
     "io.kaiku.peers.mdns.actor.Multicast,  io.kaiku.discovery.mdns.actor.A, true",
+    "io.kaiku.streams,                     io.kaiku.overlay.A,             true",
+    "io.kaiku.streams.overlay,             io.kaiku.overlay.A,             true",
+    "io.kaiku.streams.topic,               io.kaiku.overlay.A,             false",
     "io.kaiku.peerstore,                   io.kaiku.discovery.A,           false"
   })
   void anOldLoggerNameSetsTheLevelOfItsSuccessor(String oldName, String logger, boolean enabled) {
@@ -106,6 +109,13 @@ class DeprecatedNamesTest {
 
     Logging.setLevels(List.of());
     assertThat(LoggerFactory.getLogger(logger).isDebugEnabled()).isFalse();
+  }
+
+  @Test
+  void theLevelOfTheOverlayOverridesThatOfItsFormerParent() {
+    Logging.setLevels(List.of("io.kaiku.streams.overlay=OFF", "io.kaiku.streams=DEBUG"));
+
+    assertThat(LoggerFactory.getLogger("io.kaiku.overlay.A").isWarnEnabled()).isFalse();
   }
 
   private static Object value(String option, Map<String, String> environment, String... arguments) {
