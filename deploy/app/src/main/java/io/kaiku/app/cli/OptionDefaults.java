@@ -93,6 +93,25 @@ public final class OptionDefaults implements IDefaultValueProvider {
     return values.isEmpty() ? null : values.getFirst();
   }
 
+  /**
+   * Returns the old name of an option if the arguments, the environment or the file of a parsed
+   * command use that name. Output refers to an option by the name that the user has chosen, because
+   * scripts match on it.
+   */
+  public static Optional<String> oldNameInUse(CommandSpec command, OptionSpec option) {
+    return DeprecatedNames.of(option)
+        .filter(
+            flag ->
+                command.commandLine().getParseResult().expandedArgs().stream()
+                        .anyMatch(argument -> (argument + "=").startsWith(flag + "="))
+                    || (command.defaultValueProvider() instanceof OptionDefaults defaults
+                        && defaults.isSet(flag.substring("--".length()))));
+  }
+
+  private boolean isSet(String name) {
+    return !environment.getOrDefault(variable(name), "").isBlank() || file.hasPath(name);
+  }
+
   /** Returns the name of the environment variable that sets an option. */
   public static String variable(OptionSpec option) {
     return variable(name(option));

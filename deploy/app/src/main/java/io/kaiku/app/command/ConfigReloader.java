@@ -35,12 +35,16 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   /** The effective value of each option, by name. */
   private final Map<String, @Nullable Object> effective;
 
+  /** The old name of each renamed option that the user has set under that name. */
+  private final Map<String, String> oldNames = new HashMap<>();
+
   /** Creates a reloader for a node that was started with this parsed command. */
   ConfigReloader(Peer peer, CommandSpec command) {
     this.peer = peer;
     this.isRelay = command.userObject() instanceof RelayCommand;
     this.arguments = command.commandLine().getParseResult().expandedArgs();
     this.effective = values(command);
+    recordOldNames(command);
   }
 
   /**
@@ -53,6 +57,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     var line = new CommandLine(reparsed).setExpandAtFiles(false);
     new OptionDefaults(ProcessInput.environment(), variable -> true).install(line);
     line.parseArgs(arguments.toArray(String[]::new));
+    recordOldNames(line.getCommandSpec());
     var changed = new TreeMap<>(peer.reload());
     changed.keySet().removeIf(key -> key.startsWith(OPTIONS));
     values(line.getCommandSpec())
@@ -60,7 +65,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
             (name, value) -> {
               if (!Objects.equals(value, effective.get(name))) {
                 boolean applied = apply(name, reparsed);
-                changed.put(OPTIONS + name, applied);
+                changed.put(key(name), applied);
                 if (applied) {
                   effective.put(name, value);
                 }
@@ -78,7 +83,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     effective.forEach(
         (name, value) -> {
           if (value != null) {
-            all.put(OPTIONS + name, value.toString());
+            all.put(key(name), value.toString());
           }
         });
     return all.entrySet().stream().map(entry -> entry.getKey() + " = " + entry.getValue()).toList();
@@ -87,6 +92,17 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   /** Returns whether any seed is configured, including by the latest reload. */
   synchronized boolean hasSeeds() {
     return effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty();
+  }
+
+  private void recordOldNames(CommandSpec command) {
+    for (OptionSpec option : command.options()) {
+      OptionDefaults.oldNameInUse(command, option)
+          .ifPresent(flag -> oldNames.put(option.longestName().substring(2), flag.substring(2)));
+    }
+  }
+
+  private String key(String option) {
+    return OPTIONS + oldNames.getOrDefault(option, option);
   }
 
   private boolean apply(String option, NodeCommand reparsed) {

@@ -6,7 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.Kaiku;
 import io.kaiku.app.command.RelayCommand;
+import io.kaiku.streams.KaikuException;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
@@ -76,6 +81,31 @@ class DeprecatedNamesTest {
     assertThat(value("--data-dir", Map.of("KAIKU_DATA_DIR", "a", "KAIKU_FOLDER", "b")))
         .hasToString("b");
     assertThat(value("--mdns", Map.of("KAIKU_LAN", "on"))).isEqualTo(true);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"--folder", "--data-dir"})
+  void anErrorNamesAnOptionAsTheUserDid(String flag) {
+    var arguments = new String[] {"node", flag, "d"};
+    var line = Kaiku.commandLine(arguments);
+    var parsed = line.parseArgs(arguments);
+    var failure =
+        new KaikuException.Misconfigured("kaiku.node.data-folder", "not a directory", "correct it");
+    var printed = new ByteArrayOutputStream();
+    var stderr = System.err;
+    System.setErr(new PrintStream(printed, true, StandardCharsets.UTF_8));
+    try {
+      line.setExecutionStrategy(
+              result -> {
+                throw new CommandLine.ExecutionException(
+                    parsed.asCommandLineList().getLast(), "", failure);
+              })
+          .execute(arguments);
+    } finally {
+      System.setErr(stderr);
+    }
+
+    assertThat(printed.toString(StandardCharsets.UTF_8)).contains("(" + flag + ")");
   }
 
   @Test
