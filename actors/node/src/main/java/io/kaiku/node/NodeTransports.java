@@ -98,7 +98,8 @@ public final class NodeTransports implements TransportFactory {
     private final Counters counters = Metrics.incidents();
 
     /**
-     * The warnings already logged. Bounded, because each of their few causes has a fixed message.
+     * The warnings that were already logged. The set stays small, because there are few causes and
+     * each has a fixed message.
      */
     private final Set<String> warnings = ConcurrentHashMap.newKeySet();
 

@@ -136,7 +136,8 @@ public record SwarmConfig(
       Counts streams = counts(limits, kind.key() + ".streams.", base.streams());
       config = config.with(kind, new ScopeLimit(connections, streams));
     }
-    // By default one address gets at most half of the inbound slots, so it cannot take them all.
+    // By default one IP address may use at most half of the inbound connections, so that it cannot
+    // lock out all other hosts.
     int half = Math.max(1, config.of(ScopeKind.SYSTEM).connections().inbound() / 2);
     return config.with(
         new PrefixLimitsConfig(

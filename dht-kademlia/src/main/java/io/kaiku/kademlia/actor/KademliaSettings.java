@@ -38,11 +38,14 @@ public record KademliaSettings(
   public enum Mode {
     /** The DHT is disabled. */
     OFF,
-    /** Runs lookups but serves no requests. */
+    /** The local peer is a DHT client: it runs lookups but serves no requests. */
     CLIENT,
-    /** Acts as a server while AutoNAT confirms that the peer is reachable. */
+    /**
+     * The local peer is a DHT server while AutoNAT confirms that it is reachable, and a client
+     * otherwise.
+     */
     AUTO,
-    /** Runs lookups and serves requests. */
+    /** The local peer is a DHT server: it runs lookups and serves the requests of other peers. */
     SERVER
   }
 

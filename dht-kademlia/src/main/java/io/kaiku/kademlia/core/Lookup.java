@@ -43,27 +43,33 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
       followUps = List.copyOf(followUps);
     }
 
-    /** Returns a goal that finds the peers closest to a key. */
+    /** Returns the parameters of a lookup that finds the peers closest to a key. */
     public static Goal closestPeers(Bytes key) {
       return new Goal(Message.request(Message.Type.FIND_NODE, key), 0, List.of());
     }
 
-    /** Returns a goal that finds the value of a key, and ends after {@code quorum} valid values. */
+    /**
+     * Returns the parameters of a lookup that finds the value of a key, and ends after {@code
+     * quorum} valid values.
+     */
     public static Goal value(Bytes key, int quorum) {
       return new Goal(Message.request(Message.Type.GET_VALUE, key), quorum, List.of());
     }
 
-    /** Returns a goal that finds up to {@code quorum} providers of a key. */
+    /** Returns the parameters of a lookup that finds up to {@code quorum} providers of a key. */
     public static Goal providers(Bytes key, int quorum) {
       return new Goal(Message.request(Message.Type.GET_PROVIDERS, key), quorum, List.of());
     }
 
-    /** Returns a goal that sends a request to the peers closest to its key. */
+    /** Returns the parameters of a lookup that sends a request to the peers closest to its key. */
     public static Goal store(Message message) {
       return store(List.of(message));
     }
 
-    /** Returns a goal that sends several requests whose keys have the same closest peers. */
+    /**
+     * Returns the parameters of a lookup that sends several requests whose keys have the same
+     * closest peers.
+     */
     static Goal store(List<Message> messages) {
       var middle = messages.get(messages.size() / 2).key();
       return new Goal(Message.request(Message.Type.FIND_NODE, middle), 0, messages);
@@ -86,9 +92,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
 
   /** The progress and results of a lookup. */
   public sealed interface Event {
-    /**
-     * A new candidate was found. The runtime must record its addresses so that it can be dialed.
-     */
+    /** A new candidate was found. The actor must record its addresses so that it can be dialed. */
     record Discovered(Contact contact) implements Event {}
 
     /** A request was sent to a peer. */
@@ -121,9 +125,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
       }
     }
 
-    /**
-     * Reported by the runtime in place of {@link Finished}: the lookup crashed, or never started.
-     */
+    /** Reported by the actor in place of {@link Finished}: the lookup crashed, or never started. */
     record Aborted(Throwable cause) implements Event {}
   }
 
@@ -154,7 +156,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   /** How often a request in flight is checked for being slow or late. */
   private static final long CHECK_INTERVAL_MS = 100;
 
-  /** When a Sybil attack is suspected, the lookup widens to at most this multiple of k peers. */
+  /** The factor by which a lookup may widen beyond k peers when it suspects a Sybil attack. */
   private static final int MAX_WIDENING = 8;
 
   /** The maximum number of peers per public IP prefix that are accepted from one response. */
@@ -169,10 +171,13 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     NOT_QUERIED,
     WAITING,
 
-    /** Still awaited, but another peer is queried in its slot. */
+    /**
+     * The peer is slow. Its response is still awaited, but it no longer counts against the limit on
+     * concurrent requests.
+     */
     SLOW,
 
-    /** No longer awaited, but a response is still accepted. */
+    /** The peer is late. The lookup no longer waits for it, but still accepts its response. */
     LATE,
 
     RESPONDED,
@@ -223,8 +228,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   private final Key target;
 
   /**
-   * A Sybil attack is suspected if the k closest peers lie within this distance; 0 if the network
-   * size is unknown.
+   * The distance within which k peers are so unlikely that they indicate a Sybil attack; 0 if the
+   * network size is unknown.
    */
   private final double sybilDistance;
 
@@ -239,7 +244,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   private long lastExchange;
   private long nowMs;
 
-  /** Response times are tracked separately for peers that must be dialed first. */
+  /** The response times of connected peers, and separately of peers that must be dialed first. */
   private final ResponseTimes connectedTimes = new ResponseTimes();
 
   private final ResponseTimes unconnectedTimes = new ResponseTimes();
@@ -257,7 +262,10 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   /** The closest peers for which no follow-up request has failed. */
   private final List<Contact> followUpTargets = new ArrayList<>();
 
-  /** The destinations of the current follow-up request, by exchange number. */
+  /**
+   * The peers that have yet to respond to the current follow-up request, such as PUT_VALUE, by
+   * request number.
+   */
   private final Map<Long, Contact> followUpsInFlight = new LinkedHashMap<>();
 
   private int followUpsSent;
@@ -329,7 +337,10 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     }
   }
 
-  /** Returns whether a response shows that the server has stored the record of the goal. */
+  /**
+   * Returns whether a response shows that the server has stored the record that this lookup
+   * publishes.
+   */
   private boolean confirmsStorage(Message request, Message response) {
     return switch (request.type()) {
       case ADD_PROVIDER -> !Goal.isAddressless(request); // the protocol has no acknowledgement
@@ -442,7 +453,10 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     }
   }
 
-  /** Fills the free request slots, and finishes if no peer is left to query or to await. */
+  /**
+   * Sends requests up to the concurrency limit, and finishes if no peer is left to query or to
+   * await.
+   */
   private void advance(Outbox<Message, Long, Event> out) {
     // Late peers are still awaited, up to the request deadline, while there is no response at all.
     boolean waiting = responses == 0 && !inFlight.isEmpty();
@@ -455,7 +469,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   }
 
   /**
-   * Fills the request slots of a path. Returns whether one of its closest peers has yet to respond.
+   * Sends requests on one path up to its concurrency limit. Returns whether one of its closest
+   * peers has yet to respond.
    */
   private boolean advance(int path, Outbox<Message, Long, Event> out) {
     int freeSlots = config.alpha / config.paths;

@@ -33,36 +33,43 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A carrier for request/response protocols, which opens a new substream for each request.
+ * A protocol handler for request/response protocols, which opens a new substream for each request.
  *
- * <p>The machine sends a request with {@code Out.Ask}, and receives either {@code In.Answered} or
- * {@code In.Failed} for it. A peer that is not connected is dialed first. An inbound request
- * reaches the machine as {@code In.Asked}, and the machine responds with {@code Out.Reply}.
+ * <p>The state machine sends a request with {@code Out.Ask}, and receives either {@code
+ * In.Answered} or {@code In.Failed} for it. A peer that is not connected is dialed first. An
+ * inbound request reaches the state machine as {@code In.Asked}, and the state machine responds
+ * with {@code Out.Reply}.
  *
- * <p>Messages are limited in size by {@link Frames}. Exchanges are limited in duration, and inbound
+ * <p>Messages are limited in size by {@link Frames}. Requests are limited in duration, and inbound
  * ones also in number, by {@link Bounds}. A substream that exceeds a limit is reset.
  *
  * <p>An instance belongs to one incarnation of an actor.
  *
- * @param <M> the machine's message type
+ * @param <M> the state machine's message type
  */
 public final class Requests<M> implements Carrier<M> {
 
-  /** Older connections may be dead without our knowing it yet, so the newest is the safest. */
+  /**
+   * Orders connections from the oldest to the newest. The newest is preferred, because an older one
+   * may have died without being detected yet.
+   */
   private static final Comparator<Connection> BY_AGE = Comparator.comparingLong(Connection::id);
 
   /** How long a persistent substream may be idle between two requests. */
   private static final long IDLE_TIMEOUT_MS = 60_000;
 
-  /** Budget for the bytes that a chunk may contain beyond the expected messages. */
+  /**
+   * The number of bytes that may be buffered in addition to the expected messages, because a
+   * received chunk can contain more than those.
+   */
   private static final int CHUNK_SLACK = 128 << 10;
 
   /**
    * The wire format of one request/response protocol. Requests and responses consist of zero or
-   * more frames, to which the carrier adds length prefixes. Implementations must be thread-safe and
-   * must not block.
+   * more frames, to which the protocol handler adds length prefixes. Implementations must be
+   * thread-safe and must not block.
    *
-   * @param <M> the machine's message type
+   * @param <M> the state machine's message type
    */
   public interface Protocol<M> {
 
@@ -90,8 +97,8 @@ public final class Requests<M> implements Carrier<M> {
     }
 
     /**
-     * Returns whether this protocol carries the given request. A carrier with several protocols
-     * uses the first that returns true. The default is true.
+     * Returns whether this protocol carries the given request. A protocol handler with several
+     * protocols uses the first that returns true. The default is true.
      */
     default boolean asks(M request) {
       return true;
@@ -161,11 +168,11 @@ public final class Requests<M> implements Carrier<M> {
   }
 
   /**
-   * The timeout of an exchange, and the quota of concurrent inbound requests.
+   * The timeout of a request, and the quota of concurrent inbound requests.
    *
-   * <p>An inbound request counts against the quota until the machine has handled it, even if its
-   * substream is reset earlier. Otherwise a peer could fill the mailbox by opening and resetting
-   * substreams.
+   * <p>An inbound request counts against the quota until the state machine has handled it, even if
+   * its substream is reset earlier. Otherwise a peer could fill the mailbox by opening and
+   * resetting substreams.
    *
    * @param deadlineMs the time from the opening of a substream to the end of the response, in
    *     milliseconds
@@ -191,7 +198,7 @@ public final class Requests<M> implements Carrier<M> {
     }
   }
 
-  /** An inbound request that waits for the machine's response. */
+  /** An inbound request that waits for the state machine's response. */
   private record Pending<M>(Substream substream, Consumer<M> respond) {}
 
   private final Bounds bounds;
@@ -202,7 +209,7 @@ public final class Requests<M> implements Carrier<M> {
   private final List<Registration> handlers = new ArrayList<>();
   private @Nullable Host<M> host;
 
-  /** Creates a carrier for one incarnation of an actor. The protocols share the quota. */
+  /** Creates a protocol handler for one incarnation of an actor. The protocols share the quota. */
   public Requests(Bounds bounds, List<? extends Protocol<M>> protocols) {
     this.bounds = bounds;
     this.quota = new PeerQuota(bounds.served());
@@ -305,7 +312,7 @@ public final class Requests<M> implements Carrier<M> {
                 });
   }
 
-  /** Takes a slot of the quota, or resets the substream and returns false. */
+  /** Acquires a permit from the quota, or resets the substream and returns false. */
   private boolean enterQuota(PeerId peer, Substream substream) {
     boolean admitted = quota.enter(peer);
     if (!admitted) {
@@ -315,7 +322,7 @@ public final class Requests<M> implements Carrier<M> {
     return admitted;
   }
 
-  /** Decodes a request, passes it to the machine, and returns its id for {@link #reply}. */
+  /** Decodes a request, passes it to the state machine, and returns its id for {@link #reply}. */
   private long dispatch(
       Protocol<M> protocol,
       Substream substream,
@@ -381,7 +388,7 @@ public final class Requests<M> implements Carrier<M> {
   }
 
   private Host<M> host() {
-    return Objects.requireNonNull(host, "the carrier has not been started");
+    return Objects.requireNonNull(host, "Requests.start has not been called");
   }
 
   private Tools tools() {
@@ -450,7 +457,10 @@ public final class Requests<M> implements Carrier<M> {
       }
     }
 
-    /** Writes a response. If an expected one is empty, it closes the substream to signal that. */
+    /**
+     * Writes a response. If the request expects a response but the response has no frames, this
+     * method closes the substream to signal that.
+     */
     private void respond(M request, M response, int requestBytes) {
       List<Bytes> frames = protocol.encode(response);
       frames.forEach(frame -> responses.add(Varint.delimited(frame)));

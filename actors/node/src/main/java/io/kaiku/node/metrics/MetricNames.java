@@ -8,7 +8,7 @@ import io.kaiku.kernel.error.ErrorCode;
  *
  * <table>
  * <caption>Values of the tag {@code event}</caption>
- * <tr><td>{@code in.*}, {@code out.*}</td><td>the inputs and effects of machines; see {@link MachineMetrics}</td></tr>
+ * <tr><td>{@code in.*}, {@code out.*}</td><td>the inputs and effects of state machines; see {@link MachineMetrics}</td></tr>
  * <tr><td>{@code message.of_departed_peer}</td><td>a message was dropped because its sender was already down</td></tr>
  * <tr><td>{@code link.opened}, {@code link.broken}, {@code link.open_failed}, {@code link.given_up}</td>
  *     <td>the outbound substream to a peer opened, broke, failed to open, or failed so often that the peer counts as down</td></tr>
@@ -33,7 +33,7 @@ import io.kaiku.kernel.error.ErrorCode;
  * <tr><td>{@code dial.failed.*}, {@code dial.wrong_peer}</td><td>failed dials by kind; an address led to another peer than expected</td></tr>
  * <tr><td>{@code disconnect.*}</td><td>a protocol disconnected a peer, by error code</td></tr>
  * <tr><td>{@code punch.direct}, {@code .failed}, {@code .hopeless}, {@code .throttled}</td><td>hole punches by outcome</td></tr>
- * <tr><td>{@code link.moved}, {@code link.resumed}</td><td>a link continued without loss on a direct connection, or on a new one</td></tr>
+ * <tr><td>{@code link.moved}, {@code link.resumed}</td><td>the message stream to a peer continued without loss on a direct connection, or on a new one</td></tr>
  * <tr><td>{@code observed.*}</td><td>observed addresses that remote peers reported, by validation result</td></tr>
  * <tr><td>{@code peer.not_identified}</td><td>a peer did not complete identify in time, so its protocols were probed</td></tr>
  * <tr><td>{@code child.replaced}</td><td>an actor stopped unexpectedly and was replaced</td></tr>
@@ -132,8 +132,11 @@ public final class MetricNames {
   public static final String DHT_SERVERS = "kaiku.dht.servers";
 
   /**
-   * Gauge of a peer's NAT traversal state; tags {@code peer} and {@code what}: addresses_reached,
-   * addresses_unreached, relays_held, peers_relayed, and as a relay reservations and circuits.
+   * Gauge of a peer's NAT traversal state; tags {@code peer} and {@code what}. The values of {@code
+   * what} are {@code addresses_reached} and {@code addresses_unreached} (the results of AutoNAT),
+   * {@code relays_held} (relays on which this peer has a reservation), {@code peers_relayed} (peers
+   * that are connected only through a relay), and {@code reservations} and {@code circuits} (the
+   * load of this peer's own relay service).
    */
   public static final String REACH = "kaiku.reach";
 

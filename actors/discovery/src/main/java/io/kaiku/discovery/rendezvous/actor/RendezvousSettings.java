@@ -78,7 +78,10 @@ public record RendezvousSettings(
     return isServer || !points.isEmpty();
   }
 
-  /** Returns the machine's configuration for a peer with this network name, which may be empty. */
+  /**
+   * Returns the state machine's configuration for a peer with this network name, which may be
+   * empty.
+   */
   Rendezvous.Config config(String network) {
     String defaultNamespace = network.isEmpty() ? "kaiku" : network;
     return new Rendezvous.Config(
