@@ -11,6 +11,7 @@ import io.kaiku.swarm.peers.PeerInfo;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -66,14 +67,14 @@ public final class OverlayAggregator {
   private final Map<String, Reporter> left = new LinkedHashMap<>();
 
   private final Deque<SecondTotals> totals = new ArrayDeque<>();
-  private Map<String, PeerInfo> peerstoreEntries = Map.of();
+  private Map<String, PeerInfo> peerstoreEntries = Collections.emptyMap();
   private long bytes;
   private int traces;
 
   /** The peers of the previous view, each mapped to whether it reported. */
-  private Map<String, Boolean> previousPeers = Map.of();
+  private Map<String, Boolean> previousPeers = Collections.emptyMap();
 
-  private Set<PeerPair> previousPairs = Set.of();
+  private Set<PeerPair> previousPairs = Collections.emptySet();
 
   /** The state of a reporting member. */
   private static final class Reporter {
@@ -88,7 +89,7 @@ public final class OverlayAggregator {
     long reportedMs;
 
     /** The time of the first report that listed each subscription. */
-    Map<String, Long> subscribedMs = Map.of();
+    Map<String, Long> subscribedMs = Collections.emptyMap();
 
     /** The traced events that it published, by their ids. */
     final Map<String, Trace> published = new LinkedHashMap<>();
@@ -249,7 +250,7 @@ public final class OverlayAggregator {
   private Map<String, Long> reportTimes() {
     Map<String, Long> times = new HashMap<>();
     reporters.forEach((id, reporter) -> times.put(id, reporter.reportedMs));
-    return Map.copyOf(times);
+    return Collections.unmodifiableMap(times);
   }
 
   /** Counts the events that a member has handled and missed since its previous report. */
@@ -377,7 +378,8 @@ public final class OverlayAggregator {
     List<Member> silentPeers = new ArrayList<>();
     links.forEach(
         (peer, seen) ->
-            silentPeers.add(silentPeer(peer, seen, meshes.getOrDefault(peer, Map.of()))));
+            silentPeers.add(
+                silentPeer(peer, seen, meshes.getOrDefault(peer, Collections.emptyMap()))));
     return silentPeers;
   }
 
