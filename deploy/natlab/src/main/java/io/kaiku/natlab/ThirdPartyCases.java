@@ -81,8 +81,9 @@ final class ThirdPartyCases {
             + " \"/ip4/0.0.0.0/udp/4001/quic-v1\"]";
 
     /**
-     * The protocol at index i is tested at site i + 2, whose router drops the packets in {@code
-     * DROPPED} at index i so that this is the first protocol to work.
+     * The port mapping protocols under test. Each has its own site, numbered from 2, whose router
+     * drops the packets that match the corresponding rule in {@code DROPPED}. That blocks the
+     * protocols that Kaiku would otherwise use instead.
      */
     private static final List<String> PROTOCOLS = List.of("PCP", "NAT-PMP", "UPnP");
 

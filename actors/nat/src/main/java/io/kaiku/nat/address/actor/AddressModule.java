@@ -32,10 +32,16 @@ import org.slf4j.LoggerFactory;
 public final class AddressModule implements ProtocolModule<Command> {
   private static final Logger LOG = LoggerFactory.getLogger(AddressModule.class);
 
-  /** Longer than the machine's own timeout, so it expires only if the actor is restarting. */
+  /**
+   * The timeout of {@link #refreshPorts}. It is longer than the time that {@link NatDetector} waits
+   * for probes, so it expires only if the actor is restarting.
+   */
   private static final long REFRESH_TIMEOUT_MS = 3_000;
 
-  /** The existing connections that are queried again after a restart has lost their votes. */
+  /**
+   * The maximum number of existing connections on which a restarted actor requests our observed
+   * address again, because the earlier observations are lost.
+   */
   private static final int MAX_INITIAL_QUERIES = 16;
 
   private final int minObservers;
@@ -205,7 +211,7 @@ public final class AddressModule implements ProtocolModule<Command> {
                   });
     }
 
-    /** Requests our observed address on a connection and passes it to the machine. */
+    /** Requests our observed address on a connection and passes it to the {@link NatDetector}. */
     private CompletionStage<Multiaddr> query(Connection connection) {
       return identify
           .apply(connection, context.tools().alarms())

@@ -3,7 +3,7 @@ package io.kaiku.nat.address.actor;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.net.NameResolver;
-import io.kaiku.nat.udp.Udp;
+import io.kaiku.nat.udp.UdpClient;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.nat.NatDiagnosis;
 import io.kaiku.reach.nat.StunMessage;
@@ -63,7 +63,9 @@ public final class StunClient implements NatDiagnosis.Sockets {
   public Multiaddr local(int socket, Multiaddr to) {
     try {
       return Multiaddr.of(
-          Udp.sourceAddressFor(to.ip().orElseThrow()), Protocol.UDP, socket(socket).getLocalPort());
+          UdpClient.sourceAddressFor(to.ip().orElseThrow()),
+          Protocol.UDP,
+          socket(socket).getLocalPort());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -74,7 +76,7 @@ public final class StunClient implements NatDiagnosis.Sockets {
       int from, Multiaddr to, StunMessage.Request request, int at) {
     var destination = new InetSocketAddress(to.ip().orElseThrow(), Port.numberOf(to));
     try {
-      return Udp.request(
+      return UdpClient.request(
           socket(from),
           destination,
           request.encoded(),

@@ -37,13 +37,19 @@ import java.util.stream.Stream;
  */
 public final class NatDetector
     implements Machine<NatDetector.Command, Void, NatDetector.Timer, NatDetector.Event> {
-  /** The observers wanted per port. Two reveal the mapping, and a third outvotes a liar. */
+  /**
+   * The number of observers wanted per port. Two reveal the NAT's mapping behavior, and a third
+   * outvotes an observer that lies.
+   */
   private static final int TARGET_OBSERVERS = 3;
 
-  /** The observers that are queried per tick while they disagree on our IP address. */
+  /** The number of observers that are queried per tick while they disagree on our IP address. */
   private static final int MAX_QUERIES = 64;
 
-  /** A sequential NAT does not advance by more than this between two probes. */
+  /**
+   * The largest difference between the external ports of two probes for which a NAT still counts as
+   * sequential.
+   */
   private static final int MAX_PORT_GAP = 64;
 
   private static final long TICK_MS = 15_000;
@@ -107,7 +113,7 @@ public final class NatDetector
   /** Requests the addresses of a peer from the peerstore. */
   public record LookUpAddresses(PeerId peer) implements Event {}
 
-  /** Requests a dial, and an identify exchange on the new connection. */
+  /** Requests a dial, and an identify request on the new connection. */
   public record Probe(long id, Dial dial, long startedMs) implements Event {
     /** Returns whether it dials from a fresh port rather than from a listening port. */
     public boolean isFresh() {

@@ -27,7 +27,10 @@ import java.util.stream.Collectors;
  * report it. Not thread-safe.
  */
 public final class ObservedAddresses {
-  /** The confirmed addresses per listener. Those with the most observer groups are chosen. */
+  /**
+   * The maximum number of confirmed addresses per listener. Those with the most observer groups are
+   * chosen.
+   */
   private static final int MAX_PER_LISTENER = 3;
 
   private static final int MAX_VOTES_PER_GROUP = 8;
@@ -49,11 +52,11 @@ public final class ObservedAddresses {
 
   /** How an observation was handled. The names appear in the counters {@code observed.*}. */
   public enum Result {
-    /** It was counted as a new or changed vote. */
+    /** The observation was counted as a new or changed vote. */
     COUNTED,
     /** The same connection has reported the same address before. */
     REPEATED,
-    /** It arrived through a relay, so it would be the relay's address. */
+    /** The observation arrived through a relay, so the reported address would be the relay's. */
     RELAYED,
     /** The local end of the connection is not a listener, so remote peers could not dial it. */
     NOT_A_LISTENER,

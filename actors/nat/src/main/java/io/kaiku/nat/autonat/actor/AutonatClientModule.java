@@ -40,7 +40,10 @@ public final class AutonatClientModule implements ProtocolModule<SetAddresses> {
     return "autonat/client";
   }
 
-  /** Returns no id: the carrier registers the dial-back protocol while the actor runs. */
+  /**
+   * Returns no protocol id, because {@link AutonatClientCarrier} registers the dial-back protocol
+   * itself while the actor runs.
+   */
   @Override
   public List<String> protocols() {
     return List.of();

@@ -12,7 +12,10 @@ import io.kaiku.node.carrier.Requests;
 
 /** Serves dial requests of both versions. Dial data is counted here and never reaches the actor. */
 final class AutonatServerCarrier extends MultiStepCarrier<AutonatMessage> {
-  /** The minimum size of all chunks but the last. It bounds the recursion of {@link #readData}. */
+  /**
+   * The minimum size of all chunks but the last. This minimum bounds the recursion of {@link
+   * #readData}.
+   */
   private static final int MIN_CHUNK_BYTES = 1_024;
 
   AutonatServerCarrier(Host<AutonatMessage> host, Requests.Bounds bounds) {

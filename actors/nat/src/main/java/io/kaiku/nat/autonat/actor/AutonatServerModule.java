@@ -4,7 +4,7 @@ import io.kaiku.nat.autonat.core.AutonatMessage;
 import io.kaiku.nat.autonat.core.AutonatServer;
 import io.kaiku.nat.autonat.core.AutonatServer.DialResult;
 import io.kaiku.nat.autonat.core.AutonatServer.StartDial;
-import io.kaiku.nat.udp.Udp;
+import io.kaiku.nat.udp.UdpClient;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -23,7 +23,7 @@ public final class AutonatServerModule implements ProtocolModule<DialResult> {
 
   /** Creates the module. */
   public AutonatServerModule(AutonatSettings settings) {
-    this(settings, Udp::hasRouteTo);
+    this(settings, UdpClient::hasRouteTo);
   }
 
   /** Creates a module that learns from {@code hasRoute} whether it has a route to a host. */
@@ -78,13 +78,18 @@ public final class AutonatServerModule implements ProtocolModule<DialResult> {
       return AutonatMessage.REQUEST_PROTOCOLS;
     }
 
-    /** Includes all peers, because a client need not be a server itself. */
+    /**
+     * Reports every connected peer to the {@link AutonatServer}, whichever protocols it supports,
+     * because a client need not be a server itself.
+     */
     @Override
     public boolean isForAll() {
       return true;
     }
 
-    /** Excludes relayed peers, whose IP address is unknown. */
+    /**
+     * Reports only directly connected peers, because the IP address of a relayed peer is unknown.
+     */
     @Override
     public boolean isForDirect() {
       return true;

@@ -58,16 +58,18 @@ public final class AutonatClient
 
   private static final double HALF_LIFE_MS = 3_600_000;
 
-  /** Replaces the local addresses. Those that cannot be outside a NAT are not tested. */
+  /**
+   * Replaces the local addresses. Private addresses are tested only if {@code allowPrivate} is set.
+   */
   public record SetAddresses(List<Multiaddr> addresses) {}
 
   /** The periodic timer that starts the tests that are due. */
   public record Tick() {}
 
   /**
-   * An address has its first result, or a different one.
+   * The reachability of an address has been determined for the first time, or has changed.
    *
-   * @param results the reachability of every address that has a result
+   * @param results the reachability of every address for which it has been determined
    */
   public record ReachabilityChanged(
       Multiaddr address, Odds odds, Map<Multiaddr, Boolean> results) {}
@@ -209,8 +211,10 @@ public final class AutonatClient
     if (votes.size() > TARGET_VOTES) {
       votes.pollFirstEntry();
     }
-    // A success is backed by our nonce, whereas a lying server can report a failure at once. A tie
-    // therefore counts as reachable, and a negative result waits for the pending tests.
+    // A server proves a success by delivering our nonce, whereas a lying server can report a
+    // failure
+    // immediately. A tie therefore counts as reachable, and an address is reported as unreachable
+    // only after its pending tests have ended.
     Odds odds = odds(votes, nowMs);
     boolean reachable = odds.mean() > 0.45;
     boolean settled =

@@ -63,7 +63,8 @@ public sealed interface AutonatMessage {
   record DataResponse(int bytes) implements AutonatMessage {}
 
   /**
-   * A local request from the carrier, which has received all dial data. It is not sent on the wire.
+   * Notifies the {@link AutonatServer} that all dial data has arrived. The server's stream handler
+   * creates this message; it is not sent on the wire.
    *
    * @param requestId the id of the {@link Request} that was answered with a {@link DataRequest}
    */

@@ -18,7 +18,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Carries the sequence CONNECT, CONNECT, SYNC on one stream of a relayed connection. */
+/**
+ * Sends and receives the DCUtR handshake (CONNECT, CONNECT, SYNC) on one stream of a relayed
+ * connection.
+ */
 final class DcutrCarrier extends MultiStepCarrier<HolePunchMessage> {
   private static final Requests.Bounds BOUNDS =
       new Requests.Bounds(10_000, new PeerQuota.Bounds(2, 256));
@@ -29,10 +32,10 @@ final class DcutrCarrier extends MultiStepCarrier<HolePunchMessage> {
   private final Map<PeerId, FramedStream> outbound = new ConcurrentHashMap<>();
 
   /**
-   * Creates the carrier of one incarnation.
+   * Creates the stream handler for one run of the actor, between two restarts.
    *
-   * @param beforeRequest runs in the actor before each inbound CONNECT, so that the machine learns
-   *     of a connection before it receives a message from it
+   * @param beforeRequest runs in the actor before each inbound CONNECT, so that the state machine
+   *     learns of a connection before it receives a message on that connection
    */
   DcutrCarrier(Host<HolePunchMessage> host, Runnable beforeRequest) {
     super(host, BOUNDS, HolePunchMessage.MAX_BYTES, List.of(HolePunchMessage.ID));

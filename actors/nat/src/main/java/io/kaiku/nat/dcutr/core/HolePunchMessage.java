@@ -34,14 +34,18 @@ public sealed interface HolePunchMessage {
    *
    * @param token identifies connectivity checks that are sent to the sender of this message; empty
    *     for other implementations
-   * @param opened whether the sender has opened its NAT, so that no packet can arrive too early
+   * @param opened whether the sender has already created mappings for the receiver in its own NAT.
+   *     The receiver can then dial immediately, without the risk that this NAT rejects its packets
    */
   record Connect(List<Candidate> candidates, Bytes token, boolean opened)
       implements HolePunchMessage {
     private static final int TYPE = 100;
     private static final int MAX_CANDIDATES = 16;
 
-    /** The index in this list and in the next is the value on the wire. */
+    /**
+     * The mapping behaviors, indexed by their value on the wire. The next list does the same for
+     * the filtering behaviors.
+     */
     private static final List<Mapping> MAPPINGS =
         List.of(
             Mapping.UNKNOWN,

@@ -39,8 +39,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Upgrades relayed connections to direct ones (libp2p specs: relay/DCUtR.md). The peer that has
  * accepted the circuit sends CONNECT, the other responds with its own CONNECT, and SYNC starts a
- * {@link SimultaneousConnect} on both sides. This machine runs that exchange, and decides whether
- * an attempt is worthwhile and when to retry.
+ * {@link SimultaneousConnect} on both sides. This state machine runs that handshake, and decides
+ * whether an attempt is worthwhile and when to retry.
  *
  * <p>It departs from the spec in two ways. It does not try a direct dial first, because that takes
  * seconds when it fails, and a hole punch reaches a public peer too. It does not wait for half a
@@ -50,7 +50,10 @@ import org.jspecify.annotations.Nullable;
 public final class HolePuncher
     implements Machine<
         HolePuncher.Command, HolePunchMessage, HolePuncher.Timer, HolePuncher.Event> {
-  /** Below this probability of success, an attempt costs more than it is expected to save. */
+  /**
+   * The minimum probability of success for an attempt. A less promising attempt costs more than it
+   * is expected to save.
+   */
   private static final double MIN_PROBABILITY = 0.1;
 
   private static final long ATTEMPT_TIMEOUT_MS = 6_000;
@@ -63,10 +66,16 @@ public final class HolePuncher
 
   private static final long LONG_BACKOFF_MS = 121_000;
 
-  /** Allows for go-libp2p, which tries a direct dial for up to 10 s before it sends CONNECT. */
+  /**
+   * The time to wait for a CONNECT message. It allows for go-libp2p, which tries a direct dial for
+   * up to 10 s before it sends CONNECT.
+   */
   private static final long CONNECT_TIMEOUT_MS = 12_000;
 
-  /** The first delay after an exchange that led to no attempt. It quadruples each time. */
+  /**
+   * The first delay after a DCUtR handshake that led to no attempt. Each further delay is four
+   * times as long.
+   */
   private static final long INITIAL_RETRY_MS = 2_000;
 
   /** The number of predicted ports that are offered, over all listeners. */
@@ -105,7 +114,7 @@ public final class HolePuncher
   /** The response to {@link RefreshPorts}. */
   public record PortsRefreshed(PeerId peer, List<Port> ports) implements Command {}
 
-  /** The timers of the machine. */
+  /** The timers of the state machine. */
   public sealed interface Timer {}
 
   private record PhaseTimeout(PeerId peer, long phaseId) implements Timer {}
@@ -155,9 +164,9 @@ public final class HolePuncher
   public record AttemptEnded(Attempt attempt) implements Event {}
 
   private enum Phase {
-    /** No exchange is in progress. */
+    /** No DCUtR handshake is in progress. */
     IDLE,
-    /** Waiting for the remote peer to start the exchange. */
+    /** Waiting for the remote peer to start the DCUtR handshake. */
     AWAITING_REQUEST,
     /** Waiting for the local ports, in order to send the first CONNECT. */
     PREPARING_REQUEST,
@@ -178,7 +187,7 @@ public final class HolePuncher
     /** Limits inbound CONNECT messages, each of which costs timers and possibly a probe. */
     final TokenBucket requestLimit;
 
-    /** Whether the local peer has accepted a circuit, and therefore starts the exchange. */
+    /** Whether the local peer has accepted a circuit, and therefore sends the first CONNECT. */
     boolean isInbound;
 
     Phase phase = Phase.IDLE;
@@ -190,7 +199,7 @@ public final class HolePuncher
     long retryMs = INITIAL_RETRY_MS;
     @Nullable Outcome lastOutcome;
 
-    // The current exchange
+    // The current DCUtR handshake
     long startedMs;
     long requestId;
     int attemptNumber;
@@ -224,7 +233,7 @@ public final class HolePuncher
   private Outbox<HolePunchMessage, Timer, Event> out = new Outbox<>();
 
   /**
-   * Creates a machine without relayed peers.
+   * Creates a state machine without relayed peers.
    *
    * @param openerTtl the TTL of the packets that open the local NAT, or 0 to send none
    * @param allowPrivate whether the network between the NATs is private
@@ -239,7 +248,7 @@ public final class HolePuncher
     this.pruner = new CircuitPruner(self);
   }
 
-  /** Returns whether an exchange or an attempt with a peer is expected or in progress. */
+  /** Returns whether a DCUtR handshake or an attempt with a peer is expected or in progress. */
   public boolean isUpgrading(PeerId id) {
     RelayedPeer peer = peers.get(id);
     return peer != null && peer.phase != Phase.IDLE;
@@ -308,7 +317,10 @@ public final class HolePuncher
     pruner.update(id, change.connections, out);
   }
 
-  /** Records no failure: a closed circuit reveals nothing about NATs, and the punch may succeed. */
+  /**
+   * Forgets a peer without recording a failure, because a closed circuit reveals nothing about the
+   * NATs, and the hole punch may still succeed.
+   */
   private void onDisconnected(PeerId id) {
     find(id).filter(RelayedPeer::hasActiveAttempt).ifPresent(peer -> stopPunch(peer, true));
     peers.remove(id);
@@ -349,7 +361,7 @@ public final class HolePuncher
     }
   }
 
-  // The exchange of CONNECT and SYNC
+  // The DCUtR handshake: CONNECT, CONNECT, SYNC
 
   private void initiate(RelayedPeer peer) {
     if (limiter.delayMs(peer.id, nowMs) > 0) {
@@ -360,7 +372,10 @@ public final class HolePuncher
     }
   }
 
-  /** Handles a CONNECT. If both peers have started an exchange, that of the lower PeerId wins. */
+  /**
+   * Handles a CONNECT. If both peers have started a handshake, the one started by the peer with the
+   * lower PeerId continues.
+   */
   private void onRequest(PeerId from, long requestId, Connect request) {
     RelayedPeer peer = peers.get(from);
     boolean winsTie = request.isKaiku() && self.compareTo(from) < 0;
@@ -424,7 +439,10 @@ public final class HolePuncher
     out.emit(new ControlPunch(peer.id, new SimultaneousConnect.Stop(graceful)));
   }
 
-  /** Returns 0 for the second attempt, in case the configured TTL was too low or too high. */
+  /**
+   * Returns the TTL of the packets that open the local NAT. The second attempt sends none and
+   * relies on timing alone, in case the configured TTL was too low or too high.
+   */
   private int openerTtl(RelayedPeer peer) {
     return peer.attemptNumber == 2 ? 0 : openerTtl;
   }
@@ -523,7 +541,10 @@ public final class HolePuncher
 
   // The end of an attempt
 
-  /** Credits only the pair that matches the connection; the others merely lost the race. */
+  /**
+   * Records a success, but only for the candidate pair that matches the direct connection. The
+   * other pairs may have been merely slower, so their estimates do not change.
+   */
   private void onSuccess(RelayedPeer peer, Multiaddr address) {
     stopPunch(peer, true);
     Optional<CandidatePair> winner =
@@ -537,7 +558,10 @@ public final class HolePuncher
     address.ip().ifPresent(host -> limiter.onSuccess(peer.id, host, nowMs));
   }
 
-  /** Lowers the estimates only after SYNC, because until then the remote peer has not punched. */
+  /**
+   * Records a failure. The success estimates fall only if SYNC was sent or received, because until
+   * then the remote peer has not taken part in the attempt.
+   */
   private void onFailure(RelayedPeer peer) {
     stopPunch(peer, false);
     report(peer, Outcome.FAILED, mostPromising(peer, peer.pairs));

@@ -16,7 +16,7 @@ final class PunchRateLimiter {
   static final long WINDOW_MS = 300_000;
   static final int MAX_ATTEMPTS_PER_PEER = 3;
 
-  /** The limit for one IPv4 /24 or IPv6 /48. */
+  /** The maximum number of addresses that are tried per window in one IPv4 /24 or IPv6 /48. */
   private static final int MAX_ADDRESSES_PER_NETWORK = 64;
 
   private static final int MAX_ADDRESSES = 1_024;
@@ -69,7 +69,10 @@ final class PunchRateLimiter {
     }
   }
 
-  /** Refunds the addresses of a host on which the peer was reached, as it is no third party. */
+  /**
+   * Stops counting the addresses of the host on which a peer was reached, because that host is not
+   * a third party.
+   */
   void onSuccess(PeerId peer, InetAddress host, long nowMs) {
     for (Entry entry : entriesOf(peer, nowMs)) {
       entry.hosts.removeIf(host::equals);

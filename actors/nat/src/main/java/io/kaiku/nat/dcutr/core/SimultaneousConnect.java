@@ -37,7 +37,10 @@ public final class SimultaneousConnect
 
   private static final long MAX_RETRANSMIT_MS = 1_600;
 
-  /** Lets handshakes finish locally, because the remote peer may already use their connections. */
+  /**
+   * The time that pending dials get after a graceful stop. The remote peer may already be using a
+   * connection whose handshake has not finished locally.
+   */
   private static final long GRACE_MS = 2_000;
 
   /**
@@ -193,7 +196,10 @@ public final class SimultaneousConnect
     }
   }
 
-  /** Excludes IPv6, which has no NAT that an early packet could disturb. */
+  /**
+   * Returns whether the local NAT is opened in advance for a pair. This is not done for IPv6, which
+   * has no NAT that an early packet could disturb.
+   */
   private boolean usesOpener(CandidatePair pair) {
     return plan.openerTtl > 0 && hasPredictablePort(pair) && pair.remoteAddress().has(Protocol.IP4);
   }
@@ -203,7 +209,10 @@ public final class SimultaneousConnect
     return pair.localNat().mapping() != Mapping.ENDPOINT_DEPENDENT;
   }
 
-  /** Includes the responder for other implementations: its checks are the spec's random packets. */
+  /**
+   * Returns whether connectivity checks are sent for a pair. With another implementation, the
+   * responder sends them too, in place of the random packets that the spec requires.
+   */
   private boolean sendsChecks(CandidatePair pair) {
     return pair.kind().isQuic()
         && pair.local().isPresent()

@@ -9,7 +9,7 @@ import io.kaiku.nat.portmap.core.Pcp;
 import io.kaiku.nat.portmap.core.PortMapper;
 import io.kaiku.nat.portmap.core.PortMapper.Lease;
 import io.kaiku.nat.portmap.core.Upnp;
-import io.kaiku.nat.udp.Udp;
+import io.kaiku.nat.udp.UdpClient;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.mapping.PortMappings.Inside;
 import io.kaiku.reach.nat.StunMessage;
@@ -155,7 +155,7 @@ final class GatewayClient {
   private void removeStale() {
     try {
       Upnp upnp = Objects.requireNonNull(service);
-      InetAddress self = Udp.sourceAddressFor(gateway());
+      InetAddress self = UdpClient.sourceAddressFor(gateway());
       List<Upnp.Entry> own = new ArrayList<>();
       for (int index = 0; index < MAX_ENTRIES; index++) {
         String response = invoke(upnp, "GetGenericPortMappingEntry", Upnp.entryAt(index));
@@ -201,7 +201,7 @@ final class GatewayClient {
     return switch (protocol) {
       case PCP -> {
         Bytes request =
-            Pcp.encodeMap(Udp.sourceAddressFor(gateway), nonce, port, externalPort, seconds);
+            Pcp.encodeMap(UdpClient.sourceAddressFor(gateway), nonce, port, externalPort, seconds);
         yield Pcp.decodeMap(request, exchange(gateway, request), port);
       }
       case NAT_PMP -> {
@@ -220,8 +220,8 @@ final class GatewayClient {
   /** Sends a request and returns the gateway's response. Packets from other hosts are ignored. */
   private static Bytes exchange(InetAddress gateway, InetSocketAddress to, Bytes request)
       throws IOException {
-    try (DatagramSocket socket = new DatagramSocket(0, Udp.sourceAddressFor(gateway))) {
-      return Udp.request(
+    try (DatagramSocket socket = new DatagramSocket(0, UdpClient.sourceAddressFor(gateway))) {
+      return UdpClient.request(
               socket,
               to,
               request,
@@ -245,7 +245,7 @@ final class GatewayClient {
               : invoke(
                   upnp,
                   "AddPortMapping",
-                  Upnp.mapping(port, externalPort, Udp.sourceAddressFor(gateway), lease));
+                  Upnp.mapping(port, externalPort, UdpClient.sourceAddressFor(gateway), lease));
       String error = Upnp.field(response, "errorCode").replaceAll("\\D", "");
       if (response.contains("PortMappingResponse")) {
         return new Lease(Multiaddr.of(host, port.transport(), externalPort), seconds);
@@ -315,7 +315,7 @@ final class GatewayClient {
     }
     if (!Files.isReadable(ROUTES)) {
       byte[] own =
-          Udp.sourceAddressFor(InetAddress.getByAddress(new byte[] {(byte) 192, 0, 2, 1}))
+          UdpClient.sourceAddressFor(InetAddress.getByAddress(new byte[] {(byte) 192, 0, 2, 1}))
               .getAddress();
       own[3] = 1;
       return InetAddress.getByAddress(own);

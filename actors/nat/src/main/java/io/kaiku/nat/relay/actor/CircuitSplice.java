@@ -22,7 +22,10 @@ final class CircuitSplice implements Flow.Subscriber<Bytes> {
   private final Substream to;
   private final Tools tools;
 
-  /** Confined to the thread that reads from the source stream. */
+  /**
+   * The number of bytes that may still pass. Only the thread that reads from the source stream uses
+   * this field.
+   */
   private long remainingBytes;
 
   private CircuitSplice(Substream from, Substream to, CircuitLimit limit, Tools tools) {

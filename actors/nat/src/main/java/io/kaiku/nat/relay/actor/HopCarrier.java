@@ -27,14 +27,16 @@ import java.util.concurrent.CompletionStage;
  * The bytes of a circuit do not pass through the actor.
  */
 final class HopCarrier extends MultiStepCarrier<RelayMessage> {
-  /** Limits the relay's addresses in a reservation, which must fit into one message. */
+  /**
+   * The maximum number of the relay's addresses in a reservation, which must fit into one message.
+   */
   private static final int MAX_ADDRESSES = 16;
 
   HopCarrier(Host<RelayMessage> host, Requests.Bounds bounds) {
     super(host, bounds, RelayMessage.MAX_BYTES, List.of(RelayMessage.HOP));
   }
 
-  /** Decodes an invalid request as the error response, which the machine then sends back. */
+  /** Decodes an invalid request as the error response, which the relay then sends back. */
   @Override
   protected RelayMessage decodeRequest(FramedStream stream, Bytes message) {
     Connection connection = stream.connection();
@@ -87,7 +89,7 @@ final class HopCarrier extends MultiStepCarrier<RelayMessage> {
             });
   }
 
-  /** Holds the stream of an accepted circuit until the machine requests the splice. */
+  /** Holds the stream of an accepted circuit until the relay requests the splice. */
   private RelayMessage onStopResponse(FramedStream stream, RelayMessage response) {
     stream.clearDeadline();
     if (response instanceof RelayMessage.Connected) {

@@ -132,7 +132,10 @@ public final class RelayClientModule implements ProtocolModule<Command> {
       return List.of(RelayMessage.STOP);
     }
 
-    /** Includes all peers, because a relay need not advertise the stop protocol. */
+    /**
+     * Reports every connected peer to {@link AutoRelay}, whichever protocols it supports, because a
+     * relay need not advertise the stop protocol.
+     */
     @Override
     public boolean isForAll() {
       return true;

@@ -70,7 +70,10 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
       return List.of(RelayMessage.HOP);
     }
 
-    /** Includes all peers, because clients do not advertise the hop protocol. */
+    /**
+     * Reports every connected peer to the {@link CircuitRelay}, whichever protocols it supports,
+     * because clients do not advertise the hop protocol.
+     */
     @Override
     public boolean isForAll() {
       return true;

@@ -31,7 +31,10 @@ import java.util.stream.Stream;
  */
 public final class AutoRelay
     implements Machine<AutoRelay.Command, RelayMessage, AutoRelay.Timer, AutoRelay.Event> {
-  /** A lost static relay is redialed quickly, because remote peers may be dialing through it. */
+  /**
+   * The delay before a disconnected static relay is redialed. It is short, because remote peers may
+   * be dialing through that relay.
+   */
   private static final long RECONNECT_MS = 500;
 
   private static final long INITIAL_BACKOFF_MS = 5_000;
@@ -75,7 +78,7 @@ public final class AutoRelay
   /** The response to {@link FindCandidates}. */
   public record CandidatesFound(List<Candidate> candidates) implements Command {}
 
-  /** The timers of the machine. */
+  /** The timers of the state machine. */
   public sealed interface Timer {}
 
   /** Ends the backoff of a relay, or renews its reservation. */

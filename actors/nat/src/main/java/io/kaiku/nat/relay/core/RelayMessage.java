@@ -55,8 +55,9 @@ public sealed interface RelayMessage {
   record Refused(Status status) implements RelayMessage {}
 
   /**
-   * A local request to the carrier: respond to the source, and splice its stream with that of the
-   * destination. The response is {@link CircuitClosed}. Neither is sent on the wire.
+   * Requests that the relay's stream handler responds to the source, and splices the source's
+   * stream with that of the destination. The response is {@link CircuitClosed}. Neither message is
+   * sent on the wire.
    *
    * @param requestId the id of the {@link HopConnect} request
    * @param streamId the id from {@link Connected}

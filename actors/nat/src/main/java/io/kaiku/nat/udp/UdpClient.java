@@ -12,14 +12,17 @@ import java.util.Optional;
 import java.util.function.BiFunction;
 
 /** Blocking UDP requests with retransmission, meant for virtual threads, and route lookups. */
-public final class Udp {
-  /** A request is sent three times, and the timeout doubles each time (RFC 6886, section 3.1). */
+public final class UdpClient {
+  /**
+   * The timeout of the first of three transmissions. The timeout doubles each time (RFC 6886,
+   * section 3.1).
+   */
   private static final int INITIAL_TIMEOUT_MS = 250;
 
   private static final int MAX_TIMEOUT_MS = 1_000;
   private static final int MAX_PACKET_BYTES = 2_048;
 
-  private Udp() {}
+  private UdpClient() {}
 
   /**
    * Sends a request and returns the first response that the decoder accepts, or empty after the
