@@ -58,8 +58,9 @@ public final class Dht {
   private static final long LOOKUP_TIMEOUT_SECONDS = 60;
 
   /**
-   * The concurrency limit is the size of the routing table, within these bounds. A server handles
-   * 32 requests of one peer at a time, so a lower limit protects small networks.
+   * The bounds of the number of concurrent lookups, which is otherwise the size of the routing
+   * table. A server handles 32 requests of one peer at a time, so a lower limit protects small
+   * networks.
    */
   private static final int MIN_CONCURRENT_LOOKUPS = 32;
 
@@ -390,7 +391,10 @@ public final class Dht {
     };
   }
 
-  /** Runs the action once a server is connected and a lookup slot is free, or fails the result. */
+  /**
+   * Runs the action once a server is connected and the limit of concurrent lookups allows it, or
+   * fails the result.
+   */
   private void whenReady(CompletableFuture<?> result, Runnable action) {
     var unused =
         module

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * an agreed rate, and one busy topic would then hide all others.
  */
 final class EventSampler implements PubSub.Tracer {
-  /** After a topic is sampled, other topics have priority for this many intervals. */
+  /** The number of intervals for which a sampled topic is skipped, so that others get a turn. */
   private static final int TOPIC_INTERVALS = 10;
 
   /** The sampling interval while there is a listener but no watcher. */
@@ -40,7 +40,8 @@ final class EventSampler implements PubSub.Tracer {
   private final Consumer<PubSub.@Nullable Tracer> setTracer;
 
   /**
-   * When topics were last sampled. It has at most one entry per interval, and old ones are purged.
+   * The time at which each topic was last sampled. The map gains at most one entry per interval,
+   * and old ones are purged.
    */
   private final Map<String, Long> topicSampledMs = new HashMap<>();
 

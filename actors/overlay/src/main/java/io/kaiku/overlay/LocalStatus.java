@@ -100,15 +100,9 @@ final class LocalStatus {
     Set<String> names = new HashSet<>(pubSub.counters().publicTopics());
     names.addAll(pubSub.joinedTopics());
     names.remove(PubSub.OVERLAY_TOPIC);
+    // The counts are copied, because they change during the sort.
     return names.stream()
-        .map(
-            name ->
-                Map.entry(
-                    name,
-                    pubSub
-                        .counters()
-                        .peek(name)
-                        .events())) // Copied, because the counts change during the sort.
+        .map(name -> Map.entry(name, pubSub.counters().peek(name).events()))
         .sorted(BUSIEST_FIRST)
         .limit(MemberStatus.MAX_TOPICS)
         .map(topic -> membership(topic.getKey()))

@@ -50,10 +50,16 @@ public final class OverlayService {
   private static final long VIEW_INTERVAL_MS = 1_000;
   private static final long MIN_REPORT_INTERVAL_MS = 2_000;
 
-  /** Scales intervals with the network, so that all members together send 50 messages a second. */
+  /**
+   * The time that each member adds to the report interval, so that all members together send 50
+   * messages a second.
+   */
   private static final long INTERVAL_PER_MEMBER_MS = 20;
 
-  /** The number of reports that repeat a traced event: one may be lost, and one too early. */
+  /**
+   * The number of reports that repeat a traced event. One report may be lost, and another may
+   * arrive before the publisher's report of that event.
+   */
   private static final int TRACE_REPEATS = 3;
 
   /** The labels under which this peer reports itself. */
@@ -69,7 +75,7 @@ public final class OverlayService {
   /** The peerstore's entries for neighbours that do not report. */
   private volatile List<PeerInfo> silentNeighbours = List.of();
 
-  /** Null while there is no local watcher. */
+  /** The aggregator of the members' reports; null while there is no local watcher. */
   private @Nullable OverlayAggregator aggregator;
 
   private long announcedMs;

@@ -17,7 +17,7 @@ import java.util.zip.InflaterInputStream;
 final class StatusCodec {
   private static final int MAX_JSON_BYTES = 512 * 1024;
 
-  /** Ignores unknown fields, so that later versions can add some. */
+  /** The JSON mapper. It ignores unknown fields, so that later versions can add some. */
   private static final JsonMapper MAPPER =
       JsonMapper.builder()
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 final class DeliveryPipeline {
   private static final int RECENT_SLOTS = 1_024;
 
-  /** A lane releases its thread after verifying this many signatures. */
+  /** The number of signatures that a verification queue verifies before it releases its thread. */
   private static final int VERIFY_BATCH = 16;
 
   private final PubSub pubSub;
@@ -55,17 +55,21 @@ final class DeliveryPipeline {
   private final Executor dispatcher;
   private final Children validators;
   private final ObjLongConsumer<ValidationResult> results;
-  private final List<VerifierLane> lanes = new ArrayList<>();
+  private final List<VerificationQueue> verificationQueues = new ArrayList<>();
 
   /** The id function of each topic whose duplicates are dropped on the event loop. */
   private final Map<String, MessageIdFunction> filteredTopics = new ConcurrentHashMap<>();
 
   /**
-   * A direct-mapped cache, discarded at each heartbeat so that it never outlasts the seen cache.
+   * A direct-mapped cache of recently delivered ids. It is discarded at each heartbeat so that it
+   * never outlasts the seen cache.
    */
   private volatile @Nullable AtomicReferenceArray<@Nullable MessageKey> recent;
 
-  /** Null until shutdown. Then, for each topic that had subscribers, the messages dropped since. */
+  /**
+   * The number of messages dropped since shutdown began, for each topic that had subscribers. Null
+   * before shutdown.
+   */
   private @Nullable Map<String, Long> droppedAtShutdown;
 
   private volatile boolean closed;
@@ -121,7 +125,7 @@ final class DeliveryPipeline {
     this.validators = validators;
     this.results = results;
     for (int i = 0; i < pubSub.settings().verifiers(); i++) {
-      lanes.add(new VerifierLane());
+      verificationQueues.add(new VerificationQueue());
     }
   }
 
@@ -165,15 +169,15 @@ final class DeliveryPipeline {
   /**
    * Starts the validation of a message.
    *
-   * @param credit the credit of its RPC, retained during signature verification but not while the
-   *     application's validator runs
+   * @param credit the flow-control credit of the message's RPC. It is retained during signature
+   *     verification, which slows down the sender, but not while the application's validator runs.
    */
   void validate(Validate request, Credit credit) {
     var task = new Task(request, credit, request.runValidator() ? validatorOf(request) : null);
     if (request.verifySignature()) {
       credit.retain();
       int author = Objects.hashCode(request.message().from());
-      lanes.get(Math.floorMod(author, lanes.size())).add(task);
+      verificationQueues.get(Math.floorMod(author, verificationQueues.size())).add(task);
     } else {
       runValidator(task);
     }
@@ -270,8 +274,11 @@ final class DeliveryPipeline {
     }
   }
 
-  /** Verifies signatures one at a time. An author always uses the same lane, which keeps order. */
-  private final class VerifierLane {
+  /**
+   * Verifies signatures one at a time. All messages of an author use the same queue, which keeps
+   * their order.
+   */
+  private final class VerificationQueue {
     private final MessageVerifier verifier = new MessageVerifier();
     private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
     private final DrainLoop loop = new DrainLoop(this::verifyBatch);

@@ -10,7 +10,7 @@ import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubConfig;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
-import io.kaiku.gossipsub.core.LinkStatus;
+import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
@@ -41,14 +41,14 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * Connects one incarnation of the {@link Gossipsub} router to the links to remote peers and to
+ * Connects one incarnation of the {@link Gossipsub} router to the streams of remote peers and to
  * {@link PubSub}. It turns requests into commands and performs the router's events.
  */
 final class GossipsubShell
     implements MachineShell<
             GossipsubModule.Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>,
         TopicReconciler.Listener {
-  /** The credit during steps that no remote peer has caused. */
+  /** A no-op flow-control credit, for the steps that no remote peer has caused. */
   private static final Credit NO_CREDIT = new Credit(() -> {});
 
   private static final long BACKPRESSURE_POLL_MS = 10;
@@ -60,7 +60,10 @@ final class GossipsubShell
   private final Carrier.Host<Rpc> host;
   private final MachineActor.Driver<GossipsubCommand> driver;
 
-  /** Each step holds its monitor, so that other threads can call {@link #stateOf}. */
+  /**
+   * The router. Each step holds the router's monitor, so that other threads can call {@link
+   * #stateOf}.
+   */
   private final Gossipsub router;
 
   private final LinkCarrier<Rpc> carrier;
@@ -70,15 +73,15 @@ final class GossipsubShell
   private final PeerExchangeDialer peerExchange;
   private final MeshTagger meshTagger;
 
-  /** The credits of forwarded RPCs, by the peer whose send queue must drain first. */
+  /** The flow-control credits of forwarded RPCs, by the peer whose send queue must drain first. */
   private final Map<PeerId, List<Credit>> withheld = new HashMap<>();
 
   final ActorRef<GossipsubModule.Request> self;
 
-  /** The credit of the RPC that is being handled. */
+  /** The flow-control credit of the RPC that is being handled. */
   private Credit credit = NO_CREDIT;
 
-  /** The size limit of the links, which grows with the largest topic. */
+  /** The size limit for RPCs, which grows with the largest topic. */
   private int maxRpcBytes;
 
   private long marksSavedMs;
@@ -116,11 +119,11 @@ final class GossipsubShell
         new Gossipsub(
             context.localPeer(),
             config,
-            new CarrierLinkStatus(),
+            new LiveNetworkStatus(),
             new SplittableRandom(tools.random().nextLong()),
             pubSub.retained);
     if (pubSub.retained == null) {
-      HighWaterMarkStore.read(tools.notes(), router.retained().seen());
+      SequenceNumberStore.read(tools.notes(), router.retained().seen());
       pubSub.retained = router.retained();
     }
     this.topics = new TopicReconciler(pubSub.topics, config.topicDefaults(), incarnation, this);
@@ -354,7 +357,7 @@ final class GossipsubShell
     metrics.onScores(pubSub.scores, pubSub.settings().router().score().thresholds());
     if (nowMs - marksSavedMs >= SAVE_MARKS_INTERVAL_MS) {
       marksSavedMs = nowMs;
-      HighWaterMarkStore.write(tools.notes(), router.retained().seen());
+      SequenceNumberStore.write(tools.notes(), router.retained().seen());
     }
   }
 
@@ -388,7 +391,9 @@ final class GossipsubShell
     }
   }
 
-  /** Sends the publishes that were already admitted, leaves all topics and flushes the links. */
+  /**
+   * Sends the publishes that were already admitted, leaves all topics and flushes the send queues.
+   */
   private void shutDown(Runnable flushed) {
     shuttingDown = true;
     pubSub.publishQueue.close();
@@ -396,12 +401,14 @@ final class GossipsubShell
     wake();
     driver.command(new GossipsubCommand.FinishPublishing());
     leaveAllTopics();
-    HighWaterMarkStore.write(tools.notes(), router.retained().seen());
+    SequenceNumberStore.write(tools.notes(), router.retained().seen());
     carrier.flush(flushed);
   }
 
-  /** Answers the router's lookups from the carrier and the swarm. */
-  private final class CarrierLinkStatus implements LinkStatus {
+  /**
+   * Answers the router's lookups from the send queues of {@link LinkCarrier} and from the swarm.
+   */
+  private final class LiveNetworkStatus implements NetworkStatus {
     @Override
     public long roundTripMs(PeerId peer) {
       return carrier.roundTripMs(peer);

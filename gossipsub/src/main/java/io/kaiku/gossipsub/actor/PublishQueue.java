@@ -32,7 +32,10 @@ final class PublishQueue {
   /** The requests that exceed the limits, in arrival order. */
   private final Deque<Request> blocked = new ArrayDeque<>();
 
-  /** The requests within the limits, by token. */
+  /**
+   * The requests within the limits, by token (the request id that the router returns in its
+   * result).
+   */
   private final Map<Long, Request> admitted = new LinkedHashMap<>();
 
   /** The most recently admitted messages, which the router has not taken yet. */

@@ -13,7 +13,10 @@ import io.kaiku.node.carrier.LinkCodec.Frame;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Adapts {@link RpcCodec} to the links. Only locally published messages request a send outcome. */
+/**
+ * Encodes and decodes the RPCs on the streams to remote peers, using {@link RpcCodec}. Only locally
+ * published messages request a send outcome.
+ */
 final class RpcLinkCodec implements LinkCodec<Rpc> {
   private final RpcCodec codec;
 

@@ -12,7 +12,7 @@ final class Backoffs {
   /** The longest back-off, regardless of what a PRUNE requests. */
   static final long MAX_MS = 3_600_000;
 
-  /** Beyond this number, the oldest entry is evicted. */
+  /** The maximum number of back-offs. Beyond it, the oldest is evicted. */
   static final int MAX_ENTRIES = 20_000;
 
   private final long slackMs;

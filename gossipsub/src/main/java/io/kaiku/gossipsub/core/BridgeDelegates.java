@@ -16,7 +16,7 @@ import java.util.Map;
 final class BridgeDelegates {
   private final long timeoutMs;
 
-  /** The delegates by data centre mark. */
+  /** The delegates, by the short id of their data centre. */
   private final Map<Integer, Delegate> delegates = new LinkedHashMap<>();
 
   private static final class Delegate {

@@ -24,14 +24,17 @@ final class DataCentreAcks {
 
   private static final long REFRESH_MS = 100;
 
-  /** Remote peers choose their labels, so further ones are neither awaited nor reported. */
+  /**
+   * The maximum number of data centres that are awaited and reported. The limit is needed because
+   * remote peers choose the labels.
+   */
   private static final int MAX_DATA_CENTRES = 32;
 
   private static final int MAX_TOPICS = 10_000;
 
   private final long minTimeoutMs;
 
-  /** By topic and data centre. */
+  /** The response time estimators, by topic and data centre. */
   private final LinkedHashMap<String, Map<String, Estimator>> topics = new LinkedHashMap<>();
 
   private final Map<String, Boolean> connected = new LinkedHashMap<>();
@@ -75,11 +78,11 @@ final class DataCentreAcks {
 
   /** Records that a message was sent to some peers, and returns the timeouts by data centre. */
   Map<String, Long> onSent(
-      String topic, Bytes id, List<Neighbour> peers, LinkStatus links, long nowMs) {
+      String topic, Bytes id, List<Neighbour> peers, NetworkStatus network, long nowMs) {
     if (nowMs - refreshedMs >= REFRESH_MS) {
       refreshedMs = nowMs;
       connected.clear();
-      links.dataCentres().entrySet().stream()
+      network.dataCentres().entrySet().stream()
           .limit(MAX_DATA_CENTRES)
           .forEach(known -> connected.put(known.getKey(), known.getValue()));
     }

@@ -139,8 +139,9 @@ final class GossipEmitter {
   }
 
   /**
-   * Emits gossip for one topic, and returns the targets. Gossip crosses data centres with a
-   * probability such that about one peer of the local neighbourhood sends it.
+   * Emits gossip for one topic, and returns the targets. If n connected subscribers share this
+   * peer's data centre, this peer also gossips to remote data centres with probability 1/(n+1), so
+   * that about one of the n+1 peers does so in each heartbeat.
    */
   private List<Neighbour> emitGossip(LocalTopic topic, MessageCache.Recent recent) {
     Predicate<Neighbour> outside =

@@ -36,7 +36,7 @@ public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
   /**
    * The supported protocol ids, most preferred first. The {@code /kaiku} ids are the standard
-   * protocols plus link-level acknowledgements.
+   * protocols plus hop-by-hop acknowledgements.
    */
   public static final List<String> PROTOCOLS =
       List.of(
@@ -81,8 +81,9 @@ public final class Gossipsub
   }
 
   /** Creates a router without peers and topics. */
-  public Gossipsub(PeerId self, GossipsubConfig config, LinkStatus links, RandomGenerator random) {
-    this(self, config, links, random, null);
+  public Gossipsub(
+      PeerId self, GossipsubConfig config, NetworkStatus network, RandomGenerator random) {
+    this(self, config, network, random, null);
   }
 
   /**
@@ -94,10 +95,10 @@ public final class Gossipsub
   public Gossipsub(
       PeerId self,
       GossipsubConfig config,
-      LinkStatus links,
+      NetworkStatus network,
       RandomGenerator random,
       @Nullable RetainedState inherited) {
-    this.context = new RouterContext(self, config, links, random, inherited);
+    this.context = new RouterContext(self, config, network, random, inherited);
     this.partials = new PartialMessages(context);
     this.gossip = new GossipEmitter(context, partials);
     this.iwants = new IWantScheduler(context);
@@ -336,7 +337,7 @@ public final class Gossipsub
 
   private void heartbeat(long nowMs) {
     GossipsubConfig.Timing timing = context.config.timing();
-    context.peers.heartbeat(context.links, nowMs);
+    context.peers.heartbeat(context.network, nowMs);
     iwants.heartbeat();
     context.scorer.heartbeat(context.peers.all(), nowMs);
     mesh.backoffs.expire(nowMs);

@@ -32,7 +32,8 @@ public sealed interface GossipsubCommand {
   /**
    * Queues messages for publishing; their topics need not be joined. Each has exactly one result:
    * {@link GossipsubEvent.Published}, {@link GossipsubEvent.PublishRejected} or {@link
-   * GossipsubEvent.PublishLost}. A message whose token is still in progress is ignored.
+   * GossipsubEvent.PublishLost}. A message is ignored if a publish with the same token (request id)
+   * has no result yet.
    *
    * @param firstToken identifies the first message in its result; the following messages have
    *     consecutive tokens. The messages of a topic are sent in token order.
@@ -66,7 +67,10 @@ public sealed interface GossipsubCommand {
    */
   record ExpectPeers(boolean expected) implements GossipsubCommand {}
 
-  /** Requests one {@link GossipsubEvent.Flushed} as soon as no publish waits for room. */
+  /**
+   * Requests one {@link GossipsubEvent.Flushed} as soon as no publish waits for room in a send
+   * queue.
+   */
   record AwaitFlush() implements GossipsubCommand {}
 
   /**
@@ -81,7 +85,8 @@ public sealed interface GossipsubCommand {
   /**
    * Answers a {@link GossipsubEvent.Validate}.
    *
-   * @param ticket the ticket of that event; it is ignored if the message is no longer pending
+   * @param ticket the request id of that event; the command is ignored if the message is no longer
+   *     pending
    */
   record CompleteValidation(long ticket, ValidationResult result) implements GossipsubCommand {}
 

@@ -55,7 +55,9 @@ public sealed interface GossipsubEvent {
   /** A message was dropped from every send queue; {@code cause} is that of the last drop. */
   record PublishLost(long token, SendOutcome cause) implements GossipsubEvent {}
 
-  /** No publish is waiting for room; answers {@link GossipsubCommand.AwaitFlush}. */
+  /**
+   * No publish is waiting for room in a send queue; answers {@link GossipsubCommand.AwaitFlush}.
+   */
   record Flushed() implements GossipsubEvent {}
 
   /** A published message was discarded because no remote peer subscribed to its topic in time. */

@@ -31,10 +31,13 @@ final class IWantScheduler {
 
   private static final long PROMISE_TIMEOUT_MS = 3_000;
 
-  /** Above this number of recently pushed messages, a late one is probably still queued. */
+  /**
+   * The number of recently pushed messages above which a late message is probably still in a send
+   * queue rather than lost.
+   */
   private static final int BUSY_MESSAGES = 300;
 
-  /** The assumed throughput of a poor link, so that large messages are given more time. */
+  /** The assumed throughput of a slow connection, so that large messages are given more time. */
   private static final int BYTES_PER_MS = 1_000;
 
   private final RouterContext context;

@@ -43,10 +43,13 @@ final class LocalTopics {
 
     boolean bridgesStale = true;
 
-    /** Null until a local message has reached a data centre through other peers. */
+    /**
+     * The delegates for remote data centres; null until a local message has reached a data centre
+     * through other peers.
+     */
     @Nullable BridgeDelegates delegates;
 
-    /** Null until a message has been received. */
+    /** The traffic statistics for choking; null until a message has been received. */
     ChokeManager.@Nullable TopicStats stats;
 
     /** The local messages that wait for a first remote subscriber, oldest first. */
@@ -179,12 +182,14 @@ final class LocalTopics {
     changed.add(topic);
   }
 
-  /** Returns the topics that were marked since the last {@link #reportChanges}. */
+  /** Returns the topics that were marked as changed since the last {@link #reportChanges}. */
   Collection<LocalTopic> changed() {
     return changed;
   }
 
-  /** Marks a topic, and reports it even if its subscriber count and mesh are unchanged. */
+  /**
+   * Marks a topic as changed, and reports it even if its subscriber count and mesh are unchanged.
+   */
   void forceReport(LocalTopic topic) {
     topic.reportedPeers = -1;
     markChanged(topic);

@@ -22,14 +22,15 @@ import java.util.function.Predicate;
  * grafted only if there are too few local ones.
  */
 final class Mesh {
-  /** A GRAFT within this time after a PRUNE is penalised twice. */
+  /** The time after a PRUNE within which a GRAFT is penalised twice. */
   private static final long GRAFT_FLOOD_MS = 10_000;
 
   /** The back-off for a well-behaved peer that may need to graft again soon. */
   private static final long SHORT_BACKOFF_MS = 1_000;
 
   /**
-   * The back-off for a Kaiku peer that finds the mesh full. It is needed soon if mesh peers fail.
+   * The back-off for a Kaiku peer that finds the mesh full. The back-off is short because that peer
+   * is needed soon if mesh peers fail.
    */
   private static final long FULL_BACKOFF_MS = 5_000;
 
@@ -344,7 +345,7 @@ final class Mesh {
             RpcCodec.MAX_EXCHANGED_PEERS,
             peer -> peer != pruned && !peer.direct && peer.score() >= 0)
         .stream()
-        .map(peer -> new PeerInfo(peer.id.bytes(), context.links.signedRecord(peer.id)))
+        .map(peer -> new PeerInfo(peer.id.bytes(), context.network.signedRecord(peer.id)))
         .filter(
             info ->
                 !info.signedRecord().isEmpty() && info.signedRecord().size() <= MAX_RECORD_BYTES)

@@ -192,7 +192,7 @@ final class MessageForwarder {
             ? context.peers.select(topic.peers, peer -> !peer.remote)
             : unservedBridges(topic, rpc.served());
     for (Neighbour peer : dependents) {
-      if (context.links.isBusy(peer.id)) {
+      if (context.network.isBusy(peer.id)) {
         context.out.emit(new GossipsubEvent.Backpressure(peer.id));
       }
     }
@@ -433,7 +433,7 @@ final class MessageForwarder {
     if (peer.slow || peer.score() < 0) {
       return Long.MAX_VALUE;
     }
-    long roundTripMs = context.links.roundTripMs(peer.id);
+    long roundTripMs = context.network.roundTripMs(peer.id);
     long known = roundTripMs == 0 ? Integer.MAX_VALUE : roundTripMs;
     return current != null && current.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
   }

@@ -28,8 +28,8 @@ final class MessageHandler {
   private static final long VALIDATION_TIMEOUT_MS = 30_000;
 
   /**
-   * A forgery counts as this many invalid messages: honest validators may disagree, but signature
-   * checks cannot.
+   * The number of invalid messages that one forgery counts as. The validators of honest peers may
+   * disagree, but an honest peer never forwards an invalid signature.
    */
   private static final int FORGERY_WEIGHT = 20;
 

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class NeighbourTable {
   private final Map<PeerId, Neighbour> byId = new LinkedHashMap<>();
 
-  /** By {@link Neighbour#index}; null where an index is free. */
+  /** The neighbours by {@link Neighbour#index}; null where an index is free. */
   private final List<@Nullable Neighbour> byIndex = new ArrayList<>();
 
   /** One connected peer, with the quotas that it has used since the last heartbeat. */
@@ -36,12 +36,12 @@ final class NeighbourTable {
     /** Whether it is a direct peer, which receives every message regardless of mesh and score. */
     final boolean direct;
 
-    /** Identifies the peer in {@link Extension.Served}. */
+    /** The short id of the peer in {@link Extension.Served} lists. */
     final int mark;
 
     final PeerScorer.PeerStats stats;
 
-    /** Null until the peer has announced its extensions. */
+    /** The extensions that the peer supports; null until it has announced them. */
     Extension.@Nullable Hello hello;
 
     /** Whether the peer supports the Kaiku extension. */
@@ -55,10 +55,10 @@ final class NeighbourTable {
     /** Whether both peers have data centre labels, and they differ. */
     boolean remote;
 
-    /** Whether the peer's link was {@linkplain LinkStatus#isSlow slow} at the last heartbeat. */
+    /** Whether the peer was {@linkplain NetworkStatus#isSlow slow} at the last heartbeat. */
     boolean slow;
 
-    /** Owned by {@link RemoteTopics}. */
+    /** The hashes of the peer's topics that this peer does not use; see {@link RemoteTopics}. */
     FingerprintSet remoteTopics = new FingerprintSet();
 
     /** The ids in the peer's recent IDONTWANTs; null if there are none. */
@@ -167,7 +167,7 @@ final class NeighbourTable {
   }
 
   /** Resets the per-heartbeat quotas, and updates which peers are slow. */
-  void heartbeat(LinkStatus links, long nowMs) {
+  void heartbeat(NetworkStatus network, long nowMs) {
     for (Neighbour neighbour : byId.values()) {
       neighbour.ihaveRpcs = 0;
       neighbour.iwantIdsSent = 0;
@@ -177,7 +177,7 @@ final class NeighbourTable {
       neighbour.reachedIds = 0;
       neighbour.peerExchangeSent = false;
       neighbour.graftedEarly = false;
-      neighbour.slow = links.isSlow(neighbour.id);
+      neighbour.slow = network.isSlow(neighbour.id);
       SeenCache unwanted = neighbour.unwanted;
       if (unwanted != null) {
         unwanted.expire(nowMs);

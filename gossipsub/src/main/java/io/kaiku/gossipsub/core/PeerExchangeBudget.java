@@ -17,7 +17,7 @@ public final class PeerExchangeBudget {
   private static final int HOSTS_PER_NETWORK = 4;
   private static final long MINUTE_MS = 60_000;
 
-  /** A record with more addresses than this costs several permits. */
+  /** The number of addresses that one permit covers. A larger record costs several permits. */
   private static final int ADDRESSES_PER_PEER = 8;
 
   private final TokenBucket peers;

@@ -45,10 +45,13 @@ public final class PublishTracker {
 
   private final Map<Long, Publication> byToken = new LinkedHashMap<>();
 
-  /** By topic, in round-robin order. Each is sorted, so a resend regains its original position. */
+  /**
+   * The queued publishes by topic, in round-robin order. Each queue is sorted by token, so a resend
+   * regains its original position.
+   */
   private final Map<String, Queue<Publication>> queues = new LinkedHashMap<>();
 
-  /** By message id, which messages of different topics may share. */
+  /** The publishes in flight by message id. Messages of different topics may share an id. */
   private final Map<Bytes, List<Publication>> inFlight = new HashMap<>();
 
   private final TreeSet<Publication> deadlines =
@@ -104,7 +107,7 @@ public final class PublishTracker {
 
   PublishTracker() {}
 
-  /** Queues a message, unless its token is already in progress. */
+  /** Queues a message, unless a publish with the same token (request id) has no result yet. */
   void add(long token, GossipMessage message) {
     var publication = new Publication(token, message);
     if (byToken.putIfAbsent(token, publication) == null) {

@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
  * has no remote subscriber is held for the first one.
  */
 final class Publisher {
-  /** The most that is sent after one check for room. This much fits into a queue that has room. */
+  /**
+   * The size of a batch, which is sent after one check of the send queues. A send queue that
+   * reports room can take a whole batch.
+   */
   private static final int MAX_BATCH_MESSAGES = 64;
 
   private static final int MAX_BATCH_BYTES = 512 << 10;
@@ -63,7 +66,7 @@ final class Publisher {
     private final Entry entry;
     private final long heldSinceMs;
 
-    /** Null once the publish has been completed without a subscriber. */
+    /** The publish of the message; null once it has been completed without a subscriber. */
     private @Nullable Publication publication;
 
     private HeldMessage(Publication publication, Entry entry, long heldSinceMs) {
@@ -126,7 +129,7 @@ final class Publisher {
 
   void expectPeers(boolean expected) {
     expectingPeers = expected;
-    hasConnections = context.links.hasConnections();
+    hasConnections = context.network.hasConnections();
     topicsWithHeld.forEach(this::completeHeld);
   }
 
@@ -145,7 +148,7 @@ final class Publisher {
     tracker.expire(context.nowMs);
   }
 
-  /** Discards the results of the previous step, which the shell has reported by now. */
+  /** Discards the results of the previous step, which the actor has reported by now. */
   void beginStep() {
     if (resultsEmitted) {
       resultsEmitted = false;
@@ -211,9 +214,9 @@ final class Publisher {
   private boolean hasRoom(String topic) {
     List<Neighbour> firstHop = forwarder.firstHop(use(topic));
     if (firstHop.isEmpty() && !expectingPeers) {
-      hasConnections = context.links.hasConnections();
+      hasConnections = context.network.hasConnections();
     }
-    return context.links.hasRoom(NeighbourTable.ids(firstHop));
+    return context.network.hasRoom(NeighbourTable.ids(firstHop));
   }
 
   private LocalTopic use(String name) {
@@ -306,12 +309,12 @@ final class Publisher {
   private void track(Publication publication, Entry entry, List<Neighbour> targets) {
     Map<String, Long> dataCentreTimeouts =
         context.retained.dataCentreAcks.onSent(
-            entry.message.topic(), entry.id, targets, context.links, context.nowMs);
+            entry.message.topic(), entry.id, targets, context.network, context.nowMs);
     tracker.onSent(
         publication,
         entry.id,
         NeighbourTable.ids(targets),
-        context.links::ackTimeoutMs,
+        context.network::ackTimeoutMs,
         dataCentreTimeouts,
         context.nowMs);
   }

@@ -16,7 +16,7 @@ final class RouterContext {
   final PeerId self;
   final GossipsubConfig config;
   final ScoreParams.Thresholds thresholds;
-  final LinkStatus links;
+  final NetworkStatus network;
   final RandomGenerator random;
 
   /** The secret salt of the hash tables, so that remote peers cannot cause collisions. */
@@ -40,13 +40,13 @@ final class RouterContext {
   RouterContext(
       PeerId self,
       GossipsubConfig config,
-      LinkStatus links,
+      NetworkStatus network,
       RandomGenerator random,
       @Nullable RetainedState inherited) {
     this.self = self;
     this.config = config;
     this.thresholds = config.score().thresholds();
-    this.links = links;
+    this.network = network;
     this.random = random;
     this.salt = random.nextLong();
     var limits = config.limits();

@@ -21,13 +21,15 @@ import java.util.Map;
  */
 final class RpcBatcher {
   /**
-   * Peers accept IHAVE in ten RPCs per heartbeat; the rest is left for IHAVEs outside this batch.
+   * The maximum number of IHAVE RPCs in a batch. Peers accept ten per heartbeat, and the rest is
+   * left for IHAVEs outside the batch.
    */
   private static final int MAX_IHAVE_RPCS = 8;
 
   /**
-   * Kaiku peers announce every message that they do not push. They may fill this many RPCs per
-   * batch, and send this many times the usual RPCs per heartbeat.
+   * The maximum number of IHAVE RPCs in a batch between Kaiku peers, and the factor by which their
+   * limit per heartbeat is raised. They need more because they announce every message that they do
+   * not push.
    */
   static final int KAIKU_IHAVE_RPCS = 50;
 

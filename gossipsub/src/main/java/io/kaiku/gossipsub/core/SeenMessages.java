@@ -27,7 +27,7 @@ import java.util.function.Predicate;
  * marks expire together with the ids that they replace, and are not stored.
  */
 public final class SeenMessages {
-  /** Beyond this number of runs, the least recently used one is dropped. */
+  /** The maximum number of high-water marks. Beyond it, the least recently used is dropped. */
   private static final int MAX_MARKS = 16_384;
 
   private final GossipsubConfig config;
@@ -62,7 +62,7 @@ public final class SeenMessages {
   private static final class HighWater {
     final boolean expires;
 
-    /** At most one per slice of the cache, oldest first. */
+    /** The highest sequence number in each slice of the cache, oldest slice first. */
     final ArrayDeque<SliceMaximum> maxima = new ArrayDeque<>(1);
 
     long mark = -1;
@@ -114,7 +114,7 @@ public final class SeenMessages {
     return marks;
   }
 
-  /** Applies a stored mark at once. Marks of counters are ignored. */
+  /** Applies a stored high-water mark at once. Marks of counters are ignored. */
   public void restore(Mark mark) {
     HighWater water = run(mark.topic, mark.author, (int) (mark.seqno >>> 32));
     if (!water.expires) {

@@ -28,7 +28,10 @@ public record TopicConfig(
     int maxPending,
     ScoreParams.@Nullable TopicScoreParams score,
     boolean partial) {
-  /** Leaves room for the other fields in an RPC of 1 MiB, the limit of go-libp2p and jvm-libp2p. */
+  /**
+   * The default payload limit. It leaves room for the other fields in an RPC of 1 MiB, the limit of
+   * go-libp2p and jvm-libp2p.
+   */
   public static final int DEFAULT_MAX_DATA_BYTES = 1024 * 1024 - 4096;
 
   public TopicConfig {

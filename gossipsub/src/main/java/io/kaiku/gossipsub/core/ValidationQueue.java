@@ -27,7 +27,7 @@ final class ValidationQueue {
   private final Map<Long, Pending> byTicket = new LinkedHashMap<>();
   private final Map<Bytes, List<Pending>> byId = new HashMap<>();
 
-  /** Keyed by the PeerId of the first sender, and by topic name. */
+  /** The quota usage of each first sender (by PeerId) and of each topic (by name). */
   private final Map<Object, Usage> usages = new HashMap<>();
 
   private long bytes;
@@ -125,7 +125,10 @@ final class ValidationQueue {
         .toList();
   }
 
-  /** Returns the message of a ticket, or null if it is no longer pending. */
+  /**
+   * Returns the message of a ticket (the id of a validation request), or null if it is no longer
+   * pending.
+   */
   @Nullable Pending get(long ticket) {
     return byTicket.get(ticket);
   }

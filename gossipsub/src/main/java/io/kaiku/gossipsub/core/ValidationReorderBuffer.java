@@ -28,7 +28,7 @@ final class ValidationReorderBuffer {
   /** How many ids of dropped messages are kept, so that their copies are not counted again. */
   private static final int MAX_DROPPED = 16_384;
 
-  /** The ids are released when nothing has been dropped for this long. */
+  /** The time without drops after which the ids of dropped messages are forgotten. */
   private static final long DROPPED_TTL_MS = 60_000;
 
   private final ObjLongConsumer<ValidationResult> results;
@@ -36,7 +36,10 @@ final class ValidationReorderBuffer {
   private final Map<Key, Backlog> queues = new HashMap<>();
   private final Map<Long, Slot> byTicket = new HashMap<>();
 
-  /** By message id: the slot that counts the message, or null if it was reported at once. */
+  /**
+   * The dropped messages by id. The value is the position after which the message will be reported
+   * as missed, or null if it was reported at once.
+   */
   private final LinkedHashMap<Key, @Nullable Slot> dropped = new LinkedHashMap<>();
 
   private long lastDropMs;

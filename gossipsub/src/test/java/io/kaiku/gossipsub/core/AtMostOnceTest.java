@@ -70,7 +70,7 @@ class AtMostOnceTest {
 
   @Test
   void aRestartedRouterPublishesAnUnconfirmedMessageAgain() {
-    router.links.ackTimeoutMs = 100;
+    router.network.ackTimeoutMs = 100;
     router.withPeers("t", 1, 1).publish(1, "t", Bytes.EMPTY);
 
     router = router.restarted().withPeers("t", 1, 1);

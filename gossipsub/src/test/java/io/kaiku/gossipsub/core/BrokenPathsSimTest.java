@@ -168,7 +168,7 @@ class BrokenPathsSimTest {
       var settings =
           GossipsubSettings.parse(
               ConfigFactory.defaultReference().getConfig("kaiku.gossipsub"), labelOf(self), false);
-      var router = new Gossipsub(id, settings.router(), new TestLinkStatus(), random);
+      var router = new Gossipsub(id, settings.router(), new TestNetworkStatus(), random);
       return (in, nowMs, out) -> {
         if (in instanceof In.PeerUp(var peer, var link)) {
           out.send(peer, Gossipsub.hello(PROTOCOL, labelOf(self)).orElseThrow());

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class DataCentreAcksTest {
   private final DataCentreAcks acks = new DataCentreAcks(200);
-  private final TestLinkStatus links = new TestLinkStatus();
+  private final TestNetworkStatus links = new TestNetworkStatus();
   private long nowMs = 1_000;
 
   DataCentreAcksTest() {

@@ -384,7 +384,7 @@ class GossipsubMessageTest {
 
   @Test
   void theFirstPublishWaitsForASubscriptionInTransit() {
-    router.links.hasConnections = true;
+    router.network.hasConnections = true;
     router.publish(5, "t", DATA);
     assertThat(router.events(Published.class)).isEmpty();
     assertThat(router.heartbeats().events(Published.class).getFirst().result().sent()).isEmpty();
@@ -410,7 +410,7 @@ class GossipsubMessageTest {
 
   @Test
   void resendsAMessageWhosePeersDisconnected() {
-    router.links.ackTimeoutMs = 60_000;
+    router.network.ackTimeoutMs = 60_000;
     router.join("t").withPeers("t", 1, 1).publish(5, "t", DATA);
     Bytes id = router.events(Delivered.class).getFirst().id();
     router.heartbeats(8); // the message cache has dropped it by now
@@ -424,11 +424,11 @@ class GossipsubMessageTest {
 
   @Test
   void reportsFlushedOnlyAfterAFullSendQueueHasRoom() {
-    router.withPeers("t", 1, 1).links.busy.add(peer(1));
+    router.withPeers("t", 1, 1).network.busy.add(peer(1));
     router.publish(1, "t", DATA).command(new GossipsubCommand.AwaitFlush());
     assertThat(router.effects).isEmpty();
 
-    router.links.busy.clear();
+    router.network.busy.clear();
     router.handle(new In.Fired<>(GossipsubTimer.FLUSH_RETRY));
     assertThat(router.messageRecipients()).containsExactly(1);
     assertThat(router.events(GossipsubEvent.Flushed.class)).hasSize(1);
@@ -436,7 +436,7 @@ class GossipsubMessageTest {
 
   @Test
   void ignoresFullSendQueuesWhenThePeerStops() {
-    router.withPeers("t", 1, 1).links.busy.add(peer(1));
+    router.withPeers("t", 1, 1).network.busy.add(peer(1));
     router.publish(1, "t", DATA).command(new GossipsubCommand.FinishPublishing());
     assertThat(router.messageRecipients()).containsExactly(1);
   }

@@ -120,7 +120,7 @@ final class GossipsubNetwork {
 
   private Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> spawn(
       PeerId self, RandomGenerator random) {
-    var router = new Gossipsub(self, config, new TestLinkStatus(), random);
+    var router = new Gossipsub(self, config, new TestNetworkStatus(), random);
     routers.put(self, router);
     return router;
   }

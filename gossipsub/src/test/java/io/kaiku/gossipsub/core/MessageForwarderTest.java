@@ -141,16 +141,16 @@ class MessageForwarderTest {
             .withKaikuPeers("t", "us", 5, 7)
             .withKaikuPeers("t", "", 8, 8)
             .withPeers("t", 9, 9);
-    router.links.roundTripsMs.putAll(Map.of(peer(5), 90L, peer(6), 80L, peer(7), 85L));
+    router.network.roundTripsMs.putAll(Map.of(peer(5), 90L, peer(6), 80L, peer(7), 85L));
 
     assertThat(router.publish(1, "t", Bytes.EMPTY).messageRecipients())
         .containsExactly(1, 2, 3, 4, 6, 8, 9);
     assertThat(router.repairTick().controlRecipients(Rpc.Control::ihave)).containsExactly(5, 7);
-    router.links.roundTripsMs.put(peer(7), 70L);
+    router.network.roundTripsMs.put(peer(7), 70L);
     assertThat(router.heartbeats().publish(2, "t", Bytes.EMPTY).messageRecipients())
         .contains(6)
         .doesNotContain(5, 7);
-    router.links.slow.add(peer(6));
+    router.network.slow.add(peer(6));
     assertThat(router.heartbeats().publish(3, "t", Bytes.EMPTY).messageRecipients())
         .contains(7)
         .doesNotContain(5, 6);
@@ -163,7 +163,7 @@ class MessageForwarderTest {
   void aDataCentreWithASlowBridgeIsNotListedAsServed() {
     router =
         TestRouter.with("", "eu").withKaikuPeers("t", "us", 1, 1).withKaikuPeers("t", "ap", 2, 2);
-    router.links.slow.add(peer(1));
+    router.network.slow.add(peer(1));
 
     assertThat(router.heartbeats().publish(1, "t", Bytes.EMPTY).messageRecipients())
         .containsExactly(1, 2);
@@ -245,7 +245,7 @@ class MessageForwarderTest {
   void aBridgeAppliesBackpressureForBusyPeersOfItsDataCentre() {
     router =
         TestRouter.with("", "us").withKaikuPeers("t", "eu", 1, 1).withKaikuPeers("t", "us", 2, 3);
-    router.links.busy.add(peer(2));
+    router.network.busy.add(peer(2));
     assertThat(router.receive(1, served(SMALL, 1)).events(GossipsubEvent.Backpressure.class))
         .containsExactly(new GossipsubEvent.Backpressure(peer(2)));
     assertThat(router.receive(3, served(LARGE, 1)).events(GossipsubEvent.Backpressure.class))

@@ -194,7 +194,7 @@ class PeerScorerTest {
   void aSlowPeerLosesItsRewardsAndDoesNotCountTowardsD() {
     router.withPeers("t", 1, 20);
     sends(1, "t", 5, ValidationResult.ACCEPT);
-    router.links.slow.add(peer(1));
+    router.network.slow.add(peer(1));
 
     assertThat(router.heartbeats().scoreOf(1).total()).isZero();
     assertThat(router.gossipsub.meshOf("t")).hasSize(7);
@@ -202,7 +202,7 @@ class PeerScorerTest {
 
   @Test
   void peerExchangeExcludesPeersWithNegativeScores() {
-    router.links.record = Bytes.utf8("record");
+    router.network.record = Bytes.utf8("record");
     IntStream.rangeClosed(1, 12).forEach(peer -> router.up(peer).receive(peer, graft("t")));
     Rpc prune = router.setAppScore(1, -1).up(13).receive(13, graft("t")).sentTo(13).getFirst();
     assertThat(prune.control().prune().getFirst().peers())

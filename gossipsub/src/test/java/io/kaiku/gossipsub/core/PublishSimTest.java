@@ -76,7 +76,7 @@ class PublishSimTest {
     boolean dead;
   }
 
-  private static final class World implements LinkStatus {
+  private static final class World implements NetworkStatus {
     private final SimNetwork<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> net;
     private final SplittableRandom random;
     private final Set<String> covered;
@@ -199,7 +199,7 @@ class PublishSimTest {
         retained = router.retained();
         return new PublisherActor(router);
       }
-      var router = new Gossipsub(self, SpecDefaults.CONFIG, new TestLinkStatus(), own);
+      var router = new Gossipsub(self, SpecDefaults.CONFIG, new TestNetworkStatus(), own);
       var effects = new Outbox<Rpc, GossipsubTimer, GossipsubEvent>();
       return (in, nowMs, out) -> {
         if (in instanceof In.Received(var from, Rpc rpc) && rpc.priority() == Priority.PUBLISH) {

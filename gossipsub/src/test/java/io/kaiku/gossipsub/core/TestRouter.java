@@ -37,7 +37,7 @@ final class TestRouter {
 
   final Gossipsub gossipsub;
   final List<Out<Rpc, GossipsubTimer, GossipsubEvent>> effects = new ArrayList<>();
-  final TestLinkStatus links = new TestLinkStatus();
+  final TestNetworkStatus network = new TestNetworkStatus();
   long nowMs = 1_000_000;
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox = new Outbox<>();
   private final MessageAuthor author = GossipsubNetwork.author(SELF);
@@ -62,7 +62,7 @@ final class TestRouter {
   private TestRouter(GossipsubConfig config, @Nullable RetainedState retained) {
 
     this.config = config;
-    this.gossipsub = new Gossipsub(SELF, config, links, new SplittableRandom(1), retained);
+    this.gossipsub = new Gossipsub(SELF, config, network, new SplittableRandom(1), retained);
   }
 
   /** Returns the router that replaces this one after a crash, joined to {@code t}. */

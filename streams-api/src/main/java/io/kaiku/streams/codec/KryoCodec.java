@@ -39,8 +39,8 @@ public final class KryoCodec<T> implements Codec<T> {
   private final int maxBytes;
 
   /**
-   * An instance that has thrown is not returned to the pool, because it would retain its stack of
-   * generic types for ever.
+   * The idle Kryo instances. An instance that has thrown is not returned to the pool, because it
+   * would retain its stack of generic types for ever.
    */
   private final Pool<Kryo> pool;
 

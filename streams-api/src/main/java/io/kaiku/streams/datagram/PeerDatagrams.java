@@ -48,8 +48,8 @@ public final class PeerDatagrams implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerDatagrams.class);
 
   /**
-   * Delays the end of the control substream, which the QUIC codec might otherwise send before
-   * earlier datagrams.
+   * The delay before the control substream is closed. Without it, the QUIC codec might send the
+   * close before earlier datagrams.
    */
   private static final long FINISH_DELAY_MS = 50;
 

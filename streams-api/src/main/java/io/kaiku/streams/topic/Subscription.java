@@ -47,7 +47,7 @@ public final class Subscription implements AutoCloseable {
   private Registration joinRegistration = () -> {};
   private volatile @Nullable Thread deliveryThread;
 
-  /** Confined to the delivery task. */
+  /** Whether {@code onSubscribe} has been called. Only the delivery task uses this field. */
   private boolean subscribed;
 
   /**

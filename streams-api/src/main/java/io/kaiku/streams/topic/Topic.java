@@ -53,7 +53,7 @@ public final class Topic {
   /** The number of messages that a source prefetches from its buffer. */
   private static final int PREFETCH = 4;
 
-  /** Makes {@link PubSub#publish} queue a message instead of blocking. */
+  /** The timeout value that makes {@link PubSub#publish} queue a message instead of blocking. */
   private static final long NEVER_BLOCK = -1;
 
   private final String name;
@@ -63,7 +63,7 @@ public final class Topic {
   private final long maxBlockMs;
   private final LogThrottle failureLog = new LogThrottle();
 
-  /** Null if the defaults of {@code kaiku.gossipsub.topic} apply. */
+  /** The rules of the topic; null if the defaults of {@code kaiku.gossipsub.topic} apply. */
   private final @Nullable TopicRules rules;
 
   Topic(String name, TopicManager manager, @Nullable TopicRules rules) {

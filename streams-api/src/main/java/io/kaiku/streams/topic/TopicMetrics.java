@@ -30,7 +30,7 @@ final class TopicMetrics {
   private final String peerTag;
   private final Map<String, Exported> topics = new HashMap<>();
 
-  /** Each element removes a metric when it is run. */
+  /** The actions that unregister the metrics. */
   private final List<Runnable> removers = new ArrayList<>();
 
   TopicMetrics(PubSub pubSub, String peerTag) {

@@ -13,25 +13,25 @@ final class ActivityLog {
   private final Deque<Entry> entries = new ArrayDeque<>();
 
   /**
-   * A note, with the state that is needed to merge notes about missed events.
+   * A log entry, with the state that is needed to merge entries about missed events.
    *
-   * @param topic the topic of the missed events; empty for other notes
+   * @param topic the topic of the missed events; empty for other entries
    */
   private record Entry(Note note, String topic, long missed, long sinceMs) {}
 
-  /** Returns the notes, newest first. */
+  /** Returns the log entries, newest first. */
   List<Note> notes() {
     return entries.stream().map(Entry::note).toList();
   }
 
-  /** Adds a note about a peer. */
+  /** Adds a log entry about a peer. */
   void add(long nowMs, String peer, String kind, String text) {
     add(new Entry(new Note(nowMs, peer, kind, text), "", 0, nowMs));
   }
 
   /**
-   * Records missed events. It merges them into the note for that peer and topic, if that was
-   * started within the last minute.
+   * Records missed events. They are merged into the log entry for that peer and topic, if the entry
+   * was started within the last minute.
    */
   void missed(long nowMs, String peer, String name, String topic, long count) {
     long missed = count;

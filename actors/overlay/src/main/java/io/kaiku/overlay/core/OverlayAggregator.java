@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Aggregates the status reports of members into a view of the network. Not thread-safe.
  *
- * <p>Each member has its own bounded slot, so a hostile member cannot displace others. Times are by
- * the watcher's clock unless stated otherwise.
+ * <p>The stored state of each member is bounded separately, so a hostile member cannot displace
+ * others. Times are by the watcher's clock unless stated otherwise.
  */
 public final class OverlayAggregator {
   private static final int MAX_PEERS = 1_000;
@@ -44,7 +44,8 @@ public final class OverlayAggregator {
   private static final long MINUTE_MS = 60_000;
 
   /**
-   * An event counts as lost if a member's report, created this long after it, does not contain it.
+   * The time allowed for a delivery. An event counts as lost at a member if a report that the
+   * member created this long after the event does not contain it.
    */
   private static final long DELIVERY_DEADLINE_MS = 3_000;
 
@@ -91,7 +92,7 @@ public final class OverlayAggregator {
     /** The time of the first report that listed each subscription. */
     Map<String, Long> subscribedMs = Collections.emptyMap();
 
-    /** The traced events that it published, by their ids. */
+    /** The traced events that the member published, by their ids. */
     final Map<String, Trace> published = new LinkedHashMap<>();
 
     double newestMs;
@@ -176,7 +177,10 @@ public final class OverlayAggregator {
     }
   }
 
-  /** Returns the slot for a report, or null if there is no room or the report is outdated. */
+  /**
+   * Returns the stored state of a report's member, or null if there is no room or the report is
+   * outdated.
+   */
   private @Nullable Reporter admit(MemberStatus status, int size, long nowMs) {
     Member member = status.member();
     String id = member.id();
@@ -424,7 +428,7 @@ public final class OverlayAggregator {
 
   /**
    * Logs connections that opened or closed between peers that are in both this view and the
-   * previous one. Peers that joined or left have their own notes.
+   * previous one. Peers that joined or left have their own log entries.
    */
   private void logConnectionChanges(List<Member> peers, long nowMs) {
     Map<String, Boolean> current = new HashMap<>();

@@ -37,13 +37,19 @@ public sealed interface Extension {
 
   /** Which messages a mesh peer pushes. The ordinals are wire values. */
   enum PushMode {
-    /** Messages whose served list has neither the receiver nor its data centre. */
+    /** Push the messages whose {@link Served} list has neither the receiver nor its data centre. */
     USUAL,
-    /** No messages: the link is choked. */
+    /** Push no messages: the receiver has choked the mesh peer. */
     NONE,
-    /** Messages whose served list lacks the receiver, even if it has the receiver's data centre. */
+    /**
+     * Push the messages whose {@link Served} list lacks the receiver, even if it has the receiver's
+     * data centre.
+     */
     ALL,
-    /** Every message, as in plain gossipsub, because the receiver scores mesh deliveries (P3). */
+    /**
+     * Push every message, as in plain gossipsub. A receiver requests this if it scores mesh
+     * deliveries (P3), because duplicates count towards that score.
+     */
     COPIES
   }
 
@@ -56,7 +62,7 @@ public sealed interface Extension {
    * The peers and data centres to which the message of this RPC has already been sent, starting
    * with its publisher. It is only a hint: a peer that is listed wrongly still gets an IHAVE.
    *
-   * @param marks a four-byte mark for each entry
+   * @param marks a four-byte short id (a mark) for each peer or data centre
    */
   record Served(Bytes marks) implements Extension {
     public static final Served EMPTY = new Served(Bytes.EMPTY);
@@ -90,7 +96,10 @@ public sealed interface Extension {
       return marks.size() >= Integer.BYTES && marks.beInt(0) == mark;
     }
 
-    /** Returns a copy with the additional marks that fit. */
+    /**
+     * Returns a copy that also lists these short ids of peers or data centres. Ids beyond the size
+     * limit of the list are left out.
+     */
     public Served plus(Collection<Integer> additional) {
       var buffer =
           ByteBuffer.allocate(Math.min(MAX_BYTES, marks.size() + additional.size() * Integer.BYTES))

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * size.
  */
 final class FieldWriter {
-  /** Null during the sizing pass. */
+  /** The output buffer; null during the pass that only computes the size. */
   private final byte @Nullable [] target;
 
   private int size;

@@ -11,8 +11,8 @@ import java.util.function.UnaryOperator;
  */
 public final class MessageAuthor {
   /**
-   * A message is traced if these bits of its sequence number are all set. Every receiver therefore
-   * makes the same decision, and other implementations are unaffected.
+   * The bits of a sequence number that, if all are set, mark the message as traced. Every receiver
+   * therefore makes the same decision, and other implementations are unaffected.
    */
   static final long TRACED = 0x3ff;
 

@@ -238,7 +238,8 @@ public final class Rpc {
       try {
         cached = RpcCodec.read(lazy).contents();
       } catch (MalformedException e) {
-        throw new IllegalStateException("the bytes of an RPC have changed", e);
+        throw new IllegalStateException(
+            "cannot decode an RPC that was valid when it was received: its buffer was modified", e);
       }
       contents = cached;
     }

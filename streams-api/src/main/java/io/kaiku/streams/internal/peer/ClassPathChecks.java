@@ -28,7 +28,10 @@ final class ClassPathChecks {
           "pekko.actor.typed",
           "pekko.stream.materializer");
 
-  /** Pekko reports mixed versions with a plain exception, which links to this rule. */
+  /**
+   * The URL fragment that identifies Pekko's error about mixed versions, which has no exception
+   * class of its own.
+   */
   private static final String MIXED_PEKKO = "mixed-versioning-is-not-allowed";
 
   private static final String PEKKO_REMEDY =

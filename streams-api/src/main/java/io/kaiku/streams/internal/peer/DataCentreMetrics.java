@@ -18,8 +18,8 @@ import java.util.function.Consumer;
  */
 final class DataCentreMetrics implements AutoCloseable {
   /**
-   * The tag is not {@code data_centre}, because in Prometheus that label holds the local data
-   * centre.
+   * The name of the tag for the remote data centre. It is not {@code data_centre}, because in
+   * Prometheus that label holds the local data centre.
    */
   private static final String TAG = "remote_data_centre";
 

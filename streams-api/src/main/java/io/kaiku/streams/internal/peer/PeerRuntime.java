@@ -48,7 +48,7 @@ public final class PeerRuntime {
   private final PeerProtocols protocols;
   private final SeedDialer seeds;
 
-  /** Keeps gossipsub's direct peers connected, in the same way as seeds. */
+  /** The dialer that keeps gossipsub's direct peers connected, in the same way as seeds. */
   private final SeedDialer directPeers;
 
   private final DataCentreResolver dataCentres;
@@ -58,7 +58,7 @@ public final class PeerRuntime {
   private final long closeTimeoutMs;
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
 
-  /** Each element removes a metric when it is run. */
+  /** The actions that unregister this peer's metrics. */
   private final List<Runnable> metricRemovers = new CopyOnWriteArrayList<>();
 
   private final AtomicBoolean stopping = new AtomicBoolean();

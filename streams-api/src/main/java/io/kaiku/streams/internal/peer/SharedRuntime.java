@@ -19,7 +19,10 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  */
 final class SharedRuntime {
 
-  /** Keyed by the classic system, because two typed systems with the same name are equal. */
+  /**
+   * The shared runtimes. They are keyed by the classic ActorSystem, because two typed systems with
+   * the same name are equal.
+   */
   private static final Map<org.apache.pekko.actor.ActorSystem, SharedRuntime> SHARED =
       new HashMap<>();
 

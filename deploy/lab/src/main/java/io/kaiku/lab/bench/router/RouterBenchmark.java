@@ -9,7 +9,7 @@ import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
-import io.kaiku.gossipsub.core.LinkStatus;
+import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -83,7 +83,7 @@ public final class RouterBenchmark implements Runnable {
   }
 
   /** One router, driven directly with the RPCs of fake peers. */
-  private static final class Fixture implements LinkStatus {
+  private static final class Fixture implements NetworkStatus {
     private final Gossipsub router;
     private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> out = new Outbox<>();
     private long nowMs;

@@ -6,7 +6,7 @@ import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubConfig;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
-import io.kaiku.gossipsub.core.LinkStatus;
+import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.PeerExchangeBudget;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * that verifies one signature at a time, and an uplink that sends one message at a time. It also
  * checks the router's invariants.
  */
-final class ScenarioPeer implements LinkStatus {
+final class ScenarioPeer implements NetworkStatus {
   /** A placeholder of the size of a signed peer record. */
   static final Bytes RECORD = Bytes.wrap(new byte[200]);
 

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** A link status whose values the test sets. */
-final class TestLinkStatus implements LinkStatus {
+final class TestNetworkStatus implements NetworkStatus {
   final Map<PeerId, Long> roundTripsMs = new HashMap<>();
   final Set<PeerId> slow = new HashSet<>();
   final Set<PeerId> busy = new HashSet<>();

@@ -8,11 +8,12 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Persists the high-water marks of {@link SeenMessages}. Each is a datastore key without a value:
- * the sequence number, the author's length, the author and the topic.
+ * Persists the highest accepted sequence numbers of each author and topic (the high-water marks of
+ * {@link SeenMessages}), so that replays are rejected after a restart. Each mark is a datastore key
+ * without a value: the sequence number, the author's length, the author and the topic.
  */
-final class HighWaterMarkStore {
-  private HighWaterMarkStore() {}
+final class SequenceNumberStore {
+  private SequenceNumberStore() {}
 
   static void read(Notes datastore, SeenMessages seen) {
     datastore.forEach(

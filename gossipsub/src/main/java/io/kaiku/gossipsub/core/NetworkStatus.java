@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The state of the links to connected peers, which the router looks up when it needs it. The actor
- * implements this on its send queues, and simulations on their network models. The defaults
- * describe links that are never full and do not acknowledge messages.
+ * The router's read-only view of its connections and send queues, and of the known data centres.
+ * The actor implements this on its send queues, and simulations on their network models. The
+ * defaults describe send queues that are never full and peers that do not acknowledge messages.
  */
-public interface LinkStatus {
+public interface NetworkStatus {
   /** Returns the round-trip time to a peer in milliseconds, or 0 if it has not been measured. */
   long roundTripMs(PeerId peer);
 

@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Test;
 
-class HighWaterMarkStoreTest implements Notes {
+class SequenceNumberStoreTest implements Notes {
   private final Map<Bytes, Bytes> stored = new ConcurrentHashMap<>();
 
   private static SeenMessages emptyState() {
@@ -29,9 +29,9 @@ class HighWaterMarkStoreTest implements Notes {
     SeenMessages after = emptyState();
     for (long seqno : new long[] {-7, -5}) {
       before.restore(new SeenMessages.Mark("größe", SimPeer.numbered(1).bytes(), seqno));
-      HighWaterMarkStore.write(this, before);
+      SequenceNumberStore.write(this, before);
     }
-    HighWaterMarkStore.read(this, after);
+    SequenceNumberStore.read(this, after);
 
     assertThat(stored).hasSize(1);
     assertThat(after.marks())
