@@ -186,9 +186,8 @@
             <include>io/kaiku/node/swarm/Peerbook.java</include>
             <include>io/kaiku/node/swarm/Swarm.java</include>
             <include>io/kaiku/node/swarm/package-info.java</include>
-            <include>io/kaiku/reach/Port.java</include>
+            <include>io/kaiku/reach/*.java</include>
             <include>io/kaiku/reach/nat/*.java</include>
-            <include>io/kaiku/reach/package-info.java</include>
             <include>io/kaiku/simkit/Latency.java</include>
             <include>io/kaiku/simkit/Loss.java</include>
             <include>io/kaiku/simkit/SimNetwork.java</include>

@@ -32,7 +32,7 @@ class ProtectedConnectionsTest {
     try (Peer seed = peer("").startBlocking();
         Peer crowded =
             peer("kaiku.swarm.connections { low = 2, high = 5, grace = 0s, prune-interval = 100ms"
-                     + " }")
+                    + " }")
                 .seeds(seed.addresses().getFirst().toString())
                 .startBlocking();
         HostilePeer first = HostilePeer.dial(crowded.addresses().getFirst());
