@@ -25,5 +25,8 @@
     <module>discovery</module>
     <module>nat</module>
     <module>overlay</module>
+    <module>relocations/peers</module>
+    <module>relocations/reach</module>
+    <module>relocations/traversal</module>
   </modules>
 </project>

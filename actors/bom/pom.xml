@@ -111,6 +111,22 @@
         <artifactId>kaiku-streams-api</artifactId>
         <version>${project.version}</version>
       </dependency>
+      <!-- Released names; see actors/relocations. -->
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-peers</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-reach</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-traversal</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
         <artifactId>kaiku-app</artifactId>
