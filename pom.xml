@@ -43,9 +43,8 @@
     <test.timeout>180 s</test.timeout>
     <jacoco.agent />
     <jacoco.skip>true</jacoco.skip>
-    <!-- Without the profile "checks". Its classes are not these, lest it takes unchecked ones for compiled. -->
+    <!-- The profile "checks" compiles and runs the tests. -->
     <maven.test.skip>true</maven.test.skip>
-    <classes>unchecked-classes</classes>
     <!-- Made of what users compile against; of everything with -Dmaven.javadoc.skip=false. -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <!-- The JPMS name of a jar. Each library module sets its own, and never changes it; programs share this one. -->
@@ -55,13 +54,6 @@
     <!-- google-java-format: "check" fails the build, "apply" mends (.ci/format). -->
     <format>check</format>
     <googlejavaformat.version>1.36.1</googlejavaformat.version>
-
-    <errorprone.version>2.50.0</errorprone.version>
-    <nullaway.version>0.14.3</nullaway.version>
-    <!-- Generated protobuf code is excluded by path; every warning elsewhere fails the build. -->
-    <lint>-Xlint:all,-path,-processing,-serial,-this-escape,-classfile</lint>
-    <errorprone.flags>-XepExcludedPaths:.*/target/generated-.* -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:InlineMeSuggester:OFF</errorprone.flags>
-    <nullaway.flags>-Xep:NullAway:ERROR -Xep:RequireExplicitNullMarking:ERROR -XepOpt:NullAway:AnnotatedPackages=io.kaiku -XepOpt:NullAway:HandleTestAssertionLibraries=true</nullaway.flags>
   </properties>
 
   <dependencyManagement>
@@ -99,7 +91,6 @@
   </dependencies>
 
   <build>
-    <outputDirectory>${project.build.directory}/${classes}</outputDirectory>
     <pluginManagement>
       <plugins>
         <plugin>
@@ -149,6 +140,7 @@
             <compilerArgs>
               <!-- A compiler runs too short a time for the optimiser of the JVM to pay for itself. -->
               <arg>-J-XX:TieredStopAtLevel=1</arg>
+              <arg>-J-XX:+UseSerialGC</arg>
             </compilerArgs>
           </configuration>
         </plugin>
@@ -349,68 +341,8 @@
       </activation>
       <properties>
         <maven.test.skip>false</maven.test.skip>
-        <classes>classes</classes>
       </properties>
       <build>
-        <pluginManagement>
-          <plugins>
-            <plugin>
-              <groupId>org.apache.maven.plugins</groupId>
-              <artifactId>maven-compiler-plugin</artifactId>
-              <configuration>
-                <showWarnings>true</showWarnings>
-                <compilerArgs combine.children="append">
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>${lint}</arg>
-                  <arg>-Xdoclint:all,-missing</arg>
-                  <arg>-Werror</arg>
-                </compilerArgs>
-                <annotationProcessorPaths>
-                  <path>
-                    <groupId>com.google.errorprone</groupId>
-                    <artifactId>error_prone_core</artifactId>
-                    <version>${errorprone.version}</version>
-                  </path>
-                  <path>
-                    <groupId>com.uber.nullaway</groupId>
-                    <artifactId>nullaway</artifactId>
-                    <version>${nullaway.version}</version>
-                  </path>
-                </annotationProcessorPaths>
-              </configuration>
-              <executions>
-                <execution>
-                  <id>default-compile</id>
-                  <configuration>
-                    <compilerArgs combine.children="append">
-                      <arg>-Xplugin:ErrorProne ${errorprone.flags} ${nullaway.flags}</arg>
-                    </compilerArgs>
-                  </configuration>
-                </execution>
-                <execution>
-                  <id>default-testCompile</id>
-                  <configuration>
-                    <compilerArgs combine.children="append">
-                      <arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:OFF</arg>
-                    </compilerArgs>
-                  </configuration>
-                </execution>
-              </executions>
-            </plugin>
-          </plugins>
-        </pluginManagement>
         <plugins>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
@@ -514,10 +446,21 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-dependency-plugin</artifactId>
-            <inherited>false</inherited>
             <executions>
+              <!-- For .ci/lint-java. -->
+              <execution>
+                <id>test-classpath</id>
+                <phase>test-compile</phase>
+                <goals>
+                  <goal>build-classpath</goal>
+                </goals>
+                <configuration>
+                  <outputFile>${project.build.directory}/test-classpath</outputFile>
+                </configuration>
+              </execution>
               <execution>
                 <id>formatter</id>
+                <inherited>false</inherited>
                 <phase>verify</phase>
                 <goals>
                   <goal>copy</goal>
